@@ -1,4 +1,4 @@
-/* Warns of issuers that cannot be told apart, and of trusts that admit too many tokens or none. */
+/* Warns of issuers that cannot be told apart, and of trusts that probably match no token. */
 #include "api/access/issuer_warnings.h"
 
 #include <string.h>
@@ -36,13 +36,6 @@ static bool have_same(const json_t *a, const json_t *b, const char *member)
     return json_equal(json_object_get(a, member), json_object_get(b, member));
 }
 
-static bool has_audience(const struct grants_issuer *issuer, const char *audience)
-{
-    return audience != NULL &&
-           (issuer_claim_is(json_object_get(issuer->settings, "audience"), audience) ||
-            issuer_claim_is(json_object_get(issuer->settings, "client_id"), audience));
-}
-
 /* Whether two issuers of one URL have a key in common. Without a key set, both fetch the same. */
 static bool share_key(const json_t *key_set, const json_t *other_set)
 {
@@ -74,7 +67,7 @@ json_t *issuer_warnings_of_settings(const struct grants *grants, const char *nam
         const struct grants_issuer *other = grants_issuer_at(grants, i);
         const int order = strcmp(other->item.name, name);
         if (order != 0 && have_same(settings, other->settings, "url") &&
-            (has_audience(other, audience) || has_audience(other, client_id)) &&
+            (issuer_has_audience(other, audience) || issuer_has_audience(other, client_id)) &&
             share_key(json_object_get(settings, "keys"), other->keys)) {
             json_array_append_new(
                 warnings, json_sprintf("the issuer %s has the same URL, audience and keys, so ID "
@@ -87,36 +80,12 @@ json_t *issuer_warnings_of_settings(const struct grants *grants, const char *nam
 
 /* ---- Trusts ---- */
 
-/* Whether any customer of a provider can get a token with this claim. */
-static bool is_common(const struct grants_issuer *issuer, const char *name, const char *value)
-{
-    static const char *const names[] = {
-        /* Of any token */
-        "acr", "amr", "aud", "email_verified", "iss", "locale", "scope", "scp", "token_use", "typ",
-        "ver", "xms_edov",
-        /* Of CI services */
-        "base_ref", "branch", "build_branch", "deployment_tier", "environment",
-        "environment_action", "environment_protected", "event_name", "head_ref", "pipeline_slug",
-        "pipeline_source", "project_visibility", "ref", "ref_path", "ref_protected", "ref_type",
-        "repository_visibility", "run_attempt", "run_number", "runner_environment",
-        "user_access_level", "workflow"};
-    name += *name == '/';
-    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
-        if (strcmp(name, names[i]) == 0) {
-            return true;
-        }
-    }
-    return strcmp(name, "azp") == 0 && issuer != NULL && has_audience(issuer, value);
-}
-
-json_t *issuer_warnings_of_trust(const struct grants_issuer *issuer, json_t *claims)
+json_t *issuer_warnings_of_trust(json_t *claims)
 {
     json_t *warnings = json_array();
-    bool are_all_common = true;
     for (void *at = json_object_iter(claims); at != NULL; at = json_object_iter_next(claims, at)) {
         const char *name = json_object_iter_key(at);
         const char *value = json_string_value(json_object_iter_value(at));
-        are_all_common = are_all_common && is_common(issuer, name, value);
         pointer_check(warnings, name);
         if (strchr(value, '*') != NULL) {
             json_array_append_new(
@@ -131,12 +100,6 @@ json_t *issuer_warnings_of_trust(const struct grants_issuer *issuer, json_t *cla
                                                "slashes, like /realm_access/roles",
                                                name));
         }
-    }
-    if (are_all_common) {
-        json_array_append_new(
-            warnings, json_string("this trust admits anybody who can get such a token from the "
-                                  "provider, which may be all its customers: add a claim that "
-                                  "names you, such as sub, repository or groups"));
     }
     return list_or_null(warnings);
 }

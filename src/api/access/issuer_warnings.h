@@ -8,7 +8,7 @@
 /* For the valid `settings` that the issuer `name` is about to get. */
 json_t *issuer_warnings_of_settings(const struct grants *grants, const char *name,
                                     const json_t *settings);
-/* For the valid `claims` of a new trust. `issuer` may be NULL. */
-json_t *issuer_warnings_of_trust(const struct grants_issuer *issuer, json_t *claims);
+/* For the valid `claims` of a new trust. */
+json_t *issuer_warnings_of_trust(json_t *claims);
 
 #endif

@@ -17,13 +17,36 @@
 #define SESSION_MS_MIN     1000
 #define SESSION_MS_MAX     (INT64_C(30) * 24 * 3600 * 1000)
 
+#define COMMON_TRUST_TEXT                                                                          \
+    "any customer of the provider can get a token with these claims: add a claim that names you, " \
+    "such as sub, repository or groups"
+
 /* ---- Reading issuers and trusts ---- */
+
+/* Returns a copy of a trust, which says why if it matches nobody. */
+static json_t *trust_write(const struct grants_issuer *issuer, const json_t *trust)
+{
+    json_t *shown = json_deep_copy(trust);
+    if (issuer_claims_are_common(issuer, json_object_get(trust, "claims"))) {
+        json_object_set_new(shown, "disabled", json_string(COMMON_TRUST_TEXT));
+    }
+    return shown;
+}
+
+static json_t *trusts_write(const struct grants_issuer *issuer)
+{
+    json_t *trusts = json_array();
+    for (size_t i = 0; i < json_array_size(issuer->trusts); i++) {
+        json_array_append_new(trusts, trust_write(issuer, json_array_get(issuer->trusts, i)));
+    }
+    return trusts;
+}
 
 static json_t *issuer_write(const struct grants_issuer *issuer)
 {
     json_t *json = json_pack("{ss}", "name", issuer->item.name);
     if (json_object_update_new(json, grant_json_issuer(issuer->settings)) != 0 ||
-        json_object_set_new(json, "trusts", json_deep_copy(issuer->trusts)) != 0) {
+        json_object_set_new(json, "trusts", trusts_write(issuer)) != 0) {
         json_decref(json);
         return NULL;
     }
@@ -64,7 +87,7 @@ json_t *issuers_add_trusts(const struct grants *grants, json_t *role)
             const json_t *trust = json_array_get(issuer->trusts, k);
             if (json_equal(json_object_get(trust, "role"), name)) {
                 json_t *shown = json_pack("{ss}", "issuer", issuer->item.name);
-                json_object_update_new(shown, json_deep_copy(trust));
+                json_object_update_new(shown, trust_write(issuer, trust));
                 json_object_del(shown, "role");
                 json_array_append_new(trusts, shown);
             }
@@ -218,6 +241,32 @@ static bool nested_check(h2o_req_t *req, struct loop *loop, const json_t *body, 
     return true;
 }
 
+/* No response shows the settings below, so a client cannot send them again. It sends true instead,
+ * and this function puts the stored value there. They are kept only for the same provider, because
+ * the secret must reach no other. Returns false if it has sent an error response. */
+static bool hidden_settings_keep(h2o_req_t *req, struct loop *loop, const char *name,
+                                 json_t *settings)
+{
+    static const char *const members[] = {"client_secret", "authority", "keys"};
+    const struct grants_issuer *issuer = grants_issuer(loop_grants(loop), name);
+    for (size_t i = 0; i < sizeof(members) / sizeof(*members); i++) {
+        if (!json_is_true(json_object_get(settings, members[i]))) {
+            continue;
+        }
+        if (issuer == NULL || json_object_get(issuer->settings, members[i]) == NULL) {
+            return form_refuse(req, loop, "%s is not stored, so it cannot be kept", members[i]);
+        }
+        if (!issuer_claim_is(json_object_get(settings, "url"), issuer->url)) {
+            return form_refuse(
+                req, loop, "%s is not kept for another url: give it anew, or unset it", members[i]);
+        }
+        /* If the copy fails, true stays and is refused as a wrong value. */
+        json_object_set_new(settings, members[i],
+                            json_deep_copy(json_object_get(issuer->settings, members[i])));
+    }
+    return true;
+}
+
 void access_issuer_put_endpoint(const struct write_request *write)
 {
     h2o_req_t *req = write->req;
@@ -241,7 +290,8 @@ void access_issuer_put_endpoint(const struct write_request *write)
                                  "url, audience, client_id, client_secret, name_claim, scopes, "
                                  "authority, keys, longest_session_ms, audit_claims, "
                                  "accept_unverified_email, nested");
-    if (settings == NULL || !texts_check(req, loop, settings)) {
+    if (settings == NULL || !hidden_settings_keep(req, loop, form.parts[0], settings) ||
+        !texts_check(req, loop, settings)) {
         return;
     }
     const char *fault = settings_fault(settings);
@@ -341,7 +391,11 @@ static void trust_change(const struct write_request *write, enum grants_verb ver
     if (verb == GRANTS_ROLE_TRUST) {
         const struct grants_issuer *issuer =
             grants_issuer(loop_grants(loop), submission.change.issuer);
-        submission.warnings = form_keep(req, issuer_warnings_of_trust(issuer, claims));
+        if (issuer != NULL && issuer_claims_are_common(issuer, claims)) {
+            form_refuse(req, loop, COMMON_TRUST_TEXT);
+            return;
+        }
+        submission.warnings = form_keep(req, issuer_warnings_of_trust(claims));
     }
     submission.change.claims = json_text(req, loop, claims);
     if (submission.change.claims != NULL) {

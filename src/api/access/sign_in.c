@@ -88,13 +88,16 @@ static void signing_refuse(struct signing *signing, int status, const char *code
 
 static void no_trust_answer(struct signing *signing)
 {
+    static const char *const causes[] = {
+        [ISSUER_MATCH_NONE] = "",
+        [ISSUER_MATCH_COMMON] = ", because a trust that any customer could match is disabled",
+        [ISSUER_MATCH_UNVERIFIED] = ", because its e-mail address is not verified",
+        [ISSUER_MATCH_FULL] = ""};
     const struct grants_issuer *issuer =
         grants_issuer_of(loop_grants(signing->runner.loop), signing->user);
     char reason[ID_TOKEN_REASON_BYTES];
     snprintf(reason, sizeof(reason), "no trust matches the token%s. Its claims are",
-             issuer != NULL && issuer_misses_verified_email(issuer, signing->claims)
-                 ? ", because its e-mail address is not verified"
-                 : "");
+             issuer != NULL ? causes[issuer_match_closest(issuer, signing->claims)] : "");
     const char *separator = " ";
     for (void *at = json_object_iter(signing->claims); at != NULL;
          at = json_object_iter_next(signing->claims, at)) {

@@ -246,6 +246,8 @@ static const struct cli_option options[] = {
      "Record this claim of each sign-in in the audit log. May be repeated."},
     {"accept-unverified-email", 0, NULL, ITEM, "issuer",
      "Let an unverified e-mail address name a user and match a trust."},
+    {"unset", 0, "SETTING", ITEM, "issuer",
+     "Remove a setting, named as in issuer list, such as keys. May be repeated."},
     {"into", 0, "PREFIX", KIND_TEXT, OWN(import, into), "import diff",
      "The names of the file or directory lie below PREFIX."},
     {"format", 0, "FORMAT", KIND_FORMAT, AT(format), "import diff export render",

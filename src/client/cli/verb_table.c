@@ -313,11 +313,12 @@ static const char certificates_details[] =
     "                         Make NAME.pem and NAME.key for the user NAME. The client\n"
     "                         root has all rights until the cluster has an administrator.\n"
     "  certificates revoke NAME|FILE.pem\n"
-    "                         Add the certificate to the revocation list (CRL) in ca.pem.\n"
-    "                         Nodes refuse it for new connections once they have that file.\n"
+    "                         Add all certificates of NAME, or only the one in the file, to\n"
+    "                         the revocation list (CRL) in ca.pem. Once a node has that file,\n"
+    "                         it refuses them and closes their connections.\n"
     "\n"
-    "No server is asked. A certificate that was replaced stays valid until its end.\n"
-    "So if a key is lost, first revoke its certificate, and then use --renew.\n";
+    "No server is asked. A certificate that --renew replaces stays valid until its end, and is\n"
+    "kept in replaced/NAME/. If a key is lost, first revoke NAME, and then use --renew.\n";
 
 static const char user_details[] =
     "  user add NAME          Add a user. Asks for its password, unless an option says otherwise.\n"
@@ -361,12 +362,12 @@ static const char role_details[] =
     "  tierkv role add prometheus monitor\n";
 
 static const char issuer_details[] =
-    "  issuer set NAME        Add an issuer, or replace all its settings. Its trusts stay.\n"
+    "  issuer set NAME        Add an issuer, or change the named settings. All else stays.\n"
     "  issuer list            Print all issuers, with the roles that trust them.\n"
     "  issuer remove NAME     Remove an issuer and its trusts.\n"
     "\n"
-    "set needs --url, and --audience or --client-id. set and remove end the sessions of the\n"
-    "issuer's users. A token gets its roles by tierkv role trust:\n"
+    "An issuer needs --url, and --audience or --client-id. set and remove end the sessions of\n"
+    "its users. A token gets its roles by tierkv role trust:\n"
     "\n"
     "  tierkv issuer set ci --url https://ci.example --audience tierkv\n"
     "  tierkv role trust shop-ci --issuer ci --claim sub=repo:acme/shop:ref:refs/heads/main\n"

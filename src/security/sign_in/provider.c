@@ -59,16 +59,6 @@ const char *provider_endpoint(const struct provider *provider, const char *name)
     return url != NULL && text_begins(url, strlen(url), "https://") ? url : NULL;
 }
 
-void provider_warn_of_mix_up(struct provider *provider, const char *neighbour)
-{
-    if (provider->has_warned_of_mix_up) {
-        return;
-    }
-    provider->has_warned_of_mix_up = true;
-    log_warning("an identity provider sends no iss with its codes, so another one could steal them",
-                LOG_TEXT("issuer", provider->name), LOG_TEXT("other_issuer", neighbour));
-}
-
 /* ---- A refresh ---- */
 
 static void refresh_succeed(struct provider *provider, uint64_t now_ms)

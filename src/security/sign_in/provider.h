@@ -26,7 +26,6 @@ struct provider {
     char failure[ID_TOKEN_REASON_BYTES]; /* Why the last refresh failed; empty if it did not */
     struct fetch *fetch;                 /* The request of a running refresh, or NULL */
     bool fetches_keys;
-    bool has_warned_of_mix_up;
     /* When the provider was last used, and when a refresh last succeeded, last ended, and was last
      * started for an unknown key. */
     uint64_t used_ms, refreshed_ms, ended_ms, missed_ms;
@@ -58,8 +57,6 @@ enum provider_state provider_prepare(struct providers *providers, struct provide
 bool provider_miss_key(struct providers *providers, struct provider *provider, uint64_t now_ms);
 /* Returns an HTTPS URL of the discovery document, such as "token_endpoint", or NULL. */
 const char *provider_endpoint(const struct provider *provider, const char *name);
-/* Logs, once, that the provider does not name itself in its replies although it has a neighbour. */
-void provider_warn_of_mix_up(struct provider *provider, const char *neighbour);
 
 /* Continues the refreshes whose request is done. Call it after fetch_advance(). */
 void providers_advance(struct providers *providers, uint64_t now_ms);

@@ -15,7 +15,7 @@ static const struct grants_issuer *neighbour_find(const struct sign_in *sign_in)
     return NULL;
 }
 
-bool redeem_check_origin(struct provider *provider, const struct sign_in *sign_in,
+bool redeem_check_origin(const struct provider *provider, const struct sign_in *sign_in,
                          char ret_reason[static ID_TOKEN_REASON_BYTES])
 {
     const char *iss = sign_in->input.iss;
@@ -27,17 +27,21 @@ bool redeem_check_origin(struct provider *provider, const struct sign_in *sign_i
         return true;
     }
     const struct grants_issuer *neighbour = neighbour_find(sign_in);
+    if (neighbour != NULL) {
+        return id_token_refuse(
+            ret_reason,
+            "the code comes without iss, so it may be from the issuer %s: "
+            "remove the client id of one of the two, or connect both through one broker",
+            neighbour->item.name);
+    }
     /* A client need not pass iss on while there is no second provider to mix up. */
-    if (iss == NULL && neighbour == NULL) {
+    if (iss == NULL) {
         return true;
     }
     if (json_is_true(json_object_get(provider->discovery,
                                      "authorization_response_iss_parameter_supported"))) {
         return id_token_refuse(ret_reason, "the code comes without iss, although this provider "
                                            "adds that parameter to each of its replies");
-    }
-    if (neighbour != NULL) {
-        provider_warn_of_mix_up(provider, neighbour->item.name);
     }
     return true;
 }

@@ -8,7 +8,7 @@
 /* Checks that the code comes from the provider that is about to get it (RFC 9207). Otherwise one
  * provider could send a browser on to another, receive that one's code, and sign in with it: the
  * *mix-up attack*. Returns false with a reason if the code must not be sent. */
-bool redeem_check_origin(struct provider *provider, const struct sign_in *sign_in,
+bool redeem_check_origin(const struct provider *provider, const struct sign_in *sign_in,
                          char ret_reason[static ID_TOKEN_REASON_BYTES]);
 /* Starts the request to the provider's token endpoint, which must exist. The issuer must have a
  * client id. Returns NULL if memory runs out. */

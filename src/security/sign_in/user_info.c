@@ -4,17 +4,23 @@
 #define USER_INFO_MS_MAX 5000 /* A person waits, and may get in without the response */
 #define FAILED           "cannot get UserInfo: "
 
-static bool user_info_lacks(const json_t *claims, const char *name, bool may_be_nested)
+/* Whether a claim is missing, or is an e-mail address of which the token does not say whether it is
+ * verified. Some providers say that only in UserInfo. */
+static bool user_info_lacks(const struct grants_issuer *issuer, const json_t *claims,
+                            const char *name, bool may_be_nested)
 {
-    return name != NULL && issuer_claim_find(claims, name, may_be_nested) == NULL;
+    const json_t *claim = issuer_claim_find(claims, name, may_be_nested);
+    return claim == NULL || (issuer_claim_is_unverified(issuer, claims, claim) &&
+                             json_object_get(claims, "email_verified") == NULL);
 }
 
-static bool user_info_lacks_for_trust(const json_t *claims, const json_t *trust)
+static bool user_info_lacks_for_trust(const struct grants_issuer *issuer, const json_t *claims,
+                                      const json_t *trust)
 {
     json_t *wanted = json_object_get(trust, "claims");
     const bool is_nested = json_is_true(json_object_get(trust, "nested"));
     for (void *at = json_object_iter(wanted); at != NULL; at = json_object_iter_next(wanted, at)) {
-        if (user_info_lacks(claims, json_object_iter_key(at), is_nested)) {
+        if (user_info_lacks(issuer, claims, json_object_iter_key(at), is_nested)) {
             return true;
         }
     }
@@ -23,7 +29,8 @@ static bool user_info_lacks_for_trust(const json_t *claims, const json_t *trust)
 
 bool user_info_lacks_name(const struct grants_issuer *issuer, const json_t *claims)
 {
-    return user_info_lacks(claims, issuer->name_claim, issuer->is_name_nested);
+    return issuer->name_claim != NULL &&
+           user_info_lacks(issuer, claims, issuer->name_claim, issuer->is_name_nested);
 }
 
 bool user_info_is_needed(const struct provider *provider, const struct grants_issuer *issuer,
@@ -33,13 +40,13 @@ bool user_info_is_needed(const struct provider *provider, const struct grants_is
         return false;
     }
     for (size_t i = 0; i < json_array_size(issuer->trusts); i++) {
-        if (user_info_lacks_for_trust(claims, json_array_get(issuer->trusts, i))) {
+        if (user_info_lacks_for_trust(issuer, claims, json_array_get(issuer->trusts, i))) {
             return true;
         }
     }
     for (size_t i = 0; i < json_array_size(issuer->audit_claims); i++) {
         const char *name = json_string_value(json_array_get(issuer->audit_claims, i));
-        if (user_info_lacks(claims, name, true)) {
+        if (issuer_claim_find(claims, name, true) == NULL) {
             return true;
         }
     }
@@ -98,10 +105,12 @@ bool user_info_merge(const struct fetch *fetch, json_t *claims,
     if (!json_equal(json_object_get(claims, "sub"), json_object_get(offered, "sub"))) {
         return id_token_refuse(ret_reason, FAILED "its subject (sub) is not that of the token");
     }
-    /* An address and its email_verified are a pair: neither may join the half of another pair. */
+    /* An address and its proofs belong together: neither may join the other half of another pair. */
     if (user_info_differs(claims, offered, "email") ||
-        user_info_differs(claims, offered, "email_verified")) {
+        user_info_differs(claims, offered, "email_verified") ||
+        user_info_differs(claims, offered, "xms_edov")) {
         json_object_del(offered, "email");
+        json_object_del(offered, "xms_edov");
         json_object_del(offered, "email_verified");
     }
     /* jansson's own merge would not report a claim for which it had no memory. */

@@ -117,36 +117,86 @@ bool issuer_claim_is_unverified(const struct grants_issuer *issuer, const json_t
     /* Entra ID has no email_verified. It says whether the owner of the domain is verified. */
     const json_t *domain = json_object_get(claims, "xms_edov");
     const json_t *address = json_object_get(claims, "email_verified");
-    return (address != NULL && !says_yes(address)) || issuer_claim_is(domain, "false") ||
-           issuer_claim_is(domain, "0");
+    if (address == NULL) {
+        return !says_yes(domain) && !issuer_claim_is(domain, "1");
+    }
+    return !says_yes(address) || issuer_claim_is(domain, "false") || issuer_claim_is(domain, "0");
 }
 
-bool issuer_trust_matches(const struct grants_issuer *issuer, const json_t *trust,
-                          const json_t *claims)
+bool issuer_has_audience(const struct grants_issuer *issuer, const char *audience)
 {
-    json_t *wanted = json_object_get(trust, "claims");
-    const bool is_nested = json_is_true(json_object_get(trust, "nested"));
+    return audience != NULL &&
+           (issuer_claim_is(json_object_get(issuer->settings, "audience"), audience) ||
+            issuer_claim_is(json_object_get(issuer->settings, "client_id"), audience));
+}
+
+/* Whether any customer of a provider can get a token with this claim. */
+static bool is_common(const struct grants_issuer *issuer, const char *name, const char *value)
+{
+    static const char *const names[] = {
+        /* Of any token */
+        "acr", "amr", "aud", "email_verified", "iss", "locale", "scope", "scp", "token_use", "typ",
+        "ver", "xms_edov",
+        /* Of CI services */
+        "base_ref", "branch", "build_branch", "deployment_tier", "environment",
+        "environment_action", "environment_protected", "event_name", "head_ref", "pipeline_slug",
+        "pipeline_source", "project_visibility", "ref", "ref_path", "ref_protected", "ref_type",
+        "repository_visibility", "run_attempt", "run_number", "runner_environment",
+        "user_access_level", "workflow"};
+    name += *name == '/';
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+        if (strcmp(name, names[i]) == 0) {
+            return true;
+        }
+    }
+    return strcmp(name, "azp") == 0 && issuer_has_audience(issuer, value);
+}
+
+bool issuer_claims_are_common(const struct grants_issuer *issuer, json_t *wanted)
+{
     for (void *at = json_object_iter(wanted); at != NULL; at = json_object_iter_next(wanted, at)) {
-        const json_t *claim = issuer_claim_find(claims, json_object_iter_key(at), is_nested);
-        if (!issuer_claim_is(claim, json_string_value(json_object_iter_value(at))) ||
-            issuer_claim_is_unverified(issuer, claims, claim)) {
+        if (!is_common(issuer, json_object_iter_key(at),
+                       json_string_value(json_object_iter_value(at)))) {
             return false;
         }
     }
     return true;
 }
 
-bool issuer_misses_verified_email(const struct grants_issuer *issuer, const json_t *claims)
+static enum issuer_match trust_match(const struct grants_issuer *issuer, const json_t *trust,
+                                     const json_t *claims)
 {
-    static const struct grants_issuer accepting = {.accept_unverified_email = true};
-    for (size_t i = 0; i < json_array_size(issuer->trusts); i++) {
-        const json_t *trust = json_array_get(issuer->trusts, i);
-        if (issuer_trust_matches(&accepting, trust, claims) &&
-            !issuer_trust_matches(issuer, trust, claims)) {
-            return true;
+    json_t *wanted = json_object_get(trust, "claims");
+    const bool is_nested = json_is_true(json_object_get(trust, "nested"));
+    bool is_unverified = false;
+    for (void *at = json_object_iter(wanted); at != NULL; at = json_object_iter_next(wanted, at)) {
+        const json_t *claim = issuer_claim_find(claims, json_object_iter_key(at), is_nested);
+        if (!issuer_claim_is(claim, json_string_value(json_object_iter_value(at)))) {
+            return ISSUER_MATCH_NONE;
         }
+        is_unverified |= issuer_claim_is_unverified(issuer, claims, claim);
     }
-    return false;
+    if (is_unverified) {
+        return ISSUER_MATCH_UNVERIFIED;
+    }
+    return issuer_claims_are_common(issuer, wanted) ? ISSUER_MATCH_COMMON : ISSUER_MATCH_FULL;
+}
+
+bool issuer_trust_matches(const struct grants_issuer *issuer, const json_t *trust,
+                          const json_t *claims)
+{
+    return trust_match(issuer, trust, claims) == ISSUER_MATCH_FULL;
+}
+
+enum issuer_match issuer_match_closest(const struct grants_issuer *issuer, const json_t *claims)
+{
+    enum issuer_match closest = ISSUER_MATCH_NONE;
+    for (size_t i = 0; i < json_array_size(issuer->trusts); i++) {
+        const enum issuer_match match =
+            trust_match(issuer, json_array_get(issuer->trusts, i), claims);
+        closest = match > closest ? match : closest;
+    }
+    return closest;
 }
 
 /* Inserts a role at its place, unless it is there. Returns false if the list is full. */

@@ -50,6 +50,14 @@ struct issuer_roles {
     const char *names[GRANTS_USER_ROLES_MAX];
 };
 
+/* How close a token comes to a trust, from far to near. */
+enum issuer_match {
+    ISSUER_MATCH_NONE,
+    ISSUER_MATCH_COMMON,     /* It has the claims, but any customer of the provider can have them */
+    ISSUER_MATCH_UNVERIFIED, /* It has the claims, but its e-mail address is not verified */
+    ISSUER_MATCH_FULL,
+};
+
 static inline const struct grants_issuer *grants_issuer_at(const struct grants *grants, size_t i)
 {
     return (const struct grants_issuer *)grants->issuers.items[i];
@@ -71,14 +79,19 @@ bool issuer_claim_is(const json_t *claim, const char *text);
  * begins with a slash as a JSON Pointer through objects. The result is borrowed, or NULL. */
 json_t *issuer_claim_find(const json_t *claims, const char *name, bool may_be_nested);
 /* Whether `claim` is the e-mail address among `claims`, and must decide nothing because the
- * provider has not verified it. */
+ * provider does not say that it is verified. */
 bool issuer_claim_is_unverified(const struct grants_issuer *issuer, const json_t *claims,
                                 const json_t *claim);
+/* Whether `audience`, which may be NULL, is the issuer's audience or client id. */
+bool issuer_has_audience(const struct grants_issuer *issuer, const char *audience);
+/* Whether any customer of a provider can get a token with all the claims that a trust has `wanted`.
+ * Such a trust matches nobody. */
+bool issuer_claims_are_common(const struct grants_issuer *issuer, json_t *wanted);
 /* Whether `claims` match one of the issuer's trusts, which is `trust`. */
 bool issuer_trust_matches(const struct grants_issuer *issuer, const json_t *trust,
                           const json_t *claims);
-/* Whether `claims` miss a trust only because their e-mail address is not verified. */
-bool issuer_misses_verified_email(const struct grants_issuer *issuer, const json_t *claims);
+/* Returns how close `claims` come to the nearest of the issuer's trusts. */
+enum issuer_match issuer_match_closest(const struct grants_issuer *issuer, const json_t *claims);
 /* Collects the roles of all trusts that `claims` match. Returns false if they are too many for one
  * user. */
 bool issuer_roles_find(const struct grants *grants, const struct grants_issuer *issuer,

@@ -144,7 +144,7 @@ TEST(an_administrator_adds_issuers_and_trusts)
     expect("root issuer remove corp", 1, "no such issuer");
 }
 
-TEST(options_are_listed_and_a_wide_trust_gets_a_warning)
+TEST(options_are_listed_and_kept_and_a_wide_trust_is_refused)
 {
     expect("root issuer set more --url u --audience a --keys keys.json --longest-session 90m "
            "--audit-claim actor --audit-claim /a/b --accept-unverified-email && root issuer list",
@@ -154,10 +154,19 @@ TEST(options_are_listed_and_a_wide_trust_gets_a_warning)
            "  longest-session 90m\n"
            "  accept-unverified-email yes\n");
     expect("root role trust shop --issuer more --claim /a~2=b", 0, "no valid JSON Pointer");
-    expect("root issuer set more --url u --audience a --keys keys.json --name-claim /a~", 0,
-           "no valid JSON Pointer");
-    expect("root role trust shop --issuer more --claim aud=a && root issuer remove more", 0,
-           "tierkv: warning: this trust admits anybody");
+    expect("root issuer set more --name-claim /a~", 0, "no valid JSON Pointer");
+    expect("root issuer set more --unset accept-unverified-email --unset name-claim && root issuer "
+           "list",
+           0,
+           "  audience       a\n"
+           "  audit-claim    actor\n"
+           "  audit-claim    /a/b\n"
+           "  longest-session 90m\n"
+           "  keys           1 stored\n");
+    expect("root issuer set more --unset key", 2, "as issuer list prints it");
+    expect("root issuer set more --audience b --unset audience", 2, "named twice");
+    expect("! root role trust shop --issuer more --claim aud=a && root issuer remove more", 0,
+           "any customer");
     expect("issue --longest-session 31d", 2, "from 1s to 30d");
 }
 
@@ -262,7 +271,7 @@ TEST(a_host_goes_on_beyond_the_longest_session)
     expect("root put shop/port after-the-end", 0, "");
     WAIT_UNTIL(file_has("pod.yaml", "after-the-end"));
     stop(pod);
-    expect("root put shop/port 1 && issue --keys keys.json", 0, "");
+    expect("root put shop/port 1 && issue --unset longest-session", 0, "");
 }
 
 TEST(a_wait_for_a_lock_fails_without_a_new_id_token)
@@ -372,7 +381,7 @@ TEST(a_host_keeps_its_cache_until_no_trust_matches)
     WAIT_UNTIL(file_has("web.env", "31"));
 
     /* The node must now fetch the keys, and nothing listens at the issuer's address. */
-    expect("issue && root put shop/port 32", 0, "");
+    expect("issue --unset keys && root put shop/port 32", 0, "");
     WAIT_UNTIL(file_has("web.log", "provider_unavailable"));
     host = restart_from_cache(host, "provider_unavailable");
     expect("issue --keys keys.json", 0, "");

@@ -89,7 +89,8 @@ TEST(an_unverified_address_decides_nothing)
 {
     static const char *const marks[] = {"'email_verified':false",   "'email_verified':'false'",
                                         "'email_verified':'False'", "'email_verified':0",
-                                        "'email_verified':null",    "'xms_edov':false"};
+                                        "'email_verified':null",    "'xms_edov':false",
+                                        "'no_proof':true"};
     expect(ROOT, "POST /roles/boss/trust {'issuer':'corp','claims':{'email':'b@x'}}", 200, "");
     expect(ROOT, "POST /roles/boss/trust {'issuer':'corp','claims':{'/email':'b@x'}}", 200, "");
     for (size_t i = 0; i < sizeof(marks) / sizeof(*marks); i++) {
@@ -112,6 +113,7 @@ TEST(a_verified_address_has_several_spellings)
     corp_set("'audience':'kv','name_claim':'email'");
     claims_expect("{" VALID ",'email':'a@x','email_verified':'TRUE'}", 200, "");
     claims_expect("{" VALID ",'email':'a@x','email_verified':1}", 200, "");
+    claims_expect("{" VALID ",'email':'a@x','xms_edov':true}", 200, "");
 }
 
 /* Signs claims that jansson may be unable to parse. */
@@ -182,10 +184,25 @@ TEST(the_audit_trail_says_who_it_was)
     assert_int_equal(cluster_logged(cluster, 0, "unlisted"), 0);
 }
 
-TEST(a_trust_that_admits_everybody_or_nobody_gets_a_warning)
+TEST(a_trust_that_any_customer_could_match_admits_nobody)
 {
-    expect(ROOT, "POST /roles/boss/trust {'issuer':'corp','claims':{'aud':'x','ref':'main'}}", 200,
-           "~all its customers");
+    corp_set("'audience':'kv'");
+    expect(ROOT, "POST /roles/boss/trust {'issuer':'corp','claims':{'aud':'x','/ref':'main'}}", 400,
+           "~any customer");
+
+    /* This trust is stored, and loses its worth when its client becomes the audience. */
+    const char *token = "{'iss':'https://corp.test','aud':['kv','job'],'sub':'4','azp':'job'}";
+    expect(ROOT, "POST /roles/boss/trust {'issuer':'corp','claims':{'azp':'job'}}", 200, "");
+    claims_expect(token, 200, "");
+    corp_set("'audience':'job'");
+    claims_expect(token, 403, "~is disabled");
+    expect(ROOT, "GET /roles/boss", 200, "~'disabled':'any customer");
+    expect(ROOT, "GET /issuers/corp", 200, "~'disabled':'any customer");
+    expect(ROOT, "POST /roles/boss/distrust {'issuer':'corp','claims':{'azp':'job'}}", 200, "");
+}
+
+TEST(a_trust_that_admits_nobody_gets_a_warning)
+{
     expect(ROOT, "POST /roles/boss/trust {'issuer':'corp','claims':{'sub':'repo:acme/*'}}", 200,
            "~no wildcard");
     expect(ROOT, "POST /roles/boss/trust {'issuer':'corp','claims':{'realm_access.roles':'a'}}",

@@ -23,6 +23,10 @@
 #define REPLY_LOGIN                                                                                \
     "POST /login {'issuer':'corp','code':'good','code_verifier':'v',"                              \
     "'redirect_uri':'https://a/?b','nonce':'n','iss':%s}"
+/* Sets the issuer corp with its stored secret and CA. Takes two parts of the URL, and more JSON. */
+#define KEEPING_PUT                                                                                \
+    "PUT /issuers/corp {'url':'%s%s','client_id':'kv','name_claim':'email',"                       \
+    "'client_secret':true,'authority':true%s}"
 
 static struct cluster *cluster;
 static struct rights rights;
@@ -164,7 +168,9 @@ static void issuer_set(const char *authority)
 static char *token_of(const struct signing_key *key)
 {
     return id_token_mint(
-        key, 300, "{'iss':'%s','aud':'kv','email':'a@b','groups':'ops','nonce':'n'}", provider.url);
+        key, 300,
+        "{'iss':'%s','aud':'kv','email':'a@b','email_verified':true,'groups':'ops','nonce':'n'}",
+        provider.url);
 }
 
 static void login_expect(const struct signing_key *key, long status, const char *wanted)
@@ -265,13 +271,26 @@ TEST(the_node_redeems_a_code)
     free(token);
 }
 
+TEST(hidden_settings_are_kept_only_for_the_same_provider)
+{
+    issuer_set("ca");
+    expect(ROOT, KEEPING_PUT, 400, "~another url", provider.url, "/other", "");
+    expect(ROOT, KEEPING_PUT, 400, "~keys is not stored", provider.url, "", ",\"keys\":true");
+    expect(ROOT, KEEPING_PUT, 200, "", provider.url, "", "");
+    char *token = token_of(first_key);
+    provider.id_token = token;
+    expect(PUBLIC, CODE_LOGIN, 200, "", "good", "n");
+    free(token);
+}
+
 TEST(a_code_without_a_trust_ends_the_persons_sessions)
 {
     char session[256];
     char *member = token_of(first_key);
-    char *leaver = id_token_mint(first_key, 300,
-                                 "{'iss':'%s','aud':'kv','email':'a@b','groups':[],'nonce':'n'}",
-                                 provider.url);
+    char *leaver = id_token_mint(
+        first_key, 300,
+        "{'iss':'%s','aud':'kv','email':'a@b','email_verified':true,'groups':[],'nonce':'n'}",
+        provider.url);
     provider.id_token = member;
     expect(PUBLIC, CODE_LOGIN, 200, "", "good", "n");
     snprintf(session, sizeof(session), "%s", answered_text("token"));
@@ -302,11 +321,14 @@ TEST(a_code_goes_only_to_the_provider_that_its_reply_names)
     expect(PUBLIC, CODE_LOGIN, 401, "~without iss", "good", "n");
     assert_int_equal(provider.n_codes, 2);
 
-    /* A provider that announces no iss keeps working. */
+    /* A provider that announces no iss works only while it is the only one. */
     issuer_set("ca");
-    expect(PUBLIC, CODE_LOGIN, 200, "", "good", "n");
-    expect(PUBLIC, REPLY_LOGIN, 200, "", "null");
+    expect(PUBLIC, CODE_LOGIN, 401, "~the issuer other", "good", "n");
+    expect(PUBLIC, REPLY_LOGIN, 401, "~the issuer other", "null");
     expect(PUBLIC, REPLY_LOGIN, 401, "~another provider", "\"https://other.test\"");
+    assert_int_equal(provider.n_codes, 0);
+    expect(ROOT, "PUT /issuers/other {'url':'%s/other','audience':'kv'}", 200, "", provider.url);
+    expect(PUBLIC, REPLY_LOGIN, 200, "", "null");
     expect(ROOT, "DELETE /issuers/other", 200, "");
     free(token);
 }
@@ -331,14 +353,16 @@ static void claims_expect(const char *claims, const char *user_info, long status
 TEST(user_info_adds_missing_claims_and_overrides_none)
 {
     issuer_set("ca");
-    const char *user_info = "{'sub':'1','email':'info@b','groups':['ops']}";
-    claims_expect("'email':'a@b','groups':'ops'", user_info, 200, "{'user':'corp:a@b'}");
+    const char *user_info = "{'sub':'1','email':'info@b','email_verified':true,'groups':['ops']}";
+    claims_expect("'email':'a@b','email_verified':true,'groups':'ops'", user_info, 200,
+                  "{'user':'corp:a@b'}");
     assert_int_equal(provider.n_user_infos, 0);
     claims_expect("'name':'Ann'", user_info, 200, "{'user':'corp:info@b'}");
-    claims_expect("'email':'a@b'", user_info, 200, "{'user':'corp:a@b'}");
+    claims_expect("'email':'a@b','email_verified':true", user_info, 200, "{'user':'corp:a@b'}");
     claims_expect("'groups':'guests'", user_info, 403, "~no_trust");
-    claims_expect("'email':'a@b'", "{'sub':'2','groups':'ops'}", 503, "~subject");
-    claims_expect("'email':'a@b'", "{'groups':'ops'}", 503, "~subject");
+    claims_expect("'email':'a@b','email_verified':true", "{'sub':'2','groups':'ops'}", 503,
+                  "~subject");
+    claims_expect("'email':'a@b','email_verified':true", "{'groups':'ops'}", 503, "~subject");
 }
 
 TEST(email_verified_stays_with_its_address)
@@ -347,17 +371,24 @@ TEST(email_verified_stays_with_its_address)
     const char *unverified = "{'sub':'1','email':'info@b','email_verified':false,'groups':'ops'}";
     claims_expect("'name':'Ann'", unverified, 401, "~email_verified");
     claims_expect("'email_verified':true", unverified, 401, "~lacks the claim");
-    claims_expect("'email':'a@b'", unverified, 200, "{'user':'corp:a@b'}");
+    claims_expect("'email':'a@b','email_verified':true", unverified, 200, "{'user':'corp:a@b'}");
+
+    /* UserInfo may prove the token's address, but not by the proof of another. */
+    const char *bare = "'email':'a@b','groups':'ops'";
+    claims_expect(bare, "{'sub':'1','email':'a@b','email_verified':true}", 200, "");
+    claims_expect(bare, "{'sub':'1','email':'info@b','email_verified':true}", 401, "~not verified");
+    claims_expect(bare, "{'sub':'1','email':'info@b','xms_edov':true}", 401, "~not verified");
 }
 
 TEST(a_failing_user_info_shuts_out_only_those_who_need_it)
 {
     issuer_set("ca");
     expect(ROOT, "POST /roles/root/trust {'issuer':'corp','claims':{'team':'a'}}", 200, "");
-    claims_expect("'email':'a@b','groups':'ops'", "<html>", 200, "{'user':'corp:a@b'}");
+    claims_expect("'email':'a@b','email_verified':true,'groups':'ops'", "<html>", 200,
+                  "{'user':'corp:a@b'}");
     assert_int_equal(provider.n_user_infos, 1);
     char *session = strdup(answered_text("token"));
-    claims_expect("'email':'a@b'", "<html>", 503, "~cannot get UserInfo");
+    claims_expect("'email':'a@b','email_verified':true", "<html>", 503, "~cannot get UserInfo");
     claims_expect("'groups':'ops'", "<html>", 503, "~cannot get UserInfo");
     expect(AT(rights.address, .token = session), "GET /whoami", 200, "");
     free(session);
@@ -369,11 +400,12 @@ TEST(a_failing_user_info_ends_no_session_with_more_roles)
     issuer_set("ca");
     expect(ROOT, "PUT /roles/team {'grants':[]}", 200, "");
     expect(ROOT, "POST /roles/team/trust {'issuer':'corp','claims':{'team':'a'}}", 200, "");
-    claims_expect("'email':'a@b','groups':'ops'", "{'sub':'1','team':'a'}", 200, "");
+    claims_expect("'email':'a@b','email_verified':true,'groups':'ops'", "{'sub':'1','team':'a'}",
+                  200, "");
     char *session = strdup(answered_text("token"));
-    claims_expect("'email':'a@b','groups':'ops'", "<html>", 200, "");
+    claims_expect("'email':'a@b','email_verified':true,'groups':'ops'", "<html>", 200, "");
     expect(AT(rights.address, .token = session), "GET /whoami", 200, "{'roles':['root','team']}");
-    claims_expect("'email':'a@b','groups':'ops'", "{'sub':'1'}", 200, "");
+    claims_expect("'email':'a@b','email_verified':true,'groups':'ops'", "{'sub':'1'}", 200, "");
     expect(AT(rights.address, .token = session), "GET /whoami", 401, "");
     free(session);
     expect(ROOT, "DELETE /roles/team", 200, "");
@@ -383,10 +415,12 @@ TEST(an_access_token_goes_out_only_by_https_and_as_one_header)
 {
     issuer_set("ca");
     provider.access_token = "access\\r\\nMore: 1";
-    claims_expect("'email':'a@b'", "{'sub':'1','groups':'ops'}", 503, "~access_token");
+    claims_expect("'email':'a@b','email_verified':true", "{'sub':'1','groups':'ops'}", 503,
+                  "~access_token");
     issuer_set("ca");
     provider.user_info_scheme = "http";
-    claims_expect("'email':'a@b'", "{'sub':'1','groups':'ops'}", 503, "~https://");
+    claims_expect("'email':'a@b','email_verified':true", "{'sub':'1','groups':'ops'}", 503,
+                  "~https://");
 }
 
 static _Atomic long login_status; /* Of the sign-in of login_run(); 0 while it waits */

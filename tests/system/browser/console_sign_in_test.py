@@ -127,7 +127,7 @@ class SignInTest(ConsoleCase):
         earlier, earlier_tab = self.copy_session_token(), self.browser.session
         self.assertEqual(self.api("GET", "/whoami", token=earlier)["roles"], ["shop-dev"])
         self.assertEqual(self.entry.request("GET", "/key/bank/limit", token=earlier)[0], 403)
-        self.provider.set_person("ann", email="ann@example.com", groups=["bank"])
+        self.provider.set_person("ann", email="ann@example.com", email_verified=True, groups=["bank"])
         self.new_tab()
         self.sign_in("ann", "keys/bank/limit")
         self.see("100", ".editor")
@@ -154,7 +154,7 @@ class SignInTest(ConsoleCase):
         self.answer(MARKUP, "Deny")
         self.see(f"The provider refused the sign-in: access_denied: {MARKUP} said no", STATUS)
         self.assert_address("keys/shop/")
-        self.provider.set_person("bob", email="bob@example.com", groups=["guests"])
+        self.provider.set_person("bob", email="bob@example.com", email_verified=True, groups=["guests"])
         self.sign_in("bob")
         self.see("No trust matches", STATUS)
         self.see("groups", STATUS)
@@ -239,7 +239,7 @@ class SignInTest(ConsoleCase):
     def test_names_and_claims_stay_text_and_such_a_user_gets_no_password_or_token(self) -> None:
         name = f"corp:{MARKUP}"
         self.api("POST", "/roles/shop-dev/trust", {"issuer": "corp", "claims": {"groups": MARKUP}})
-        self.provider.set_person("eve", email=MARKUP, groups=[MARKUP])
+        self.provider.set_person("eve", email=MARKUP, email_verified=True, groups=[MARKUP])
         self.sign_in("eve", "changes/shop/")
         self.see(name, ".bar .user")
         self.api("PUT", "/key/shop/by-eve", b"1", token=self.copy_session_token())

@@ -111,10 +111,11 @@ class Recipes:
             self.mock.rotate_key()
 
     def follow_all(self) -> None:
-        """The roles shop-dev and shop-ci must exist."""
+        """The roles shop-dev and shop-ci, and the issuer corp, must exist."""
         self.stage.write("client-secret", CLIENT_SECRET + "\n")
         self.shell.type(f"TENANT={TENANT} CLIENT={CLIENT}\ntierkv role add shop-host")
+        # The mock sends no iss with its codes, so the console can have only one provider at a time.
+        self.node.api("DELETE", "/issuers/corp")
         for recipe in self.keycloak, self.entra, self.okta, self.google, self.github, self.gitlab, self.eks:
             recipe()
-        warning = "sends no iss with its codes"
-        expect("warnings of a mix-up", sum(warning in line for line in self.stage.log(self.node.name)), 4)
+            self.node.api("DELETE", f"/issuers/{self.issuer}")

@@ -43,7 +43,7 @@ def follow_page(stage: Stage, shell: Shell, node: Node, tierkv: str) -> None:
 
     stage.write("client-secret", CLIENT_SECRET + "\n")
     shell.type(add_corp)
-    corp.set_person("ann", email="ann@example.com", groups=["staff", "shop"])
+    corp.set_person("ann", email="ann@example.com", email_verified=True, groups=["staff", "shop"])
     stage.write("ann.token", session_token(node, corp, "ann") + "\n")
     shell.type(work_as_ann)
 

@@ -64,6 +64,11 @@ void access_claims_print(const json_t *trust)
         putchar('=');
         cli_print_line(json_string_value(value), json_string_length(value), SIZE_MAX);
     }
+    const char *cause = json_string_value(json_object_get(trust, "disabled"));
+    if (cause != NULL) {
+        fputs("  # disabled: ", stdout);
+        cli_print_line(cause, strlen(cause), SIZE_MAX);
+    }
     putchar('\n');
 }
 

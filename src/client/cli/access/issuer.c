@@ -13,16 +13,26 @@
 /* The largest file of --keys or --authority that is read. The server has its own limits. */
 #define FILE_BYTES_MAX ((size_t)1 << 20)
 
-/* The settings that are plain strings: each command-line option with its JSON member. */
+/* Each setting's name on the command line, and its JSON member. The first TEXTS_N are plain
+ * strings. */
 static const struct {
     const char *option, *member;
-} texts[] = {
-    {"url", "url"},
-    {"audience", "audience"},
-    {"client-id", "client_id"},
-    {"name-claim", "name_claim"},
+    bool is_hidden; /* The server shows only whether it is set. True in a request keeps it */
+} settings[] = {
+    {.option = "url", .member = "url"},
+    {.option = "audience", .member = "audience"},
+    {.option = "client-id", .member = "client_id"},
+    {.option = "name-claim", .member = "name_claim"},
+    {.option = "scope", .member = "scopes"},
+    {.option = "audit-claim", .member = "audit_claims"},
+    {.option = "longest-session", .member = "longest_session_ms"},
+    {.option = "accept-unverified-email", .member = "accept_unverified_email"},
+    {.option = "client-secret", .member = "client_secret", .is_hidden = true},
+    {.option = "authority", .member = "authority", .is_hidden = true},
+    {.option = "keys", .member = "keys", .is_hidden = true},
 };
-#define TEXTS_N (sizeof(texts) / sizeof(texts[0]))
+#define SETTINGS_N (sizeof(settings) / sizeof(settings[0]))
+#define TEXTS_N    4
 
 /* ---- Printing issuers ---- */
 
@@ -65,7 +75,7 @@ static void issuer_print(const json_t *issuer)
     cli_print_line(name, strlen(name), SIZE_MAX);
     putchar('\n');
     for (size_t i = 0; i < TEXTS_N; i++) {
-        setting_print(texts[i].option, row_text(issuer, texts[i].member));
+        setting_print(settings[i].option, row_text(issuer, settings[i].member));
     }
     list_print("scope", json_object_get(issuer, "scopes"));
     list_print("audit-claim", json_object_get(issuer, "audit_claims"));
@@ -105,16 +115,9 @@ static int issuer_list(struct cli *cli, char **arguments)
 
 static int texts_set(const struct cli *cli, json_t *body)
 {
-    if (cli_item(cli, "url") == NULL) {
-        return cli_usage_error("issuer set needs --url, the claim iss of the provider's tokens",
-                               "");
-    }
-    if (cli_item(cli, "audience") == NULL && cli_item(cli, "client-id") == NULL) {
-        return cli_usage_error("issuer set needs --audience or --client-id", "");
-    }
     for (size_t i = 0; i < TEXTS_N; i++) {
-        const char *text = cli_item(cli, texts[i].option);
-        if (text != NULL && access_text_set(body, texts[i].member, text) != CLI_OK) {
+        const char *text = cli_item(cli, settings[i].option);
+        if (text != NULL && access_text_set(body, settings[i].member, text) != CLI_OK) {
             return CLI_USAGE;
         }
     }
@@ -251,23 +254,106 @@ static int secret_set(const struct cli *cli, json_t *body)
     return code;
 }
 
+/* Sets each member that --unset names to null. */
+static int unset_mark(const struct cli *cli, json_t *body)
+{
+    for (size_t i = 0; i < cli->n_items; i++) {
+        const struct cli_item *item = &cli->items[i];
+        if (strcmp(item->option, "unset") != 0) {
+            continue;
+        }
+        size_t k = 0;
+        while (k < SETTINGS_N && strcmp(settings[k].option, item->text) != 0) {
+            k++;
+        }
+        if (k == SETTINGS_N) {
+            return cli_usage_error("--unset takes a setting as issuer list prints it, not ",
+                                   item->text);
+        }
+        if (json_object_get(body, settings[k].member) != NULL) {
+            return cli_usage_error("this setting is named twice: ", item->text);
+        }
+        if (json_object_set_new(body, settings[k].member, json_null()) != 0) {
+            return cli_no_memory();
+        }
+    }
+    return CLI_OK;
+}
+
+/* Adds the settings of `stored` that the body does not name, and removes those that are unset.
+ * `stored` is NULL for a new issuer. */
+static int unnamed_keep(const json_t *stored, json_t *body)
+{
+    for (size_t i = 0; i < SETTINGS_N; i++) {
+        const char *member = settings[i].member;
+        const json_t *named = json_object_get(body, member);
+        json_t *kept = json_object_get(stored, member);
+        if (settings[i].is_hidden) {
+            kept = json_is_true(kept) || row_number(stored, member) > 0 ? json_true() : NULL;
+        }
+        if (json_is_null(named)) {
+            json_object_del(body, member);
+        } else if (named == NULL && kept != NULL && json_object_set(body, member, kept) != 0) {
+            return cli_no_memory();
+        }
+    }
+    return CLI_OK;
+}
+
+static int stored_merge(struct cli *cli, const char *name, json_t *body)
+{
+    json_t *answer = NULL;
+    int code = access_ask(cli, (struct access_request){.kind = "issuers"}, &answer);
+    if (code != CLI_OK) {
+        return code;
+    }
+    const json_t *issuers = json_object_get(answer, "issuers");
+    size_t i = 0;
+    while (i < json_array_size(issuers) &&
+           strcmp(row_text(json_array_get(issuers, i), "name"), name) != 0) {
+        i++;
+    }
+    code = unnamed_keep(json_array_get(issuers, i), body);
+    json_decref(answer);
+    return code;
+}
+
+static int body_fill(struct cli *cli, const char *name, json_t *body)
+{
+    static int (*const steps[])(const struct cli *, json_t *) = {
+        texts_set,  scopes_set,    audit_claims_set, longest_session_set, unverified_email_set,
+        secret_set, authority_set, keys_set,         unset_mark};
+    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+        const int code = steps[i](cli, body);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    const int code = stored_merge(cli, name, body);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (json_object_get(body, "url") == NULL) {
+        return cli_usage_error("an issuer needs --url, the claim iss of the provider's tokens", "");
+    }
+    if (json_object_get(body, "audience") == NULL && json_object_get(body, "client_id") == NULL) {
+        return cli_usage_error("an issuer needs --audience or --client-id", "");
+    }
+    return CLI_OK;
+}
+
 /* ---- Actions that change an issuer ---- */
 
 static int issuer_set(struct cli *cli, char **arguments)
 {
-    static int (*const steps[])(const struct cli *, json_t *) = {
-        texts_set,  scopes_set,    audit_claims_set, longest_session_set, unverified_email_set,
-        secret_set, authority_set, keys_set};
     json_t *body = json_object();
     if (body == NULL) {
         return cli_no_memory();
     }
-    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
-        const int code = steps[i](cli, body);
-        if (code != CLI_OK) {
-            json_decref(body);
-            return code;
-        }
+    const int code = body_fill(cli, arguments[0], body);
+    if (code != CLI_OK) {
+        json_decref(body);
+        return code;
     }
     return access_change(
         cli, (struct access_request){
@@ -285,9 +371,10 @@ int cli_run_issuer(struct cli *cli, char **arguments, int n)
 {
     static const struct access_action actions[] = {
         {"set",
-         "NAME --url URL [--audience TEXT] [--client-id ID] [--client-secret-stdin] "
+         "NAME [--url URL] [--audience TEXT] [--client-id ID] [--client-secret-stdin] "
          "[--name-claim CLAIM] [--scope SCOPE]... [--authority FILE] [--keys FILE] "
-         "[--longest-session TIME] [--audit-claim CLAIM]... [--accept-unverified-email]",
+         "[--longest-session TIME] [--audit-claim CLAIM]... [--accept-unverified-email] "
+         "[--unset SETTING]...",
          1, 1, true, issuer_set},
         {"list", "", 0, 0, false, issuer_list},
         {"remove", "NAME", 1, 1, true, issuer_remove},

@@ -9,7 +9,7 @@ import {checkboxes, nameField, none, pathOf, remove, save, tags} from './rights.
 
 /**
  * @typedef {{allow: string[]} & Record<string, unknown>} Grant
- * @typedef {{issuer: string, claims: Record<string, string>}} Trust
+ * @typedef {{issuer: string, claims: Record<string, string>, disabled?: string}} Trust
  * @typedef {{name: string, allow: string[], grants: Grant[], trusts?: Trust[]}} Role
  */
 
@@ -34,8 +34,9 @@ function describe(grant) {
 }
 
 /** @param {Trust} trust */
-const describeTrust = ({issuer, claims}) => h('div.trust.muted.small', null, 'trusts ', visible(issuer), ' with',
-  Object.entries(claims).map(([name, value]) => [' ', h('code', null, visible(`${name}=${value}`))]));
+const describeTrust = ({issuer, claims, disabled}) => h('div.trust.muted.small', null, 'trusts ', visible(issuer), ' with',
+  Object.entries(claims).map(([name, value]) => [' ', h('code', null, visible(`${name}=${value}`))]),
+  disabled && [' ', h('b', null, 'Disabled:'), ` ${disabled}`]);
 
 /**
  * Returns the form for one grant. An `input` drops line breaks, so its text is used only once the user types.
