@@ -1,6 +1,8 @@
 /* Two clusters of one origin: both sides report it, and a cluster that finds its successor serves nobody. */
 #include "lib/cluster.h"
 #include "lib/expect.h"
+#include "lib/grpc.h"
+#include "lib/port.h"
 #include "lib/process.h"
 #include "lib/temp_folder.h"
 #include "lib/wait.h"
@@ -96,12 +98,24 @@ TEST_WITH(a_replaced_cluster_serves_nobody_until_it_removes_the_forced_member, N
     cluster_node_flag(cluster, 2, "--force-new-cluster");
     cluster_node_run(cluster, 2);
     cluster_node_stop(cluster, 2);
+    char etcd_address[32];
+    snprintf(etcd_address, sizeof(etcd_address), "127.0.0.1:%u", port_free());
+    cluster_node_flag(cluster, 0, textf("--etcd-listen=%s", etcd_address));
     cluster_node_run(cluster, 0);
     cluster_node_run(cluster, 1);
+    static const char watch_of_a[] = "\x0a\x03\x0a\x01\x61";
+    const char *created;
+    size_t created_bytes;
+    struct grpc_client *client = grpc_client_open(etcd_address);
+    struct grpc_client_call *watch = grpc_client_begin(client, "/etcdserverpb.Watch/Watch", NULL);
+    grpc_client_send(watch, watch_of_a, strlen(watch_of_a), false);
+    assert_true(grpc_client_next(watch, &created, &created_bytes));
 
-    /* The watch ends when the successor appears, which keeps `join` and is not stopped by it. */
+    /* The watches end when the successor appears, which keeps `join` and is not stopped by it. */
     cluster_node_start(cluster, 2);
     expect(NODE(cluster, 1, .timeout_ms = WAIT_MS_MAX), "GET /watch?prefix=&wait=5m", 503, "");
+    assert_non_null(strstr(grpc_client_wait(watch).message, "no leader"));
+    grpc_client_close(client);
     expect_replaced(cluster, 0);
     expect_replaced(cluster, 1);
     expect(NODE(cluster, 2), "PUT /key/a\n\n1", 200, "");
