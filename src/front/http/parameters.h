@@ -16,6 +16,11 @@ enum parameter_kind {
 
 #define PARAMETERS_STRUCT_BYTES 512 /* Size limit of the struct that is filled */
 
+struct parameter_text {
+    size_t n;
+    const char *bytes; /* Points into the buffer `room` of parameters_parse_texts() */
+};
+
 struct parameter {
     const char *name;
     enum parameter_kind kind;

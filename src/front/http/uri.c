@@ -97,7 +97,7 @@ bool uri_history_query_parse(const char *text, size_t n, struct uri_query *ret_q
 /* Checks that no parameter of a key's read leaves another one without effect. */
 static bool key_query_check(const struct uri_query *query, char error_text[URI_ERROR_BYTES])
 {
-    const bool has_pointer = query->pointer.bytes != NULL;
+    const bool has_pointer = query->pointer != NULL;
 
     if (query->raw + query->meta + has_pointer > 1) {
         return refuse("raw, meta and pointer each choose the form of the response: send only one",
@@ -112,6 +112,10 @@ static bool key_query_check(const struct uri_query *query, char error_text[URI_E
 bool uri_key_query_parse(const char *text, size_t n, char *room, struct uri_query *ret_query,
                          char error_text[URI_ERROR_BYTES])
 {
+    struct values {
+        struct uri_query query; /* Must be the first field */
+        struct parameter_text pointer;
+    } values = {.query.wait_ms = WAIT_MS};
     static const struct parameter list[] = {
         USUAL,
         {"after", PARAMETER_NUMBER, MEMBER(after), 0, UINT64_MAX - 1, "a revision"},
@@ -121,26 +125,28 @@ bool uri_key_query_parse(const char *text, size_t n, char *room, struct uri_quer
         {.name = "meta", .kind = PARAMETER_FLAG, .at = MEMBER(meta)},
         {.name = "peek", .kind = PARAMETER_FLAG, .at = MEMBER(peek)},
         {"revision", PARAMETER_NUMBER, MEMBER(revision), 1, UINT64_MAX - 1, "a revision"},
-        {"pointer", PARAMETER_TEXT, MEMBER(pointer), 0, POINTER_BYTES_MAX, NULL},
+        {"pointer", PARAMETER_TEXT, offsetof(struct values, pointer), 0, POINTER_BYTES_MAX, NULL},
     };
     static const struct parameter_list parameters = {
         "level, max_stale, raw, meta, pointer, revision, after, wait and peek", list,
         sizeof(list) / sizeof(list[0])};
-    struct uri_query query = {.wait_ms = WAIT_MS};
+    struct uri_query *query = &values.query;
     uint64_t given;
 
-    if (!parameters_parse_texts(&parameters, text, n, room, &query, sizeof(query), &given,
+    if (!parameters_parse_texts(&parameters, text, n, room, &values, sizeof(values), &given,
                                 error_text)) {
         return false;
     }
-    if ((given & GIVEN_MAX_STALE) != 0 && !uri_staleness_bound(&query, error_text)) {
+    if ((given & GIVEN_MAX_STALE) != 0 && !uri_staleness_bound(query, error_text)) {
         return false;
     }
-    query.has_after = (given & GIVEN_AFTER) != 0;
-    query.waits = (given & (GIVEN_AFTER | GIVEN_WAIT)) != 0;
-    if (!key_query_check(&query, error_text)) {
+    query->pointer = values.pointer.bytes;
+    query->pointer_len = values.pointer.n;
+    query->has_after = (given & GIVEN_AFTER) != 0;
+    query->waits = (given & (GIVEN_AFTER | GIVEN_WAIT)) != 0;
+    if (!key_query_check(query, error_text)) {
         return false;
     }
-    *ret_query = query;
+    *ret_query = *query;
     return true;
 }

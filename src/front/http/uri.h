@@ -9,12 +9,6 @@
 
 enum uri_level { URI_LEVEL_DEFAULT, URI_LEVEL_CONSISTENT, URI_LEVEL_STALE };
 
-/* The value of a query parameter: any bytes, without a final NUL. */
-struct parameter_text {
-    size_t n;
-    const char *bytes;
-};
-
 struct uri_query {
     enum uri_level level;
     bool raw;
@@ -33,8 +27,9 @@ struct uri_query {
     bool waits; /* A long poll: the query has `after` or `wait` */
     bool has_after;
     uint64_t after, wait_ms;
-    uint64_t revision;             /* The revision to read at; 0 means the current state */
-    struct parameter_text pointer; /* A JSON Pointer. `bytes` is NULL if there is none */
+    uint64_t revision;   /* The revision to read at; 0 means the current state */
+    const char *pointer; /* A JSON Pointer, without a final NUL; or NULL */
+    size_t pointer_len;
 };
 
 #define URI_LIMIT_MAX 1000
