@@ -487,6 +487,36 @@ TEST(a_reset_gives_no_revision_that_was_lost)
     node_free(node);
 }
 
+static int lease_found(void *context, const struct state_lease *lease)
+{
+    (void)context, (void)lease;
+    return 1;
+}
+
+/* A log of release 0.8 must be replayed as that release has applied it. */
+TEST(a_reset_ends_leases_only_from_its_cluster_version_on)
+{
+    for (unsigned n = CLUSTER_VERSION_OF_NEW_BEGINNING - 1; n <= CLUSTER_VERSION_OF_NEW_BEGINNING;
+         n++) {
+        struct node *node = node_new();
+        struct blob version = {0}, lease = {0}, reset = {0};
+        unsigned char id[COMMAND_ID_BYTES];
+        const struct command_op op = {
+            .type = COMMAND_OP_PUT, .key = id, .key_len = sizeof(id), .flags = 60000};
+        command_id_encode(5, id);
+        lease.size = command_size(COMMAND_LEASE_SET, &op, 1);
+        lease.bytes = malloc(lease.size);
+        command_encode(COMMAND_LEASE_SET, &op, 1, 1, lease.bytes);
+        version.bytes = command_cluster_version(n, 1, &version.size);
+        reset.bytes = command_cluster_reset(43, 1, 0, 1, &reset.size);
+        struct blob commands[] = {cluster_init(42), member_set(1, "h:1"), version, lease, reset};
+        apply(node, commands, 5, NULL);
+        assert_int_equal(state_leases(node->state, lease_found, NULL),
+                         n < CLUSTER_VERSION_OF_NEW_BEGINNING);
+        node_free(node);
+    }
+}
+
 TEST(user_keys_and_bookkeeping_do_not_meet)
 {
     struct node *node = node_new();
