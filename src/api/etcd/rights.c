@@ -157,10 +157,13 @@ h2o_iovec_t etcd_token_of(h2o_req_t *req)
 
 static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
 {
+    /* Probes of /health name each alarm that they ignore. */
+    static const char *const repeatable[] = {"exclude", NULL};
+
     (void)route;
     /* The clients of etcd rely on calls that outlast their token. */
     caller_outlast_token(loop, &http_caller_of(req)->caller);
-    if (query_is_unambiguous(req, loop, NULL) && query_lacks_dry_run(req, loop)) {
+    if (query_is_unambiguous(req, loop, repeatable) && query_lacks_dry_run(req, loop)) {
         etcd_endpoint(req, loop, path.base, path.len);
     }
 }
