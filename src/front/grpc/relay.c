@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -277,6 +278,16 @@ static void field_write(struct grpc_stream *stream, h2o_iovec_t name, h2o_iovec_
     grpc_stream_count(stream);
 }
 
+/* Whether this header is a Host that repeats :authority. Any other Host is relayed beside the one
+ * that :authority becomes, so the HTTP/1.1 server refuses the request. */
+static bool repeats_authority(const struct session_request_head *head, h2o_iovec_t name,
+                              h2o_iovec_t value)
+{
+    return h2o_memis(name.base, name.len, H2O_STRLIT("host")) && value.len > 0 &&
+           value.len == strlen(head->authority) &&
+           strncasecmp(value.base, head->authority, value.len) == 0;
+}
+
 void relay_field_add(struct grpc_stream *stream, h2o_iovec_t name, h2o_iovec_t value)
 {
     struct session_request_head *head = &stream->session->head;
@@ -286,12 +297,12 @@ void relay_field_add(struct grpc_stream *stream, h2o_iovec_t name, h2o_iovec_t v
         head->is_malformed |= head->has_length || head->length == SIZE_MAX;
         head->has_length = true;
     }
-    /* Forward the header unless it is a hop-by-hop header, a Host that :authority replaces, or a
+    /* Forward the header unless it is a hop-by-hop header, a Host that repeats :authority, or a
      * cookie. This server reads cookies only when it opens a WebSocket, which a relayed request
      * cannot do. An HTTP/2 client may also send each cookie as a header of its own, which could
      * exceed the HTTP/1.1 server's limit on the number of headers. */
     if (!is_hop_by_hop(name) && !h2o_memis(name.base, name.len, H2O_STRLIT("cookie")) &&
-        (head->authority[0] == '\0' || !h2o_memis(name.base, name.len, H2O_STRLIT("host")))) {
+        !repeats_authority(head, name, value)) {
         field_write(stream, name, value);
     }
 }

@@ -468,7 +468,9 @@ SERVER_TEST(calls_and_plain_requests_share_a_connection)
     } cases[] = {
         {"PUT", "/key/a", NULL, NULL, 200},
         {"PUT", "/key/a", "content-length", "4", 200},
+        {"PUT", "/key/a", "host", "TEST", 200}, /* The client's :authority is "test" */
         {"PUT", "/nothing", NULL, NULL, 404},
+        {"PUT", "/key/b", "host", "other", 400},
         {"PUT", "/key/b", "content-length", "3", 400},
         {"PUT", "/key/b", "content-length", "5", 400},
         {"PUT", "/key/b", "content-length", "four", 400},
