@@ -325,7 +325,7 @@ bool key_decode(h2o_req_t *req, struct loop *loop, const char *path, size_t path
 
     if (key_len < 1 || key_len > TIERS_LONG_KEY_BYTES_MAX) {
         respond_error(req, loop, 400, "invalid_key",
-                      key_len < 0    ? "the key has a malformed percent escape"
+                      key_len < 0    ? "the key has a malformed percent escape: send % as %25"
                       : key_len == 0 ? "the key is empty"
                                      : "the key is longer than 2048 bytes",
                       RESPOND_OUTCOME_NOT_APPLIED);

@@ -179,7 +179,8 @@ struct parsing {
 
 static bool malformed(char error_text[URI_ERROR_BYTES])
 {
-    snprintf(error_text, URI_ERROR_BYTES, "the query has a malformed percent escape or a NUL");
+    snprintf(error_text, URI_ERROR_BYTES,
+             "the query has a malformed percent escape or a NUL: send %% as %%25");
     return false;
 }
 

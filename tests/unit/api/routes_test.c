@@ -190,7 +190,7 @@ SERVER_TEST(the_other_apis_take_one_value_of_a_parameter_or_field)
     static const char *const requests[][4] = {
         {"PUT", "/v1/kv/a?cas=0&c%61s=7", "1", "given twice"},
         {"GET", "/v1/kv/a?dc=dc1&dc=dc2", NULL, "given twice"},
-        {"PUT", "/v1/kv/a?release=%zz", "1", "escape"},
+        {"PUT", "/v1/kv/a?release=%zz", "1", "send % as %25"},
         {"PUT", "/v1/session/create", "{\"TTL\":\"1h\",\"TTL\":\"2h\"}", "duplicate"},
         {"PUT", "/v1/session/create", "{\"TTL\":\"1h\",\"ttl\":\"2h\"}", "given twice"},
         {"PUT", "/v1/txn", "[{\"KV\":{\"Verb\":\"get\",\"Key\":\"a\",\"key\":\"b\"}}]",
@@ -212,6 +212,7 @@ SERVER_TEST(the_other_apis_take_one_value_of_a_parameter_or_field)
     for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++) {
         expect_refused(f, requests[i][0], requests[i][1], requests[i][2], requests[i][3]);
     }
+    expect_status(f, "GET", "/health?exclude=NOSPACE&exclude=CORRUPT", NULL, 200);
     expect_status(f, "PUT", "/v1/kv/a?dc=dc1&dc=dc1&tag=a&tag=b", "1", 200);
     expect_status(f, "PUT", "/v1/session/create", "{\"TTL\":\"1h\",\"ttl\":\"1h\"}", 200);
     expect_status(f, "PUT", "/v1/txn", "[{\"KV\":{\"Verb\":\"get\",\"Key\":\"a\"},\"Node\":null}]",

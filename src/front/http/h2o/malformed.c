@@ -3,6 +3,7 @@
 #include "front/http/h2o/malformed.h"
 
 #include <string.h>
+#include <strings.h>
 
 #define TLS_HANDSHAKE 0x16
 
@@ -14,9 +15,11 @@
 #define HEADER_TOO_LARGE(message)                                                                  \
     ANSWER("431 Request Header Fields Too Large", "header_too_large", message)
 
-/* Counts the header lines: all lines between the request line and the first empty line. */
-static size_t field_lines_count(const char *head, const char *end)
+/* Counts the header lines that begin with `start`, in any case. Header lines are those between the
+ * request line and the first empty line. */
+static size_t field_lines_count(const char *head, const char *end, const char *start)
 {
+    const size_t start_len = strlen(start);
     size_t fields = 0;
 
     for (const char *line = memchr(head, '\n', (size_t)(end - head)); line != NULL;
@@ -24,13 +27,13 @@ static size_t field_lines_count(const char *head, const char *end)
         if (++line == end || *line == '\r' || *line == '\n') {
             break;
         }
-        fields++;
+        fields += (size_t)(end - line) >= start_len && strncasecmp(line, start, start_len) == 0;
     }
     return fields;
 }
 
-/* Chooses the 400 response by examining the request line. If the line has the correct form, METHOD
- * TARGET HTTP/1.1, the response blames a header. */
+/* Chooses the 400 response for a faulty request line. Returns NULL if the line has the correct
+ * form, METHOD TARGET HTTP/1.1. */
 static const char *line_answer(const char *line, size_t n)
 {
     const char *target = memchr(line, ' ', n), *end = line + n, *version = NULL;
@@ -45,7 +48,22 @@ static const char *line_answer(const char *line, size_t n)
     if (memchr(target, ' ', (size_t)(version - target)) != NULL) {
         return BAD_REQUEST("the path has blanks: send them as %20");
     }
-    return BAD_REQUEST("a header field of the request is malformed, or Host is missing or doubled");
+    return NULL;
+}
+
+/* Chooses the 400 response that blames a header. */
+static const char *fields_answer(const char *head, const char *end)
+{
+    const size_t hosts = field_lines_count(head, end, "host:");
+
+    if (hosts > 1) {
+        return BAD_REQUEST("the header Host is given twice: send one");
+    }
+    if (hosts == 0) {
+        /* The parser may have stopped at a malformed header before Host arrived. */
+        return BAD_REQUEST("the header Host is missing, or another header is malformed");
+    }
+    return BAD_REQUEST("a header field of the request is malformed");
 }
 
 const char *malformed_answer(const char *head, size_t n, size_t bytes_max, size_t fields_max)
@@ -66,10 +84,14 @@ const char *malformed_answer(const char *head, size_t n, size_t bytes_max, size_
     if (n >= bytes_max) {
         return HEADER_TOO_LARGE("the header fields of the request are too large");
     }
-    if (field_lines_count(head, end) > fields_max) {
+    if (field_lines_count(head, end, "") > fields_max) {
         return HEADER_TOO_LARGE("the request has too many header fields");
     }
-    return line_answer(head, (size_t)((line_end != NULL ? line_end : end) - head));
+    const char *answer = line_answer(head, (size_t)((line_end != NULL ? line_end : end) - head));
+    if (answer != NULL) {
+        return answer;
+    }
+    return fields_answer(head, end);
 }
 
 const char *malformed_answer_not_tls(void)

@@ -32,8 +32,11 @@ TEST(the_usual_causes_are_named)
         {"GET /key/a\r\n", "400 ", "METHOD PATH HTTP/1.1"},
         {"hello\r\n", "400 ", "METHOD PATH HTTP/1.1"},
         {"GET / HTTP/3\r\n", "400 ", "METHOD PATH HTTP/1.1"},
-        {"GET / HTTP/1.1\r\na b: 1\r\n\r\n", "400 ", "a header field"},
-        {"GET / HTTP/1.1\r\n a: 1\r\n\r\na:\r\nb:\r\nc:\r\nd:\r\n", "400 ", "a header field"},
+        {"GET / HTTP/1.1\r\nHost: a\r\na b: 1\r\n\r\n", "400 ", "a header field"},
+        {"GET / HTTP/1.1\r\nHost: a\r\nhost: b\r\n\r\n", "400 ", "Host is given twice"},
+        {"GET / HTTP/1.1\r\nHostname: a\r\n\r\nHost: a", "400 ", "Host is missing"},
+        {"GET / HTTP/1.1\r\na b: 1\r\nHo", "400 ", "is malformed"},
+        {"GET / HTTP/1.1\r\n a: 1\r\n\r\na:\r\nb:\r\nc:\r\nd:\r\n", "400 ", "is malformed"},
         {" ", "400 ", "METHOD"},
         {"", "400 ", "METHOD"},
     };
