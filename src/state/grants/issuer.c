@@ -137,12 +137,18 @@ static bool is_common(const struct grants_issuer *issuer, const char *name, cons
         /* Of any token */
         "acr", "amr", "aud", "email_verified", "iss", "locale", "scope", "scp", "token_use", "typ",
         "ver", "xms_edov",
-        /* Of CI services */
-        "base_ref", "branch", "build_branch", "deployment_tier", "environment",
-        "environment_action", "environment_protected", "event_name", "head_ref", "pipeline_slug",
+        /* Of GitHub Actions and GitLab CI. A fork has the same commits, and runners are shared. */
+        "base_ref", "ci_config_sha", "deployment_tier", "environment", "environment_action",
+        "environment_protected", "event_name", "head_ref", "job_source", "job_workflow_sha",
         "pipeline_source", "project_visibility", "ref", "ref_path", "ref_protected", "ref_type",
-        "repository_visibility", "run_attempt", "run_number", "runner_environment",
-        "user_access_level", "workflow"};
+        "repository_visibility", "run_attempt", "run_number", "runner_environment", "runner_id",
+        "sha", "user_access_level", "workflow", "workflow_sha",
+        /* Of Buildkite, Bitbucket, CircleCI and other CI services */
+        "branch", "branchName", "build_branch", "build_commit", "build_number", "build_source",
+        "build_tag", "oidc.circleci.com/ssh-rerun", "oidc.circleci.com/vcs-ref", "pipeline_slug",
+        "step_key",
+        /* Of HCP Terraform, where these names are unique only within an organization */
+        "terraform_project_name", "terraform_run_phase", "terraform_workspace_name"};
     name += *name == '/';
     for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
         if (strcmp(name, names[i]) == 0) {

@@ -189,6 +189,10 @@ TEST(a_trust_that_any_customer_could_match_admits_nobody)
     corp_set("'audience':'kv'");
     expect(ROOT, "POST /roles/boss/trust {'issuer':'corp','claims':{'aud':'x','/ref':'main'}}", 400,
            "~any customer");
+    expect(ROOT,
+           "POST /roles/boss/trust {'issuer':'corp','claims':{'sha':'1','branchName':'main',"
+           "'oidc.circleci.com/vcs-ref':'main','terraform_workspace_name':'production'}}",
+           400, "~any customer");
 
     /* This trust is stored, and loses its worth when its client becomes the audience. */
     const char *token = "{'iss':'https://corp.test','aud':['kv','job'],'sub':'4','azp':'job'}";
