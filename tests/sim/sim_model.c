@@ -28,6 +28,7 @@ struct sim_model {
     uint64_t revision;
     bool taken; /* By the present command */
     uint64_t cluster_version;
+    uint64_t unix_ahead_ms; /* Unix time minus the cluster's clock, modulo 2^64 */
     struct member {
         uint64_t id, row; /* Hash of its text; 0: removed */
     } members[MEMBERS_MAX];
@@ -292,6 +293,19 @@ static bool range_holds(const struct sim_model *model, const struct command_op *
     return holds;
 }
 
+/* Whether the operation depends on a key whose TTL has ended. The key must be deleted first. */
+static bool meets_expired_key(const struct sim_model *model, const struct command_op *op,
+                              uint64_t unix_ms)
+{
+    if (model->cluster_version < CLUSTER_VERSION_OF_FINAL_ENDS ||
+        (op->type != COMMAND_OP_GUARD && op->type != COMMAND_OP_LOCK &&
+         op->type != COMMAND_OP_UNLOCK && op->type != COMMAND_OP_DELETE)) {
+        return false;
+    }
+    const uint64_t expires_ms = sim_model_find(model, op->key, op->key_len).meta.expires_ms;
+    return expires_ms != 0 && expires_ms <= unix_ms - model->unix_ahead_ms;
+}
+
 /* What the operation says to the state before the transaction. */
 static int op_check(struct sim_model *model, const struct command_op *op, uint64_t *ret_present)
 {
@@ -415,6 +429,10 @@ static void txn_apply(struct sim_model *model, struct command_view command)
             return;
         }
         result.has_id = result.has_id || op.type == COMMAND_OP_REQUEST;
+        if (meets_expired_key(model, &op, command.time_ms)) {
+            model->n_requests -= result.has_id; /* The leader proposes the transaction again */
+            return;
+        }
         serial = op.type == COMMAND_OP_AUTHOR ? serial_of(&op) : serial;
         result.refused_at = (uint32_t)i;
         result.status = op_check(model, &op, &result.present);
@@ -564,6 +582,9 @@ static void command_apply(struct sim_model *model, struct command_view *command)
         sim_fail("command %d comes before the cluster has its version", command->type);
     } else if (command->type > COMMAND_WRITE && command->type < COMMAND_CLUSTER_VERSION) {
         members_apply(model, command);
+    } else if (command->type == COMMAND_CLOCK) {
+        command_view_next(command, &op);
+        model->unix_ahead_ms = command->time_ms - op.flags;
     } else if (command->type == COMMAND_TXN) {
         txn_apply(model, *command);
     } else if (command->type == COMMAND_RULE || command->type == COMMAND_ERASE) {
