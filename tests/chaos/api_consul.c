@@ -28,8 +28,9 @@ static bool keys_get(struct client *client, const struct query *query, const cha
     const json_t *entry;
     size_t i, n;
 
+    const char *level = store_level(client, query);
     snprintf(path, sizeof(path), "/v1/kv/%s?%s%s%s", query->key,
-             query->is_stale ? "stale" : "consistent", query->is_prefix ? "&recurse" : "", more);
+             strcmp(level, "default") != 0 ? level : "", query->is_prefix ? "&recurse" : "", more);
     const long status = client_request(client, &(struct request){.path = path});
     if (status != 200 && status != 404) {
         return false;

@@ -66,7 +66,7 @@ static bool read_keys(struct client *client, const struct query *query, struct r
     }
     snprintf(path, sizeof(path),
              query->is_prefix ? "/key?prefix=%s&level=%s%s" : "/key/%s?raw&level=%s%s", query->key,
-             query->is_stale ? "stale" : "consistent", past);
+             store_level(client, query), past);
     const long status = ask(client, (struct request){.path = path});
     if (status == 410 && query->revision > 0 && !query->is_prefix) {
         refusal_judge(client, query);
@@ -117,8 +117,7 @@ bool api_native_glance(struct client *client, const char *key, struct entry *ret
     struct reading reading = {.witness = store_witness(client, "a read that may be old")};
     char path[PATH_BYTES];
 
-    snprintf(path, sizeof(path), "/key/%s?raw&level=%s", key,
-             client_one_in(client, 2) ? "stale" : "default");
+    snprintf(path, sizeof(path), "/key/%s?raw&level=stale", key);
     if (client_request(client, &(struct request){.path = path, .stays = true}) != 200) {
         return false;
     }

@@ -10,7 +10,7 @@ void api_native_versions(struct client *client, const char *key, bool is_stale);
 /* Reads the keys by one transaction. Returns whether there was an answer. */
 bool api_native_get_all(struct client *client, const char *const keys[], size_t n,
                         struct reading *ret_reading);
-/* Reads what the client's node itself has, at the level stale or default. Returns whether it has the key. */
+/* Reads what the client's node itself has, at the level stale. Returns whether it has the key. */
 bool api_native_glance(struct client *client, const char *key, struct entry *ret_entry);
 
 #endif

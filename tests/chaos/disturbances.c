@@ -371,7 +371,7 @@ static void leader_rejected(struct blow *blow)
         report_note("n%zu rejects all connections", leader);
         links_reject(leader, LINKS_ALL, LINKS_INCOMING | LINKS_OUTGOING);
         connections_reset(leader, LINKS_ALL);
-    } else { /* The worst: the leader keeps its lease */
+    } else { /* The worst: the leader notices nothing */
         report_note("the others reject n%zu, which sees no reset", leader);
         report_count(SECTION_JUDGED, "reset connections", links_shun(leader));
     }

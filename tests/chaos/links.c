@@ -174,7 +174,7 @@ uint64_t links_reset(size_t host, size_t other)
         run(RESET_FORMAT " | wc -l", hosts_name(host), addresses_of(other), PEER_PORT, PEER_PORT));
 }
 
-/* All hosts act at the same time, so that the leader's lease has most of its time left afterwards. */
+/* All hosts act at the same time, so that the leader does not notice before it is replaced. */
 uint64_t links_shun(size_t host)
 {
     const char *address = hosts_address(host);

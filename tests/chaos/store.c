@@ -56,6 +56,14 @@ void reading_add(struct reading *reading, const char *key, uint64_t revision, co
     reading->n++;
 }
 
+const char *store_level(struct client *client, const struct query *query)
+{
+    if (query->is_stale) {
+        return "stale";
+    }
+    return client_one_in(client, 2) ? "default" : "consistent";
+}
+
 bool store_read(struct client *client, const struct query *query, struct reading *ret_reading)
 {
     const char *what = query->revision > 0 ? "a read of the past"

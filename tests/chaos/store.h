@@ -109,6 +109,8 @@ void store_forget(void);
 /* The rest is for the APIs. */
 
 struct witness store_witness(const struct client *client, const char *what);
+/* The read level for a query. `default` and `consistent` reads must both be linearizable. */
+const char *store_level(struct client *client, const struct query *query);
 /* After an error that tells nothing else. */
 enum outcome store_failure(const struct client *client);
 /* Set the reading's revision first. */

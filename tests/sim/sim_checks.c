@@ -18,7 +18,7 @@
  * majority. Those were on their way for up to 120 ms. They may have waited for a late turn (150 ms)
  * and for a heartbeat (50 ms).
  */
-#define LEASE_MS_MAX(world) ((world)->election_ms + 400)
+#define TRUST_MS_MAX(world) ((world)->election_ms + 400)
 
 struct sim_checks *sim_checks_new(struct sim_world *world)
 {
@@ -397,7 +397,24 @@ static void leader_check(struct sim_checks *checks, const struct sim_node *node,
     }
 }
 
-void sim_checks_lease(const struct sim_checks *checks, const struct sim_node *node)
+/* A client may know of any entry that any node has applied. */
+static void lease_check(const struct sim_checks *checks, const struct sim_node *node)
+{
+    const struct sim_world *world = checks->world;
+    struct tiers_position position;
+
+    if (!sim_node_has_lease(node) || world->now_ms < world->promises_broken_until_ms) {
+        return;
+    }
+    tiers_position_applied(node->tiers, &position);
+    if (position.index < checks->committed) {
+        sim_fail(
+            "%s would answer default reads as of index %llu, but another node has applied %llu",
+            node->name, (unsigned long long)position.index, (unsigned long long)checks->committed);
+    }
+}
+
+static void trust_check(const struct sim_checks *checks, const struct sim_node *node)
 {
     struct tiers_position position;
 
@@ -408,16 +425,22 @@ void sim_checks_lease(const struct sim_checks *checks, const struct sim_node *no
     tiers_position_applied(node->tiers, &position);
     for (raft_index i = position.index + 1; i <= checks->committed; i++) {
         uint64_t age_ms = checks->world->now_ms - checks->entries[i].committed_ms;
-        if (age_ms <= LEASE_MS_MAX(checks->world)) {
+        if (age_ms <= TRUST_MS_MAX(checks->world)) {
             return;
         }
         if (checks->entries[i].term > term) {
-            sim_fail("%s would answer default reads as the leader of term %llu, but lacks index "
+            sim_fail("%s still counts as the leader of term %llu, but lacks index "
                      "%llu, which was committed in term %llu, %llu ms ago",
                      node->name, (unsigned long long)term, (unsigned long long)i,
                      (unsigned long long)checks->entries[i].term, (unsigned long long)age_ms);
         }
     }
+}
+
+void sim_checks_leadership(const struct sim_checks *checks, const struct sim_node *node)
+{
+    lease_check(checks, node);
+    trust_check(checks, node);
 }
 
 static void state_changed(void *context)

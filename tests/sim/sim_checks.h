@@ -65,8 +65,9 @@ void sim_checks_refused(struct sim_checks *checks, uint64_t value);
 /* Reads the key on a node. The value must be the one at the node's applied index. */
 uint64_t sim_checks_read(struct sim_checks *checks, const struct sim_node *node, size_t key);
 
-/* Call this in each step for each node: checks whether it may answer default reads. */
-void sim_checks_lease(const struct sim_checks *checks, const struct sim_node *node);
+/* Call this in each step for each node: checks whether it may answer default reads, and for how
+ * long it counts as the leader. */
+void sim_checks_leadership(const struct sim_checks *checks, const struct sim_node *node);
 
 /* Adds an operation to the history of a key (lib/history.h). */
 void sim_checks_history(struct sim_checks *checks, size_t key, const struct history_op *op);

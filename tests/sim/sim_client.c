@@ -221,7 +221,9 @@ static void read_here(struct sim_client *client)
     if (client->request == REQUEST_DEFAULT && node->paused_until_ms > all->world->now_ms) {
         sim_count(SIM_COUNT_READS_OF_HUNG);
     }
-    if (client->request == REQUEST_CONSISTENT) {
+    if (client->request == REQUEST_CONSISTENT ||
+        (client->request == REQUEST_DEFAULT &&
+         all->world->now_ms >= all->world->promises_broken_until_ms)) {
         note(client, value, ++all->moment);
     }
     request_end(client);
@@ -291,7 +293,7 @@ static enum request request_choose(struct random *random)
 
     return of_100 < 30   ? REQUEST_PUT
            : of_100 < 33 ? REQUEST_DELETE
-           : of_100 < 70 ? REQUEST_CONSISTENT
+           : of_100 < 60 ? REQUEST_CONSISTENT
            : of_100 < 80 ? REQUEST_DEFAULT
            : of_100 < 88 ? REQUEST_STALE
                          : REQUEST_LARGE;
@@ -361,9 +363,6 @@ static void request_begin(struct sim_client *client)
     }
     client->acknowledged = false;
     client->forward = random_below(&all->random, 2) == 0;
-    if (client->forward && client->request == REQUEST_DEFAULT) {
-        client->request = REQUEST_CONSISTENT; /* As the server does */
-    }
     client->waits = true;
     client->began = ++all->moment;
     client->due_ms = world->now_ms + PATIENCE_MS;
@@ -373,7 +372,7 @@ static void request_begin(struct sim_client *client)
     /* Other requests would wait there, so chance alone would seldom ask before the lease ends. */
     if (client->request == REQUEST_CONSISTENT && !client->forward &&
         client->node->only_raft_hangs && client->node->paused_until_ms > world->now_ms &&
-        sim_node_is_leader(client->node)) {
+        sim_node_has_lease(client->node)) {
         client->request = REQUEST_DEFAULT;
     }
     sim_event("asks", client->number, client->request, client->node->place);
@@ -383,10 +382,11 @@ static void request_begin(struct sim_client *client)
                (client->request == REQUEST_STALE || client->request == REQUEST_DEFAULT)) {
         sim_event("waits", client->number, client->node->place, 0); /* Until it gives up */
     } else if (client->request == REQUEST_STALE ||
-               (client->request == REQUEST_DEFAULT && sim_node_is_leader(client->node))) {
+               (client->request == REQUEST_DEFAULT && sim_node_lease_use(client->node))) {
         read_here(client);
     } else if (client->request == REQUEST_DEFAULT) {
-        request_refused(client, REPLICA_NOT_LEADER);
+        client->request = REQUEST_CONSISTENT; /* As the server does without a lease */
+        operation_send(client);
     } else {
         operation_send(client);
     }

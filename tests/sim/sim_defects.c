@@ -421,7 +421,7 @@ int confirm_maybe(struct driver *driver, driver_read_done done, void *owner)
 {
     const enum sim_defect defect = sim_world->story->defect;
     if ((defect == SIM_DEFECT_RENEWAL_UNCONFIRMED || defect == SIM_DEFECT_LEASES_NOT_EXTENDED) &&
-        leadership_has_lease(sim_node_current->replica)) {
+        leadership_is_trusted(sim_node_current->replica)) {
         done(owner, 0, driver->applied);
         return 0;
     }

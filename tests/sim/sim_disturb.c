@@ -1,4 +1,5 @@
 /* Breaks one thing at a time, chosen by the seed. */
+#include "cluster/raft/driver/driver.h"
 #include "sim/sim_client.h"
 #include "sim/sim_link.h"
 #include "sim/sim_world.h"
@@ -212,6 +213,7 @@ static void clock_jump(struct sim_world *world, struct sim_node *node)
     } else {
         sim_count(SIM_COUNT_CLOCK_JUMPS);
         node->clock_ahead_ms += random_below(&world->random, JUMP_MS_MAX);
+        world->promises_broken_until_ms = world->now_ms + DRIVER_PROMISE_MS_MAX;
     }
 }
 

@@ -157,6 +157,8 @@ static void trial_step(struct sim_failover *trial)
                  fault_texts[trial->fault], trial->safe_until_ms - world->now_ms,
                  holder_of(trial) != 0 ? ", and its lock has a second holder" : "");
     }
+    /* As under steady default reads, so that the fault meets a lease. */
+    (void)sim_node_lease_use(trial->leader);
     if (trial->replaced_ms == 0 && sim_checks_committed_term(world->checks) > trial->term) {
         trial->replaced_ms = world->now_ms;
     }
@@ -419,6 +421,7 @@ static enum fault fault_of(const struct sim_story *story)
     switch (story->defect) {
     case SIM_DEFECT_RENEWAL_UNCONFIRMED:
     case SIM_DEFECT_LEASES_NOT_EXTENDED:
+    case SIM_DEFECT_READ_BY_TRUST:
         return FAULT_FIREWALL_UNNOTICED;
     case SIM_DEFECT_END_IS_PROOF:
         return FAULT_RESETS;

@@ -29,7 +29,7 @@ static const char *const defects[SIM_DEFECTS] = {[SIM_DEFECT_NONE] = "none",
                                                  [SIM_DEFECT_ENTRY_SKIPPED] = "skip",
                                                  [SIM_DEFECT_ENTRY_TWICE] = "twice",
                                                  [SIM_DEFECT_READ_ELSEWHERE] = "elsewhere",
-                                                 [SIM_DEFECT_LEASE_NOT_ENDED] = "lease",
+                                                 [SIM_DEFECT_TRUST_NOT_ENDED] = "trust",
                                                  [SIM_DEFECT_HANDOVER_IGNORED] = "handover",
                                                  [SIM_DEFECT_GUARD_IGNORED] = "guard",
                                                  [SIM_DEFECT_REQUEST_FORGOTTEN] = "request",
@@ -48,6 +48,7 @@ static const char *const defects[SIM_DEFECTS] = {[SIM_DEFECT_NONE] = "none",
                                                  [SIM_DEFECT_PURGE_OF_ONE_KEY] = "purge",
                                                  [SIM_DEFECT_RENEWAL_UNCONFIRMED] = "renewal",
                                                  [SIM_DEFECT_LEASES_NOT_EXTENDED] = "extend",
+                                                 [SIM_DEFECT_READ_BY_TRUST] = "lease",
                                                  [SIM_DEFECT_END_IS_PROOF] = "proof",
                                                  [SIM_DEFECT_REFUSAL_IGNORED] = "refusal",
                                                  [SIM_DEFECT_EARLY_STATE_REFUSED] = "rebuild",
@@ -75,10 +76,10 @@ static int usage(void)
         "Tells N stories of a cluster in simulated time, one for each seed from SEED on (1), and\n"
         "says which breach what must hold. --duration: simulated time in which things break.\n"
         "--covers: each kind of event has to happen. --defect: what is broken on purpose\n"
-        "(read, answer, vote, sync, skip, twice, elsewhere, lease, handover, guard, request, "
-        "lock,\n"
-        "delete, version, miss, repeat, copy, pages, results, compare, wait, quota, erased,\n"
-        "purge, renewal, extend, proof, refusal, rebuild, unreadable, torn, reverted).\n"
+        "(read, answer, vote, sync, skip, twice, elsewhere, trust, lease, handover, guard,\n"
+        "request, lock, delete, version, miss, repeat, copy, pages, results, compare, wait,\n"
+        "quota, erased, purge, renewal, extend, proof, refusal, rebuild, unreadable, torn,\n"
+        "reverted).\n"
         "--trace prints each event, and logs of the nodes to standard error; for one seed:\n"
         "  sim --first 17 --seeds 1 --trace\n",
         stderr);

@@ -4,6 +4,7 @@
 #include "base/cluster_version_table.h"
 #include "cluster/peer/identity.h"
 #include "cluster/replica/rebuild.h"
+#include "cluster/replica/replica_private.h"
 #include "engine.h"
 #include "lib/faults/libc_faults.h"
 #include "mover/mover.h"
@@ -615,6 +616,25 @@ bool sim_node_is_leader(const struct sim_node *node)
 
     sim_node_current = before;
     return leads;
+}
+
+bool sim_node_has_lease(const struct sim_node *node)
+{
+    if (node->world->story->defect == SIM_DEFECT_READ_BY_TRUST) {
+        return sim_node_is_leader(node);
+    }
+    return node->running && !node->failed &&
+           node->world->now_ms + node->clock_ahead_ms < node->replica->read_lease.until_ms;
+}
+
+bool sim_node_lease_use(struct sim_node *node)
+{
+    struct sim_node *before = enter(node);
+    const bool holds = node->running && !node->failed && read_lease_holds(node->replica);
+
+    sim_node_current = before;
+    return node->world->story->defect == SIM_DEFECT_READ_BY_TRUST ? sim_node_has_lease(node)
+                                                                  : holds;
 }
 
 void sim_node_status(const struct sim_node *node, struct replica_status *ret_status)

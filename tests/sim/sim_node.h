@@ -117,6 +117,10 @@ int sim_node_submit(struct sim_node *node, struct replica_operation *operation);
 bool sim_node_disk_is_full(const struct sim_node *node);
 bool sim_node_reads_fail(const struct sim_node *node);
 bool sim_node_is_leader(const struct sim_node *node);
+/* Whether the node would answer a default read from its state. sim_node_lease_use() asks as a read
+ * does, and so may cause a renewal. */
+bool sim_node_has_lease(const struct sim_node *node);
+bool sim_node_lease_use(struct sim_node *node);
 /* Like replica_status(), with the node's own clock. */
 void sim_node_status(const struct sim_node *node, struct replica_status *ret_status);
 

@@ -33,8 +33,8 @@ static uint64_t clock_ms(const struct sim_node *node, clockid_t clock)
         return sim_wall_clock_ms(node);
     }
     if (clock == CLOCK_MONOTONIC_COARSE &&
-        node->world->story->defect == SIM_DEFECT_LEASE_NOT_ENDED) {
-        now_ms = node->turned_ms; /* As if only the Raft thread could end the lease */
+        node->world->story->defect == SIM_DEFECT_TRUST_NOT_ENDED) {
+        now_ms = node->turned_ms; /* As if only the Raft thread could end the trust */
     }
     return now_ms + node->clock_ahead_ms;
 }

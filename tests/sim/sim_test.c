@@ -98,9 +98,14 @@ TEST(a_session_that_goes_back_is_found)
     is_found(SIM_DEFECT_READ_ELSEWHERE, SIM_MOOD_ANY, 50, "and then");
 }
 
-TEST(a_lease_that_does_not_end_is_found)
+TEST(a_trust_in_a_leader_that_does_not_end_is_found)
 {
-    is_found(SIM_DEFECT_LEASE_NOT_ENDED, SIM_MOOD_ANY, 100, "would answer default reads");
+    is_found(SIM_DEFECT_TRUST_NOT_ENDED, SIM_MOOD_ANY, 100, "still counts as the leader");
+}
+
+TEST(a_default_read_without_promises_is_found)
+{
+    is_found(SIM_DEFECT_READ_BY_TRUST, SIM_MOOD_CALM, 50, "would answer default reads");
 }
 
 TEST(a_leader_that_cannot_write_and_leads_on_is_found)

@@ -102,6 +102,7 @@ bool sim_story_has(const struct sim_story *story, enum sim_part part)
         return part == SIM_PART_ERASURES;
     case SIM_DEFECT_RENEWAL_UNCONFIRMED:
     case SIM_DEFECT_LEASES_NOT_EXTENDED:
+    case SIM_DEFECT_READ_BY_TRUST:
     case SIM_DEFECT_END_IS_PROOF:
     case SIM_DEFECT_REFUSAL_IGNORED:
         return part == SIM_PART_TRIAL;
@@ -171,7 +172,7 @@ void sim_world_step(struct sim_world *world)
     }
     sim_disturb_bounce(world);
     for (size_t i = 0; i < world->n; i++) {
-        sim_checks_lease(world->checks, world->nodes[i]);
+        sim_checks_leadership(world->checks, world->nodes[i]);
     }
     if (world->clients_wait) {
         sim_members_turn(world->members);

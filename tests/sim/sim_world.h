@@ -26,16 +26,16 @@ enum sim_defect {
     SIM_DEFECT_ENTRY_SKIPPED,        /* A node does not carry out a committed entry */
     SIM_DEFECT_ENTRY_TWICE,          /* A node carries out an entry twice */
     SIM_DEFECT_READ_ELSEWHERE,       /* Another node than the asked one answers a read */
-    SIM_DEFECT_LEASE_NOT_ENDED,      /* A leader with a hanging Raft thread still answers */
-    SIM_DEFECT_HANDOVER_IGNORED,     /* The chosen successor of a leader does nothing */
-    SIM_DEFECT_GUARD_IGNORED,        /* A transaction does not check its guards */
-    SIM_DEFECT_REQUEST_FORGOTTEN,    /* A request that is sent again is carried out again */
-    SIM_DEFECT_LOCK_GRANTED_TWICE,   /* A lock is granted although another lease holds it */
-    SIM_DEFECT_DELETE_OF_NOTHING,    /* On one node, the delete of an absent key takes a revision */
-    SIM_DEFECT_VERSION_IGNORED,      /* The cluster version rises beside an old member */
-    SIM_DEFECT_WATCH_MISSES,         /* A watcher misses a change between history and feed */
-    SIM_DEFECT_WATCH_REPEATS,        /* A watcher gets such a change twice */
-    SIM_DEFECT_COPY_NOT_VERIFIED, /* A repair stores other bytes than those that fit the digest */
+    SIM_DEFECT_TRUST_NOT_ENDED,    /* A node with a hanging Raft thread counts as leader for ever */
+    SIM_DEFECT_HANDOVER_IGNORED,   /* The chosen successor of a leader does nothing */
+    SIM_DEFECT_GUARD_IGNORED,      /* A transaction does not check its guards */
+    SIM_DEFECT_REQUEST_FORGOTTEN,  /* A request that is sent again is carried out again */
+    SIM_DEFECT_LOCK_GRANTED_TWICE, /* A lock is granted although another lease holds it */
+    SIM_DEFECT_DELETE_OF_NOTHING,  /* On one node, the delete of an absent key takes a revision */
+    SIM_DEFECT_VERSION_IGNORED,    /* The cluster version rises beside an old member */
+    SIM_DEFECT_WATCH_MISSES,       /* A watcher misses a change between history and feed */
+    SIM_DEFECT_WATCH_REPEATS,      /* A watcher gets such a change twice */
+    SIM_DEFECT_COPY_NOT_VERIFIED,  /* A repair stores other bytes than those that fit the digest */
     /* In the core */
     SIM_DEFECT_PAGES_NOT_REBASED,   /* Each page of a range stays as it was read */
     SIM_DEFECT_RESULTS_NOT_REBASED, /* The reads of a transaction stay so after its commit */
@@ -47,6 +47,7 @@ enum sim_defect {
     SIM_DEFECT_PURGE_OF_ONE_KEY,      /* The engine purges only the first key of an erased range */
     SIM_DEFECT_RENEWAL_UNCONFIRMED,   /* A leader renews by its own lease, as earlier releases do */
     SIM_DEFECT_LEASES_NOT_EXTENDED,   /* That, and its successor adds no time to the leases */
+    SIM_DEFECT_READ_BY_TRUST,         /* A node answers default reads while it counts as leader */
     SIM_DEFECT_END_IS_PROOF,          /* An ended connection counts as a closed port */
     SIM_DEFECT_REFUSAL_IGNORED, /* Followers wait for their timeout although the port is closed */
     /* In the scenes */
@@ -106,6 +107,7 @@ struct sim_world {
     const struct sim_story *story;
     struct sim_result *result;
     uint64_t now_ms;
+    uint64_t promises_broken_until_ms; /* A clock has jumped, so default reads may be old */
     struct random random;
     struct sim_network network;
     struct sim_node *nodes[SIM_NODES_MAX];

@@ -289,7 +289,7 @@ static void render_raft(struct text *text, const struct replica_status *status)
                        "Bytes of proposed log entries after compression",
                        (double)status->proposed_log_bytes);
     metrics_render_one(text, "tierkv_raft_read_rounds_total", "counter",
-                       "Quorum rounds for consistent reads", (double)status->read_rounds);
+                       "Quorum rounds that confirm the leader", (double)status->read_rounds);
     metrics_render_one(text, "tierkv_raft_elections_total", "counter", "Elections won here",
                        (double)status->elections);
     metrics_render_one(text, "tierkv_peer_checksum_errors_total", "counter",

@@ -61,18 +61,18 @@ unsigned leadership_cluster_version(const struct replica *replica)
     return state_cluster_version(replica->state);
 }
 
-uint64_t leadership_lease_until_ms(const struct replica *replica)
+uint64_t leadership_trusted_until_ms(const struct replica *replica)
 {
     if (!agreement_holds(&replica->agreement) ||
         leadership_cluster_version(replica) < CLUSTER_VERSION_OLDEST) {
         return 0;
     }
-    return leader_lease_until_ms(&replica->leader_lease, &replica->driver);
+    return leader_trust_until_ms(&replica->leader_trust, &replica->driver);
 }
 
-bool leadership_has_lease(const struct replica *replica)
+bool leadership_is_trusted(const struct replica *replica)
 {
-    return leadership_lease_until_ms(replica) > replica_now_ms(replica);
+    return leadership_trusted_until_ms(replica) > replica_now_ms(replica);
 }
 
 bool leadership_is_established(const struct replica *replica)

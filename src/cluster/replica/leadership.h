@@ -11,12 +11,11 @@ enum replica_role leadership_role(const struct replica *replica);
 /* Returns the id of the leader, or 0 if none is known or the leader has been silent for too long.
  */
 raft_id leadership_leader(const struct replica *replica);
-/* Whether this node leads, and its leader lease is still valid. */
-bool leadership_has_lease(const struct replica *replica);
-/* Returns the end of the leader lease, the time until which this node may assume that it leads.
- * Returns 0 if it has no lease, or while other members' data disagrees with this node's
- * (health/agreement.h). */
-uint64_t leadership_lease_until_ms(const struct replica *replica);
+/* Whether this node leads, and a majority has recently answered it (raft/driver/leader_trust.h). */
+bool leadership_is_trusted(const struct replica *replica);
+/* Returns the time until which this node counts as the leader. Returns 0 if it does not, or while
+ * other members' data disagrees with this node's (health/agreement.h). */
+uint64_t leadership_trusted_until_ms(const struct replica *replica);
 /* Returns the cluster version that applies to new proposals. This includes a raise that this leader
  * has proposed but not yet applied, because new proposals follow it in the log. */
 unsigned leadership_cluster_version(const struct replica *replica);

@@ -56,6 +56,12 @@ static uint64_t now_ms(void *context)
     return replica_now_ms(context);
 }
 
+static uint64_t clock_ms(void *context)
+{
+    (void)context;
+    return clock_now_ms();
+}
+
 static void raft_timer_fired(uv_timer_t *timer)
 {
     struct replica *replica = timer->data;
@@ -439,6 +445,7 @@ static void state_changed(void *context)
 {
     struct replica *replica = context;
     enum raft_state state = replica->driver.raft.state;
+    read_lease_check(replica);
     log_info("raft state changed", LOG_TEXT("state", raft_state_name(state)),
              LOG_U64("term", replica->driver.raft.current_term),
              LOG_U64("last_index", replica->driver.log.last),
@@ -486,6 +493,7 @@ static void driver_failed(void *context, const char *reason)
 {
     struct replica *replica = context;
     atomic_store(&replica->loop.stopped, true);
+    read_lease_check(replica);
     operations_end(replica, REPLICA_STOPPED);
     repair_abandon(replica->repair);
     status_publish(replica);
@@ -501,17 +509,14 @@ static int message_send(void *context, const struct raft_message *message, drive
                         void *owner)
 {
     struct replica *replica = context;
-    if (message->type == RAFT_TIMEOUT_NOW) {
-        /* Other threads must see the end of the leader lease before the successor is told to take
-         * over. */
-        status_refresh(replica);
-    }
+    read_lease_check(replica);
     return wire_send(replica->wire, message, done, owner);
 }
 
 const struct driver_callbacks replica_loop_driver_callbacks = {
     .send = message_send,
     .now_ms = now_ms,
+    .clock_ms = clock_ms,
     .set_timer = set_timer,
     .apply = entry_apply,
     .apply_bytes = apply_bytes,
@@ -628,7 +633,7 @@ static void run_turn(struct replica *replica)
         transfer_serve_cancel(replica);
     }
     queue_flush(&replica->queue);
-    leader_lease_turn(&replica->leader_lease, &replica->driver, replica_now_ms(replica));
+    leader_trust_turn(&replica->leader_trust, &replica->driver, replica_now_ms(replica));
     if (replica->driver.closing || replica->driver.failed) {
         return;
     }
@@ -648,7 +653,8 @@ static void run_turn(struct replica *replica)
     pulse_follow(replica);
     catch_up_turn(replica);
     writes_turn(replica);
-    leader_lease_settle(&replica->leader_lease, &replica->driver);
+    leader_trust_settle(&replica->leader_trust, &replica->driver);
+    read_lease_turn(replica);
     history_feed_turn(replica);
     history_sharing_turn(replica);
     repair_turn(replica->repair);

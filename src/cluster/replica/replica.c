@@ -527,7 +527,7 @@ void replica_stop(struct replica *replica)
 
 /* ---- Called by other threads ---- */
 
-/* Whether this node has the role of leader, even if it has given up the leader lease for a
+/* Whether this node has the role of leader, even if it does not count as one during a
  * handover. That handover may still fail. */
 static bool has_leader_role(const struct replica *replica)
 {

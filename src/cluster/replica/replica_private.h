@@ -9,7 +9,7 @@
 #include "cluster/peer/identity.h"
 #include "cluster/raft/backend.h"
 #include "cluster/raft/driver/driver.h"
-#include "cluster/raft/driver/leader_lease.h"
+#include "cluster/raft/driver/leader_trust.h"
 #include "cluster/replica/clock.h"
 #include "cluster/replica/dispatch.h"
 #include "cluster/replica/eraser.h"
@@ -45,6 +45,7 @@
 #include "cluster/replica/operation_return.h"
 #include "cluster/replica/queue.h"
 #include "cluster/replica/quota/quotas.h"
+#include "cluster/replica/read_lease.h"
 #include "cluster/replica/repair/repair.h"
 #include "cluster/replica/replica.h"
 #include "cluster/replica/status_private.h"
@@ -92,7 +93,8 @@ struct replica {
     struct status status;     /* The status for other threads */
 
     struct driver driver;             /* Feeds libraft with events */
-    struct leader_lease leader_lease; /* How long this node may trust that it leads */
+    struct leader_trust leader_trust; /* How long this node may trust that it leads */
+    struct read_lease read_lease;     /* How long other threads may answer `default` reads */
     struct backend backend;           /* The log's files */
     struct truncate_state truncation; /* Keeps the log short */
     struct recent_changes *recent;    /* The latest changes of keys, in memory */

@@ -3,6 +3,7 @@
  * voter's thread. */
 #include "cluster/replica/stateless_voter.h"
 
+#include "base/clock.h"
 #include "base/disk.h"
 #include "base/thread.h"
 #include "cluster/peer/messages.h"
@@ -51,6 +52,12 @@ static int message_send(void *context, const struct raft_message *message, drive
 static uint64_t now_ms(void *context)
 {
     return uv_now(&((struct stateless_voter *)context)->loop);
+}
+
+static uint64_t clock_ms(void *context)
+{
+    (void)context;
+    return clock_now_ms();
 }
 
 static void timer_fired(uv_timer_t *timer)
@@ -127,6 +134,7 @@ static void snapshot_offered(void *context, raft_index index)
 /* `may_stand` is always false, so the voter never stands for election. */
 static const struct driver_callbacks driver_callbacks = {.send = message_send,
                                                          .now_ms = now_ms,
+                                                         .clock_ms = clock_ms,
                                                          .set_timer = set_timer,
                                                          .may_stand = never,
                                                          .log_takes = log_takes,

@@ -205,11 +205,10 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     }
 }
 
-/* Publishes the expiry of the leader lease to other threads. Returns true if this node has gained
- * or given up the lease. */
+/* Publishes until when this node counts as the leader. Returns true if that has begun or ended. */
 static bool leadership_renew(struct replica *replica)
 {
-    uint64_t until_ms = leadership_lease_until_ms(replica);
+    uint64_t until_ms = leadership_trusted_until_ms(replica);
     uint64_t before_ms = atomic_exchange(&replica->status.leads_until_ms, until_ms);
     return (until_ms != 0) != (before_ms != 0);
 }
@@ -221,7 +220,7 @@ static bool is_led(const struct replica_status *status)
 
 void status_publish(struct replica *replica)
 {
-    leader_lease_turn(&replica->leader_lease, &replica->driver, replica_now_ms(replica));
+    leader_trust_turn(&replica->leader_trust, &replica->driver, replica_now_ms(replica));
     struct replica_status latest;
     status_fill(replica, &latest);
     struct status *status = &replica->status;
@@ -287,15 +286,15 @@ void replica_copies(struct replica *replica, replica_copy_visit visit, void *con
     }
 }
 
-/* Whether this node had a leader lease that has expired by `now_ms`. */
+/* Whether this node counted as the leader, but that trust has run out by `now_ms`. */
 static bool has_lapsed(const struct replica *replica, uint64_t now_ms)
 {
     uint64_t until_ms = atomic_load_explicit(&replica->status.leads_until_ms, memory_order_acquire);
-    return until_ms != 0 && until_ms != LEADER_LEASE_FOR_EVER && now_ms >= until_ms;
+    return until_ms != 0 && until_ms != LEADER_TRUST_FOR_EVER && now_ms >= until_ms;
 }
 
-/* Returns the version of the status. Its lowest bit is set once the leader lease has expired: the
- * version must change then, although no thread increments the counter. */
+/* Returns the version of the status. Its lowest bit is set once the trust in this leader has run
+ * out: the version must change then, although no thread increments the counter. */
 static uint64_t version_at(const struct replica *replica, uint64_t now_ms)
 {
     uint64_t version = atomic_load_explicit(&replica->status.version, memory_order_acquire);
@@ -371,11 +370,11 @@ bool status_rival_take(struct status *status, struct replica_rival *ret_rival)
 
 uint64_t replica_status_version(const struct replica *replica)
 {
-    return version_at(replica, leader_lease_clock_ms());
+    return version_at(replica, leader_trust_clock_ms());
 }
 
 /* Adjusts a copy of the status for the `age_ms` since the Raft loop published it. A leader whose
- * lease has `lapsed` is reported as a follower. */
+ * trust has `lapsed` is reported as a follower. */
 static void adjust_for_age(struct replica_status *status, uint64_t age_ms, bool lapsed)
 {
     if (status->role != REPLICA_LEADER) {
@@ -401,7 +400,7 @@ static void age_fill(const struct replica *replica, uint64_t settled_ms,
     const uint64_t current_ms = atomic_load(&replica->catch_up.current_ms);
     const uint64_t since_ms = current_ms > settled_ms ? current_ms : settled_ms;
     const uint64_t now_ms = clock_now_ms();
-    if (atomic_load(&replica->status.leads_until_ms) != LEADER_LEASE_FOR_EVER) {
+    if (atomic_load(&replica->status.leads_until_ms) != LEADER_TRUST_FOR_EVER) {
         status->state_age_ms = current_ms == 0       ? UINT64_MAX
                                : now_ms > current_ms ? now_ms - current_ms
                                                      : 0;
@@ -419,7 +418,7 @@ void replica_status(const struct replica *replica, struct replica_status *ret_st
     const struct status *status = &replica->status;
     /* Read the version before copying the status. If the status changes in between, the only harm
      * is that the caller later sees a new version and copies the status again. */
-    uint64_t now_ms = leader_lease_clock_ms();
+    uint64_t now_ms = leader_trust_clock_ms();
     uint64_t version = version_at(replica, now_ms);
     pthread_mutex_t *mutex = (pthread_mutex_t *)(uintptr_t)&status->mutex;
     pthread_mutex_lock(mutex);
@@ -441,8 +440,8 @@ void replica_status(const struct replica *replica, struct replica_status *ret_st
 bool replica_is_leader(const struct replica *replica)
 {
     uint64_t until_ms = atomic_load_explicit(&replica->status.leads_until_ms, memory_order_acquire);
-    return until_ms == LEADER_LEASE_FOR_EVER ||
-           (until_ms != 0 && leader_lease_clock_ms() < until_ms);
+    return until_ms == LEADER_TRUST_FOR_EVER ||
+           (until_ms != 0 && leader_trust_clock_ms() < until_ms);
 }
 
 const char *replica_role_name(enum replica_role role)

@@ -64,8 +64,7 @@ struct replica_status {
     uint64_t version;         /* The value of replica_status_version() for this copy */
     uint64_t cluster_version; /* Tells which commands all members know */
     enum replica_role role;
-    /* This node holds the leader lease, so it may answer reads with the consistency level
-     * `default`. */
+    /* The result of replica_is_leader() */
     bool leads;
     uint64_t term;
     uint64_t leader_id;            /* 0: unknown */
@@ -174,15 +173,14 @@ void replica_copies(struct replica *replica, replica_copy_visit visit, void *con
 /* Returns a number that changes with the role, the term, the leader or its address. Compare it to
  * avoid copying the status. Any thread may call this.
  *
- * The number also changes when the leader lease expires, because no majority has confirmed this
- * leader for an election timeout. The status then shows a follower that knows no leader.
+ * The number also changes when no majority has confirmed this leader for an election timeout. The
+ * status then shows a follower that knows no leader.
  */
 uint64_t replica_status_version(const struct replica *replica);
 /* Copies the current status, under a mutex. Any thread may call this. */
 void replica_status(const struct replica *replica, struct replica_status *ret_status);
-/* Whether this node holds the leader lease, and so may answer a read with the consistency level
- * `default`. Ask again for each read, after the request has arrived: the process may have been
- * paused since the last call. Cheap, and safe on any thread. */
+/* Whether this node counts as the leader. Another node may have replaced it a moment ago, so a read
+ * must ask read_lease_holds instead. Cheap, and safe on any thread. */
 bool replica_is_leader(const struct replica *replica);
 /* Whether an import is running that locks out other writers and watchers. Cheap, and safe on any
  * thread. */

@@ -13,7 +13,7 @@
 /* The data that the Raft loop shares with other threads. Only status.c writes it. */
 struct status {
     _Atomic uint64_t version;
-    _Atomic uint64_t leads_until_ms; /* When the leader lease expires; 0: this node has none */
+    _Atomic uint64_t leads_until_ms; /* Until when this node counts as the leader, or 0 */
     _Atomic bool removed;            /* The cluster no longer lists this node */
     _Atomic bool in_wrong_cluster;   /* `wrong_cluster` is not empty */
     _Atomic bool is_importing;
@@ -38,7 +38,7 @@ void status_close(struct status *status);
  * loop. */
 void status_publish(struct replica *replica);
 /* Publishes the status if an important field has changed, such as role, term or leader. Otherwise
- * it only updates the leader lease. Call it on the Raft loop. */
+ * it only updates `leads_until_ms`. Call it on the Raft loop. */
 void status_refresh(struct replica *replica);
 /* Copies the state of the cold disk that was last passed to replica_on_cold_disk. */
 void status_cold_disk(struct status *status, struct replica_cold_disk *ret_disk);

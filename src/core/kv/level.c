@@ -2,8 +2,8 @@
  * read index. */
 #include "core/kv/level.h"
 
-/* Returns the error with which the read fails at once, or 0. A leader whose leader lease has
- * expired does not redirect, because it knows no better node. */
+/* Returns the error with which the read fails at once, or 0. A leader without a read lease does
+ * not redirect, because it knows no better node. */
 int kv_level_obstacle(const struct kv_freshness *freshness, const struct replica *replica,
                       bool redirects)
 {

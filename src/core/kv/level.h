@@ -3,6 +3,7 @@
 #ifndef TIERKV_CORE_KV_LEVEL_H
 #define TIERKV_CORE_KV_LEVEL_H
 
+#include "cluster/replica/read_lease.h"
 #include "cluster/replica/replica.h"
 #include "core/kv/request.h"
 
@@ -16,14 +17,14 @@ struct kv_age {
  * for a Raft read index.
  *
  * Even a stale read waits on a node that has just started and lacks its state, because clients
- * would mistake missing keys for deleted ones. An age limit also applies to a leader, which may be
- * replaced before its leader lease ends.
+ * would mistake missing keys for deleted ones. An age limit also applies to a leader, which may
+ * have been replaced without knowing it.
  */
 static inline bool kv_level_is_met(const struct kv_freshness *freshness,
                                    const struct replica *replica, struct kv_age age)
 {
     if (freshness->level != KV_STALE) {
-        return freshness->level == KV_LEADER && replica_is_leader(replica);
+        return freshness->level == KV_LEADER && read_lease_holds(replica);
     }
     return freshness->is_bounded ? age.ms != UINT64_MAX && age.ms <= freshness->age_ms_max
                                  : !age.lacks_state || replica_is_leader(replica);

@@ -11,7 +11,7 @@
 
 enum kv_level {
     KV_CONFIRMED, /* Linearizable: waits for a Raft read index */
-    KV_LEADER,    /* Like KV_CONFIRMED, but a leader with a valid leader lease reads at once */
+    KV_LEADER,    /* Like KV_CONFIRMED, but a leader with a read lease reads at once */
     KV_STALE,     /* Reads this node's own state, if that is recent enough */
 };
 

@@ -10,7 +10,7 @@
 bool forward_wanted(const h2o_req_t *req, const struct loop *loop);
 /* Decides how to serve a read when this node cannot be sure that its data is current. Returns true
  * if the node should get a read index (a commit index that a quorum has confirmed) and then answer,
- * or false to redirect the client. A leader whose leader lease has expired always gets a read
+ * or false to redirect the client. A leader without a read lease always gets a read
  * index, because it knows no node to redirect to. */
 bool forward_confirms(const h2o_req_t *req, struct loop *loop);
 

@@ -2,6 +2,7 @@
 
 #include "base/cluster_version_table.h"
 #include "cluster/replica/operation_private.h"
+#include "cluster/replica/read_lease.h"
 #include "state/command/member.h"
 #include "state/machine/state.h"
 #include "state/rules/rules.h"
@@ -310,6 +311,11 @@ bool replica_is_leader(const struct replica *replica)
     bool leader = locked->view.role == REPLICA_LEADER;
     unlock(locked);
     return leader;
+}
+
+bool read_lease_holds(const struct replica *replica)
+{
+    return replica_is_leader(replica);
 }
 
 bool replica_is_importing(const struct replica *replica)

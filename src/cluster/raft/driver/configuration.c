@@ -23,6 +23,18 @@ bool driver_lacks_source(const struct driver *driver)
     return true;
 }
 
+bool driver_is_only_voter(const struct driver *driver)
+{
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        if (configuration->servers[i].role == RAFT_VOTER &&
+            configuration->servers[i].id != driver->raft.id) {
+            return false;
+        }
+    }
+    return true;
+}
+
 const struct raft_server *driver_server_find(const struct driver *driver, raft_id id)
 {
     const struct raft_configuration *configuration = &driver->raft.configuration;
@@ -44,6 +56,7 @@ static int configuration_submit(struct driver *driver, struct raft_configuration
     if (rv != 0) {
         return rv;
     }
+    driver_read_lease_end(driver);
     rv = driver_submit(driver, RAFT_CHANGE, payload, NULL);
     if (rv != 0) {
         raft_free(payload.base);

@@ -20,6 +20,7 @@
  *   commit.c           applying committed entries
  *   snapshot.c         truncation of the log
  *   read_index.c       linearizable reads
+ *   read_lease.c       the time in which a leader may read without a read round
  *   pressure.c         back-pressure from followers
  *   configuration.c    changes of the configuration
  */
@@ -55,6 +56,8 @@ struct driver_callbacks {
     int (*send)(void *context, const struct raft_message *message, driver_sent done, void *owner);
     /* Returns the time in milliseconds, on which all timeouts are based. */
     uint64_t (*now_ms)(void *context);
+    /* Reads the same clock afresh. now_ms may return the time at which an event loop woke up. */
+    uint64_t (*clock_ms)(void *context);
     /* Calls driver_timeout at that time. Replaces the time set before. */
     void (*set_timer)(void *context, uint64_t at_ms);
     /* Applies a committed entry. Any result other than 0 is fatal. */
@@ -121,6 +124,17 @@ enum driver_health {
 /* Log indexes from here on are not real. They number the "read rounds", in which the voters confirm
  * their leader for linearizable reads: see read_index.c. */
 #define DRIVER_NONCE_BASE (UINT64_C(1) << 62)
+/* The longest time for which a voter promises not to vote: see read_lease.c. This is part of the
+ * protocol, since a node keeps after a start what an earlier release may have promised. */
+#define DRIVER_PROMISE_MS_MAX 250
+/* An answer extends the read lease only if it belongs to one of this many latest read rounds. */
+#define DRIVER_ROUNDS_KEPT 64
+
+/* What such an index says. The voter's answer repeats it. */
+struct driver_probe {
+    uint64_t nonce;      /* The number of the read round */
+    uint64_t promise_ms; /* For how long the voter gives no vote; 0: it promises nothing */
+};
 
 /* The entries and commit notices that a leader delays for one peer, to batch them. Only batching.c
  * changes this struct. */
@@ -178,6 +192,8 @@ struct driver_peer {
     raft_index told_last;
     uint64_t heard_ms;    /* When the peer's last message came; 0: never */
     uint64_t followed_ms; /* When the peer last answered this node as its leader; 0: never */
+    /* Until when this leader may rely on the peer's promise not to vote; 0: it has none. */
+    uint64_t bound_until_ms;
     /* The last AppendEntries result that this node has sent to the peer, and its time. */
     struct raft_append_entries_result result;
     uint64_t result_ms;
@@ -234,6 +250,18 @@ struct driver_failover {
     /* The last pre-vote request that arrived while this node had a leader. */
     struct raft_request_vote early;
     uint64_t early_ms;
+    /* Why the leader counts as lost once this node's promise is over; NULL: it does not. */
+    const char *loss_cause;
+};
+
+/* The leader's side of the read lease. Only read_lease.c changes it. */
+struct driver_read_lease {
+    bool is_enabled;        /* Read rounds ask for promises */
+    uint64_t until_ms;      /* Until when a majority of the voters is bound */
+    uint64_t renew_ms;      /* When a renewal must begin so that the lease has no gap */
+    uint64_t round_trip_ms; /* The estimated time for a majority's answer; 0: unknown */
+    raft_index commit_told; /* The highest commit index that this node has sent to a follower */
+    uint64_t sent_ms[DRIVER_ROUNDS_KEPT]; /* When the latest rounds began, by their numbers */
 };
 
 struct driver {
@@ -282,6 +310,8 @@ struct driver {
     struct driver_peer peers[DRIVER_PEERS_MAX];
     size_t n_peers;
     struct driver_failover failover;
+    struct driver_read_lease read_lease;
+    uint64_t promise_until_ms; /* This node gives no vote before this time */
     struct driver_leader_conflict dissent;
     struct connection_log refusals; /* Limits the warnings about refused messages */
     uint64_t nonce;                 /* Number of the newest read round */
@@ -341,7 +371,7 @@ void driver_flush(struct driver *driver);
 bool driver_resume(struct driver *driver);
 void driver_receive(struct driver *driver, struct raft_message *message);
 /* Reports that a connection to or from the peer has ended. The peer's earlier responses then no
- * longer count for the leader lease. */
+ * longer count in driver_majority_followed_ms. */
 void driver_peer_disconnected(struct driver *driver, raft_id id);
 /* Reports that the peer's connection has ended and its port is closed. If the peer is the leader, a
  * failover begins. */
@@ -391,6 +421,16 @@ bool driver_round_is_confirmed(struct driver *driver, uint64_t nonce);
  * majority. */
 void driver_round_ask_all(struct driver *driver);
 
+/* Sets whether read rounds ask the voters for promises. All voters must know how to keep them. */
+void driver_read_lease_enable(struct driver *driver, bool is_enabled);
+/* Returns the time until which a read of the local state is linearizable without a read round. 0
+ * means that there is no lease, and UINT64_MAX that no other node can lead. Do not call it from a
+ * callback. */
+uint64_t driver_read_lease_until_ms(const struct driver *driver);
+/* Whether an earlier result of driver_read_lease_until_ms is void. A caller that keeps such a
+ * result must ask in its callbacks `send`, `state_changed` and `failed`. */
+bool driver_read_lease_is_suspended(const struct driver *driver);
+
 /* Add a server, set its role, remove it, or change its address. Each returns RAFT_CANTCHANGE while
  * another change of the configuration is uncommitted. */
 int driver_server_add(struct driver *driver, raft_id id, const char *address, int role);
@@ -424,6 +464,8 @@ bool driver_peer_is_closed(const struct driver *driver, raft_id id);
 /* The last time by which a majority of the voters had answered this node as their leader; 0:
  * never. */
 uint64_t driver_majority_followed_ms(const struct driver *driver);
+/* Whether no other server has a vote. */
+bool driver_is_only_voter(const struct driver *driver);
 /* Whether this node became leader so recently that peers may not have answered yet. */
 bool driver_newly_elected(const struct driver *driver);
 
@@ -445,6 +487,12 @@ int driver_step(struct driver *driver, struct raft_event *event);
 __attribute__((format(printf, 2, 3))) void driver_fail(struct driver *driver, const char *format,
                                                        ...);
 struct driver_peer *driver_peer(struct driver *driver, raft_id id);
+/* Returns the latest time that `time_of` reaches for a majority of the voters, or 0. This node
+ * reaches any time. */
+uint64_t driver_majority_ms(const struct driver *driver,
+                            uint64_t (*time_of)(const struct driver_peer *peer));
+/* Updates the estimate of a round trip with a measured one. */
+void driver_round_trip_note(uint64_t *estimate_ms, uint64_t ms);
 void driver_send(struct driver *driver, const struct raft_message *message);
 void driver_send_entries(struct driver *driver, const struct raft_message *message);
 void driver_send_plain(struct driver *driver, const struct raft_message *message);
@@ -523,6 +571,25 @@ void driver_reads_fail(struct driver *driver, int status);
 void driver_reads_retry(struct driver *driver);
 /* Returns when driver_reads_retry has to begin a new read round, or UINT64_MAX. */
 uint64_t driver_reads_due_ms(const struct driver *driver);
+/* Convert between a probe and the index that carries it. Decoding returns false if the index does
+ * not belong to a read round. */
+raft_index driver_probe_encode(struct driver_probe probe);
+bool driver_probe_decode(raft_index index, struct driver_probe *ret_probe);
+/* Gives the promise that a received AppendEntries asks for, or takes the request out of it. */
+void driver_promise_give(struct driver *driver, struct raft_append_entries *append);
+/* Binds a node that has just started by any promise that it may have given before. */
+void driver_promise_assume(struct driver *driver);
+/* Whether a promise keeps this node from voting and from standing for election now. */
+bool driver_promise_binds(const struct driver *driver);
+/* Records that a read round begins, and returns the promise that it asks for. */
+uint64_t driver_read_lease_ask(struct driver *driver);
+/* Tell read_lease.c that a voter has answered a probe of this term, and that a message is about to
+ * be sent. */
+void driver_read_lease_answered(struct driver *driver, struct driver_peer *peer,
+                                struct driver_probe probe);
+void driver_read_lease_sending(struct driver *driver, const struct raft_message *message);
+/* Forgets the voters' promises, because this node's role or the configuration changes. */
+void driver_read_lease_end(struct driver *driver);
 /* The first entry that peers can still be sent. */
 raft_index driver_log_first(const struct driver *driver);
 void driver_promotion_check(struct driver *driver);

@@ -20,7 +20,8 @@
  * election timeout after the loss. libraft's own timer runs meanwhile, and then takes over. Only
  * the timing changes: libraft decides each vote.
  *
- * The lost leader may be alive, and its lease may still hold.
+ * The lost leader may be alive, and answer reads. So a follower keeps it until its own promise is
+ * over (read_lease.c).
  */
 #include "cluster/raft/driver/driver.h"
 
@@ -54,10 +55,7 @@ static raft_id followed_leader(const struct driver *driver)
 
 void driver_set_round_trip(struct driver *driver, uint64_t ms)
 {
-    /* The estimate rises only slowly, because one late response says little about the link. */
-    uint64_t *round_trip_ms = &driver->failover.round_trip_ms;
-    const uint64_t most_ms = *round_trip_ms + *round_trip_ms / 2 + 1;
-    *round_trip_ms = *round_trip_ms != 0 && ms >= most_ms ? most_ms : ms + (ms == 0);
+    driver_round_trip_note(&driver->failover.round_trip_ms, ms);
 }
 
 static uint64_t step_ms(const struct driver *driver)
@@ -156,6 +154,7 @@ static void leader_lose(struct driver *driver, const char *cause)
         log_info("leader lost", LOG_HEX("raft_id", followed_leader(driver)),
                  LOG_TEXT("cause", cause));
     }
+    failover->loss_cause = NULL;
     failover->leader = followed_leader(driver);
     failover->term = raft->current_term;
     failover->until_ms = now + raft->election_timeout;
@@ -165,12 +164,18 @@ static void leader_lose(struct driver *driver, const char *cause)
     early_request_answer(driver, now);
 }
 
-static void leader_lose_now(struct driver *driver, const char *cause)
+/* Loses the leader at once, or at the end of this node's promise. */
+static void leader_lose_soon(struct driver *driver, const char *cause)
 {
-    if (is_enabled(driver)) {
-        leader_lose(driver, cause);
-        driver_timer_arm(driver);
+    if (!is_enabled(driver)) {
+        return;
     }
+    if (driver_promise_binds(driver)) {
+        driver->failover.loss_cause = cause;
+    } else {
+        leader_lose(driver, cause);
+    }
+    driver_timer_arm(driver);
 }
 
 /* Abandons a transfer of leadership to `id`, as libraft would after an election timeout. As in that
@@ -198,7 +203,7 @@ void driver_peer_refused(struct driver *driver, raft_id id)
         transfer_give_up(driver, id);
     }
     if (id != 0 && id == followed_leader(driver)) {
-        leader_lose_now(driver, "its port is closed");
+        leader_lose_soon(driver, "its port is closed");
     }
 }
 
@@ -211,9 +216,13 @@ void driver_peer_disconnected(struct driver *driver, raft_id id)
     }
 }
 
-uint64_t driver_failover_due_ms(const struct driver *driver)
+/* Returns when this node loses its leader or has its turn, if no promise binds it. */
+static uint64_t unbound_due_ms(const struct driver *driver)
 {
     const struct raft *raft = &driver->raft;
+    if (followed_leader(driver) != 0 && driver->failover.loss_cause != NULL) {
+        return 0;
+    }
     if (followed_leader(driver) != 0) {
         return is_enabled(driver) && is_voter(driver)
                    ? raft->election_timer_start + raft->election_timeout
@@ -224,10 +233,17 @@ uint64_t driver_failover_due_ms(const struct driver *driver)
                : UINT64_MAX;
 }
 
+uint64_t driver_failover_due_ms(const struct driver *driver)
+{
+    const uint64_t at_ms = unbound_due_ms(driver);
+    return at_ms > driver->promise_until_ms ? at_ms : driver->promise_until_ms;
+}
+
 void driver_failover_timeout(struct driver *driver, uint64_t now)
 {
+    const char *cause = driver->failover.loss_cause;
     if (followed_leader(driver) != 0 && now >= driver_failover_due_ms(driver)) {
-        leader_lose(driver, "it is silent");
+        leader_lose(driver, cause != NULL ? cause : "it is silent");
     }
     if (now >= driver->failover.until_ms) {
         driver->failover.turn_ms = 0;
@@ -261,6 +277,9 @@ static void leader_heard(struct driver *driver, const struct raft_append_entries
 {
     const uint64_t now = driver->callbacks->now_ms(driver->context);
     driver->failover.turn_ms = 0;
+    if (append->term == driver->raft.current_term) {
+        driver->failover.loss_cause = NULL;
+    }
     /* Connect only when up to date, since a lagging node's configuration may list former members.
      */
     if (now >= driver->failover.connect_ms && append->leader_commit != 0 &&
@@ -270,7 +289,7 @@ static void leader_heard(struct driver *driver, const struct raft_append_entries
     }
 }
 
-/* Saves a pre-vote request that libraft has refused because this node has a leader. If the leader
+/* Saves a pre-vote request that was refused or dropped while this node has a leader. If the leader
  * itself has sent it, the leader has stepped down. */
 static void early_request_keep(struct driver *driver, const struct raft_request_vote *request)
 {
@@ -278,7 +297,7 @@ static void early_request_keep(struct driver *driver, const struct raft_request_
     driver->failover.early_ms = driver->callbacks->now_ms(driver->context);
     if (request->candidate_id == followed_leader(driver) &&
         request->term > driver->raft.current_term) {
-        leader_lose_now(driver, "it has stepped down");
+        leader_lose_soon(driver, "it has stepped down");
     }
 }
 

@@ -19,6 +19,8 @@
  * A voter that forwards a read (the "witness") sends its term, which proves as much as its answer
  * to a probe. Among three voters, witness and leader are a majority, so the read needs no round.
  *
+ * The index also carries the promise that a round asks for (read_lease.c).
+ *
  * While entries are being written, a round first asks only the majority of the last commit.
  */
 #include "cluster/raft/driver/driver.h"
@@ -35,6 +37,27 @@
  * are. */
 #define OVERLAP_MS_MIN  2
 #define OVERLAP_DIVISOR 8
+/* The lower bits of a probe's index have the nonce, and the bits above them the promise. Indexes
+ * beyond those belong to other kinds of probes, such as those of in_flight.c. */
+#define NONCE_BITS 52
+
+_Static_assert(DRIVER_PROMISE_MS_MAX <= UINT8_MAX, "the indexes of read rounds span 2^60 at most");
+
+raft_index driver_probe_encode(struct driver_probe probe)
+{
+    return DRIVER_NONCE_BASE + (probe.promise_ms << NONCE_BITS) + probe.nonce;
+}
+
+bool driver_probe_decode(raft_index index, struct driver_probe *ret_probe)
+{
+    const uint64_t promise_ms = (index - DRIVER_NONCE_BASE) >> NONCE_BITS;
+    if (index < DRIVER_NONCE_BASE || promise_ms > DRIVER_PROMISE_MS_MAX) {
+        return false;
+    }
+    ret_probe->nonce = index % (UINT64_C(1) << NONCE_BITS);
+    ret_probe->promise_ms = promise_ms;
+    return true;
+}
 
 static void begin_round(struct driver *driver, bool asks_all)
 {
@@ -42,6 +65,7 @@ static void begin_round(struct driver *driver, bool asks_all)
     driver->nonce++;
     driver->nonce_ms = driver->callbacks->now_ms(driver->context);
     driver->read_rounds++;
+    const struct driver_probe probe = {driver->nonce, driver_read_lease_ask(driver)};
     const struct raft_configuration *configuration = &driver->raft.configuration;
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct raft_server *server = &configuration->servers[i];
@@ -57,7 +81,7 @@ static void begin_round(struct driver *driver, bool asks_all)
             .server_id = server->id,
             .server_address = server->address,
             .append_entries = {.term = driver->raft.current_term,
-                               .prev_log_index = DRIVER_NONCE_BASE + driver->nonce,
+                               .prev_log_index = driver_probe_encode(probe),
                                .prev_log_term = driver->raft.current_term}};
         driver_send_plain(driver, &message);
     }
@@ -193,11 +217,13 @@ bool driver_read_result(struct driver *driver, const struct raft_message *messag
     if (result->term > driver->raft.current_term) {
         return false; /* libraft must see the newer term, and step down */
     }
-    uint64_t nonce = result->rejected - DRIVER_NONCE_BASE;
+    struct driver_probe probe;
     struct driver_peer *peer = driver_peer(driver, message->server_id);
     if (peer != NULL && driver_is_leader(driver) && result->term == driver->raft.current_term &&
-        nonce <= driver->nonce && nonce > peer->nonce_acked) {
-        peer->nonce_acked = nonce;
+        driver_probe_decode(result->rejected, &probe) && probe.nonce <= driver->nonce &&
+        probe.nonce > peer->nonce_acked) {
+        peer->nonce_acked = probe.nonce;
+        driver_read_lease_answered(driver, peer, probe);
         driver_reads_serve(driver);
         driver_timer_arm(driver);
     }

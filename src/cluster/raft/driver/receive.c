@@ -331,6 +331,10 @@ void driver_receive(struct driver *driver, struct raft_message *message)
     }
     if (message->type == RAFT_REQUEST_VOTE) {
         candidate_check(driver, &message->request_vote);
+        if (!message->request_vote.disrupt_leader && driver_promise_binds(driver)) {
+            driver_failover_received(driver, message); /* It may answer a pre-vote later */
+            return;
+        }
     }
     if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
         driver_pressure_take(driver, message);
@@ -348,6 +352,7 @@ void driver_receive(struct driver *driver, struct raft_message *message)
         return;
     }
     if (message->type == RAFT_APPEND_ENTRIES) {
+        driver_promise_give(driver, &message->append_entries);
         leave_out_what_has_no_room(driver, message);
     }
     struct raft_event event = {.type = RAFT_RECEIVE, .receive.message = message};

@@ -114,6 +114,7 @@ static int pass_to_network(struct send_request *send, const struct raft_message 
     if (peer->moved_to[0] != '\0' && strcmp(message->server_address, peer->moved_from) == 0) {
         told.server_address = peer->moved_to;
     }
+    driver_read_lease_sending(driver, message);
     return driver->callbacks->send(driver->context, &told, send_request_free, send);
 }
 

@@ -245,6 +245,7 @@ int driver_start(struct driver *driver, char *error_text, size_t error_text_size
         snprintf(error_text, error_text_size, "%s (%s)", raft_strerror(rv), driver->io->errmsg);
         return -1;
     }
+    driver_promise_assume(driver);
     driver->snapshot_term = snapshot != NULL ? snapshot->term : 0;
     struct raft_buffer shown = {0};
     int result = -1;

@@ -4,7 +4,7 @@
  *   the leader's, and a leader when its state equals that of most voters.
  * - Disputed: a follower's state differs from the leader's. Or a leader's state differs from a
  *   voter's, and no majority of the voters shares it. The node still votes and stores entries. It
- *   is not ready, has no leader lease, completes no read index, accepts no write as the leader, and
+ *   is not ready, has no read lease, completes no read index, accepts no write as the leader, and
  *   sends nobody its state or history.
  * - Outvoted: a majority has another log (driver/leader_conflict.h) or another state (census.h). The node
  *   records that on disk (members/wrong_data.h), and stops.

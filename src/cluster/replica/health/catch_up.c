@@ -71,7 +71,7 @@ void catch_up_turn(struct replica *replica)
         state_cluster_version(replica->state) < CLUSTER_VERSION_OLDEST) {
         return;
     }
-    if (leadership_has_lease(replica)) {
+    if (leadership_is_trusted(replica)) {
         /* A leader's state is known to be current only as of a majority's last answer. Another node
          * may have been elected since. */
         const uint64_t followed_ms = driver_majority_followed_ms(&replica->driver);

@@ -2,8 +2,9 @@
  * committed.
  *
  * Messages from the leader do not tell the age: they may be late, and their entries may wait to be
- * applied. So a node without the leader lease sends a "probe", a request for a read index, about
- * once a heartbeat. When the probe returns, the state has all that was committed when it was sent.
+ * applied. So a node that does not count as the leader sends a "probe", a request for a read
+ * index, about once a heartbeat. When the probe returns, the state has all that was committed when
+ * it was sent.
  *
  * If probes fail, the age just keeps growing. All functions run on the Raft loop.
  */

@@ -120,8 +120,9 @@ static int leader_status_of(struct replica *replica)
     if (!driver_is_leader(&replica->driver)) {
         return replica_not_leader_status(replica);
     }
-    return leadership_is_established(replica) && leadership_has_lease(replica) ? 0
-                                                                               : LEADER_UNCONFIRMED;
+    return leadership_is_established(replica) && leadership_is_trusted(replica)
+               ? 0
+               : LEADER_UNCONFIRMED;
 }
 
 static void refusal_note(struct quota_account *account, int cause)

@@ -222,7 +222,7 @@ SERVER_TEST(only_stale_answers_come_from_a_follower)
     http_free(&answer);
 }
 
-/* It may have a successor, although its lease holds. */
+/* It may have a successor, although it counts as the leader. */
 SERVER_TEST(a_leader_asks_the_majority_if_its_state_is_older_than_max_stale)
 {
     struct fixture *f = start(test_state);

@@ -148,6 +148,7 @@ int sim_send(void *context, const struct raft_message *message, driver_sent done
 const struct driver_callbacks sim_callbacks = {
     .send = node_send,
     .now_ms = now_ms,
+    .clock_ms = now_ms,
     .set_timer = set_timer,
     .apply = apply,
     .apply_ready = apply_ready,

@@ -2,7 +2,7 @@
  * would: that the leader's port is closed. */
 #include "unit/cluster/raft/simulation.h"
 
-#include "cluster/raft/driver/leader_lease.h"
+#include "cluster/raft/driver/leader_trust.h"
 
 /* One election and its first commit take less, and so does one step. */
 #define ELECTION_MS 14
@@ -297,28 +297,28 @@ SIM_TEST(a_silent_leader_is_replaced_after_one_timeout)
     }
 }
 
-SIM_TEST(a_leader_drops_its_lease_with_the_connections_of_a_majority)
+SIM_TEST(a_leader_loses_trust_with_the_connections_of_a_majority)
 {
-    const struct leader_lease lease = {0};
+    const struct leader_trust trust = {0};
     cluster_open(test_state, 5);
     for (size_t rank = 0; rank < 3; rank++) {
-        assert_true(leader_lease_until_ms(&lease, &leader->driver) > sim->now_ms);
+        assert_true(leader_trust_until_ms(&trust, &leader->driver) > sim->now_ms);
         driver_peer_disconnected(&leader->driver, ranks[rank]->id);
     }
-    assert_int_equal(leader_lease_until_ms(&lease, &leader->driver), 0);
+    assert_int_equal(leader_trust_until_ms(&trust, &leader->driver), 0);
     sim_run(sim, 3 * SIM_HEARTBEAT_MS);
-    assert_true(leader_lease_until_ms(&lease, &leader->driver) > sim->now_ms);
+    assert_true(leader_trust_until_ms(&trust, &leader->driver) > sim->now_ms);
 }
 
-SIM_TEST(a_lease_is_shorter_than_the_timeout_whatever_the_heartbeat)
+SIM_TEST(the_trust_is_shorter_than_the_timeout_whatever_the_heartbeat)
 {
-    const struct leader_lease lease = {0};
+    const struct leader_trust trust = {0};
     cluster_open(test_state, 3);
     const uint64_t followed_ms = driver_majority_followed_ms(&leader->driver);
-    assert_true(leader_lease_until_ms(&lease, &leader->driver) <
+    assert_true(leader_trust_until_ms(&trust, &leader->driver) <
                 followed_ms + SIM_ELECTION_MS * 9 / 10);
     raft_set_heartbeat_timeout(&leader->driver.raft, SIM_ELECTION_MS / 2);
-    assert_true(leader_lease_until_ms(&lease, &leader->driver) < followed_ms + SIM_ELECTION_MS);
+    assert_true(leader_trust_until_ms(&trust, &leader->driver) < followed_ms + SIM_ELECTION_MS);
 }
 
 SIM_TEST(followers_keep_their_connections_to_each_other)

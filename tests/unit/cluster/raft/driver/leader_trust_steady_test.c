@@ -2,7 +2,7 @@
  * network, disk and clock. */
 #include "unit/cluster/raft/simulation.h"
 
-#include "cluster/raft/driver/leader_lease.h"
+#include "cluster/raft/driver/leader_trust.h"
 
 #define TIMEOUTS 20
 
@@ -10,7 +10,7 @@
 SIM_TEST(a_leader_under_steady_writes_is_believed_all_the_time)
 {
     struct sim *sim = sim_open(test_state, 3, 3);
-    const struct leader_lease lease = {0};
+    const struct leader_trust trust = {0};
     struct sim_node *leader = sim_wait_for_leader(sim);
 
     for (int i = 0; i < TIMEOUTS * SIM_ELECTION_MS; i++) {
@@ -19,19 +19,19 @@ SIM_TEST(a_leader_under_steady_writes_is_believed_all_the_time)
             assert_int_equal(sim_write(leader, 8, &index), 0);
         }
         sim_turn(sim);
-        assert_true(leader_lease_until_ms(&lease, &leader->driver) > sim->now_ms);
+        assert_true(leader_trust_until_ms(&trust, &leader->driver) > sim->now_ms);
     }
 }
 
 SIM_TEST(a_leader_without_writes_is_believed_all_the_time)
 {
     struct sim *sim = sim_open(test_state, 3, 3);
-    const struct leader_lease lease = {0};
+    const struct leader_trust trust = {0};
     const struct sim_node *leader = sim_wait_for_leader(sim);
 
     for (int i = 0; i < TIMEOUTS * SIM_ELECTION_MS; i++) {
         sim_turn(sim);
-        assert_true(leader_lease_until_ms(&lease, &leader->driver) > sim->now_ms);
+        assert_true(leader_trust_until_ms(&trust, &leader->driver) > sim->now_ms);
     }
 }
 
@@ -39,7 +39,7 @@ SIM_TEST(a_leader_without_writes_is_believed_all_the_time)
 SIM_TEST(a_leader_is_not_believed_once_a_majority_may_have_elected_another)
 {
     struct sim *sim = sim_open(test_state, 5, 5);
-    const struct leader_lease lease = {0};
+    const struct leader_trust trust = {0};
     const struct sim_node *leader = sim_wait_for_leader(sim);
     size_t n_cut = 0;
 
@@ -51,5 +51,5 @@ SIM_TEST(a_leader_is_not_believed_once_a_majority_may_have_elected_another)
         }
     }
     sim_run(sim, SIM_ELECTION_MS);
-    assert_true(leader_lease_until_ms(&lease, &leader->driver) <= sim->now_ms);
+    assert_true(leader_trust_until_ms(&trust, &leader->driver) <= sim->now_ms);
 }

@@ -1,6 +1,6 @@
-/* Computes the leader lease: the time until which other threads may assume that this node leads.
- * See leader_lease.h. */
-#include "cluster/raft/driver/leader_lease.h"
+/* Computes the time until which other threads may assume that this node leads.
+ * See leader_trust.h. */
+#include "cluster/raft/driver/leader_trust.h"
 
 #include "cluster/raft/driver/driver.h"
 
@@ -14,7 +14,7 @@
 
 /* Reads the coarse monotonic clock, which costs only a few nanoseconds. That matters because client
  * requests call this function. */
-uint64_t leader_lease_clock_ms(void)
+uint64_t leader_trust_clock_ms(void)
 {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
@@ -28,9 +28,9 @@ static uint64_t at_least_heartbeats(const struct driver *driver, uint64_t ms)
     return ms > least ? ms : least;
 }
 
-/* Returns the duration of the lease: seven eighths of the election timeout, or more if heartbeats
+/* Returns the duration of the trust: seven eighths of the election timeout, or more if heartbeats
  * are rare. The margin is needed because a voter's timeout begins with the leader's message, but
- * the lease with the later response. */
+ * the trust with the later response. */
 static uint64_t span_ms(const struct driver *driver)
 {
     const uint64_t timeout_ms = driver->raft.election_timeout;
@@ -38,64 +38,52 @@ static uint64_t span_ms(const struct driver *driver)
     return ms < timeout_ms ? ms : timeout_ms;
 }
 
-void leader_lease_turn(struct leader_lease *lease, const struct driver *driver, uint64_t now_ms)
+void leader_trust_turn(struct leader_trust *trust, const struct driver *driver, uint64_t now_ms)
 {
-    if (lease->turned_ms != 0 &&
-        now_ms - lease->turned_ms >
+    if (trust->turned_ms != 0 &&
+        now_ms - trust->turned_ms >
             at_least_heartbeats(driver, driver->raft.election_timeout / 2)) {
-        lease->doubts++;
+        trust->doubts++;
     }
-    lease->turned_ms = now_ms;
+    trust->turned_ms = now_ms;
 }
 
 static void answered(void *owner, int status, raft_index index)
 {
-    struct leader_lease *lease = owner;
+    struct leader_trust *trust = owner;
     (void)index;
-    if (status == 0 && lease->settled < lease->asked) {
-        lease->settled = lease->asked;
+    if (status == 0 && trust->settled < trust->asked) {
+        trust->settled = trust->asked;
     }
-    lease->asked = 0;
+    trust->asked = 0;
 }
 
-void leader_lease_settle(struct leader_lease *lease, struct driver *driver)
+void leader_trust_settle(struct leader_trust *trust, struct driver *driver)
 {
     if (!driver_is_leader(driver)) {
         /* A node that does not lead needs no confirmation of its leadership: a later election asks
          * the voters anyway. */
-        lease->settled = lease->doubts;
+        trust->settled = trust->doubts;
         return;
     }
-    if (lease->settled == lease->doubts || lease->asked != 0) {
+    if (trust->settled == trust->doubts || trust->asked != 0) {
         return;
     }
-    lease->asked = lease->doubts;
-    if (driver_read(driver, answered, lease) != 0) {
-        lease->asked = 0; /* The next call retries */
+    trust->asked = trust->doubts;
+    if (driver_read(driver, answered, trust) != 0) {
+        trust->asked = 0; /* The next call retries */
     }
 }
 
-static bool is_only_voter(const struct driver *driver)
-{
-    const struct raft_configuration *configuration = &driver->raft.configuration;
-    for (unsigned i = 0; i < configuration->n; i++) {
-        if (configuration->servers[i].role == RAFT_VOTER &&
-            configuration->servers[i].id != driver->raft.id) {
-            return false;
-        }
-    }
-    return true;
-}
-
-uint64_t leader_lease_until_ms(const struct leader_lease *lease, const struct driver *driver)
+uint64_t leader_trust_until_ms(const struct leader_trust *trust, const struct driver *driver)
 {
     if (!driver_is_leader(driver) || driver->applied < driver->election_index) {
         return 0;
     }
-    if (is_only_voter(driver)) {
-        return LEADER_LEASE_FOR_EVER;
+    if (driver_is_only_voter(driver)) {
+        return LEADER_TRUST_FOR_EVER;
     }
-    if (lease->settled != lease->doubts || driver_transferring(driver) ||
+    if (trust->settled != trust->doubts || driver_transferring(driver) ||
         driver->applied < driver->handover_index) {
         return 0;
     }
