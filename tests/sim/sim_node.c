@@ -630,7 +630,7 @@ bool sim_node_has_lease(const struct sim_node *node)
 bool sim_node_lease_use(struct sim_node *node)
 {
     struct sim_node *before = enter(node);
-    const bool holds = node->running && !node->failed && read_lease_holds(node->replica);
+    const bool holds = node->running && !node->failed && replica_has_read_lease(node->replica);
 
     sim_node_current = before;
     return node->world->story->defect == SIM_DEFECT_READ_BY_TRUST ? sim_node_has_lease(node)

@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/cluster_version_table.h"
 
-bool read_lease_holds(const struct replica *replica)
+bool replica_has_read_lease(const struct replica *replica)
 {
     struct replica *shared = (struct replica *)(uintptr_t)replica;
     struct read_lease *lease = &shared->read_lease;

@@ -6,7 +6,8 @@
  * loop, which begins a read round. Without reads the lease runs out, and nothing wakes up. The next
  * read waits for a read index, and the round for that brings a new lease.
  *
- * All functions but read_lease_holds run on the Raft loop. Nothing here fails.
+ * Other threads call replica_has_read_lease (status.h). These functions run on the Raft loop, and
+ * none fails.
  */
 #ifndef TIERKV_CLUSTER_REPLICA_READ_LEASE_H
 #define TIERKV_CLUSTER_REPLICA_READ_LEASE_H
@@ -24,11 +25,6 @@ struct read_lease {
     _Atomic bool is_wanted;    /* A read has asked for a renewal */
     bool is_renewing;
 };
-
-/* Whether this node's state has every write that any node has acknowledged or shown, so that it may
- * answer a `default` read. Ask for each read, after the request has arrived and before reading the
- * state. Cheap, and safe on any thread. */
-bool read_lease_holds(const struct replica *replica);
 
 /* Begins a renewal if a read has asked for one, and publishes the lease. Call it once in each turn
  * of the loop. */

@@ -180,8 +180,12 @@ uint64_t replica_status_version(const struct replica *replica);
 /* Copies the current status, under a mutex. Any thread may call this. */
 void replica_status(const struct replica *replica, struct replica_status *ret_status);
 /* Whether this node counts as the leader. Another node may have replaced it a moment ago, so a read
- * must ask read_lease_holds instead. Cheap, and safe on any thread. */
+ * must ask replica_has_read_lease instead. Cheap, and safe on any thread. */
 bool replica_is_leader(const struct replica *replica);
+/* Whether this node's state has every write that any node has acknowledged or shown, so that it may
+ * answer a `default` read. Ask for each read, after the request has arrived and before reading the
+ * state. Cheap, and safe on any thread. */
+bool replica_has_read_lease(const struct replica *replica);
 /* Whether an import is running that locks out other writers and watchers. Cheap, and safe on any
  * thread. */
 bool replica_is_importing(const struct replica *replica);

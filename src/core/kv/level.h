@@ -3,7 +3,6 @@
 #ifndef TIERKV_CORE_KV_LEVEL_H
 #define TIERKV_CORE_KV_LEVEL_H
 
-#include "cluster/replica/read_lease.h"
 #include "cluster/replica/replica.h"
 #include "core/kv/request.h"
 
@@ -24,7 +23,7 @@ static inline bool kv_level_is_met(const struct kv_freshness *freshness,
                                    const struct replica *replica, struct kv_age age)
 {
     if (freshness->level != KV_STALE) {
-        return freshness->level == KV_LEADER && read_lease_holds(replica);
+        return freshness->level == KV_LEADER && replica_has_read_lease(replica);
     }
     return freshness->is_bounded ? age.ms != UINT64_MAX && age.ms <= freshness->age_ms_max
                                  : !age.lacks_state || replica_is_leader(replica);

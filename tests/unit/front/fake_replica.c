@@ -2,7 +2,6 @@
 
 #include "base/cluster_version_table.h"
 #include "cluster/replica/operation_private.h"
-#include "cluster/replica/read_lease.h"
 #include "state/command/member.h"
 #include "state/machine/state.h"
 #include "state/rules/rules.h"
@@ -313,7 +312,7 @@ bool replica_is_leader(const struct replica *replica)
     return leader;
 }
 
-bool read_lease_holds(const struct replica *replica)
+bool replica_has_read_lease(const struct replica *replica)
 {
     return replica_is_leader(replica);
 }

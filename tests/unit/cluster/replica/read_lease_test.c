@@ -16,7 +16,7 @@ static bool is_renewed_in_time(struct node *leader)
         return false;
     }
     const uint64_t end_ms = lease_end_ms(leader);
-    while (read_lease_holds(leader->replica)) {
+    while (replica_has_read_lease(leader->replica)) {
         if (lease_end_ms(leader) > end_ms) {
             return true;
         }
@@ -31,8 +31,8 @@ NODES_TEST(reads_renew_the_lease_and_without_them_it_runs_out)
     struct node *leader = three_nodes(fixture);
 
     WAIT_UNTIL(is_renewed_in_time(leader));
-    assert_false(read_lease_holds(a_follower(fixture, leader)->replica));
+    assert_false(replica_has_read_lease(a_follower(fixture, leader)->replica));
     WAIT_UNTIL(lease_end_ms(leader) <= clock_now_ms());
-    assert_false(read_lease_holds(leader->replica));
+    assert_false(replica_has_read_lease(leader->replica));
     assert_true(replica_is_leader(leader->replica));
 }

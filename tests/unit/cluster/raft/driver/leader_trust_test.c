@@ -75,7 +75,7 @@ TEST_WITH(a_leader_that_hangs_is_not_believed_once_another_may_lead, setup, go_o
     raft_thread_stop(old);
     assert_int_equal(put(wait_for_other_leader(fixture, old), "a", "2"), 0);
     assert_false(replica_is_leader(old->replica));
-    assert_false(read_lease_holds(old->replica));
+    assert_false(replica_has_read_lease(old->replica));
     assert_true(version_and_view(old, &status) != version);
     assert_true(!status.leads && status.role != REPLICA_LEADER && status.leader_id == 0);
     assert_true(status.last_contact_ms > 0);
@@ -153,10 +153,10 @@ TEST_WITH(the_only_voter_is_read_while_it_hangs_but_is_not_ready, setup_hasty, g
     struct node *node = &fixture->nodes[0];
 
     node_lead(fixture, node);
-    WAIT_UNTIL(read_lease_holds(node->replica));
+    WAIT_UNTIL(replica_has_read_lease(node->replica));
     raft_thread_stop(node);
     while (!is_silent(node)) {
-        assert_true(replica_is_leader(node->replica) && read_lease_holds(node->replica));
+        assert_true(replica_is_leader(node->replica) && replica_has_read_lease(node->replica));
     }
     raft_thread_continue();
     WAIT_UNTIL(!is_silent(node));
