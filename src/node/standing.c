@@ -86,7 +86,7 @@ static void replica_tell(const struct standing *standing)
                  "this node's cluster was replaced by a new one, which runs at %.120s. Save the "
                  "keys of this side with `tierkv backup --stale`, then let this node join there "
                  "with data-dir and cold-dir empty. If the new cluster is the mistake, stop it, "
-                 "and run `tierkv members remove %s` here",
+                 "run `tierkv members remove %s` here, and start its nodes only empty",
                  proof->address, proof->name);
     } else if (proof->type == STANDING_STRAY) {
         snprintf(cause, sizeof(cause),

@@ -16,8 +16,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* An error message is truncated to this length. */
-#define MESSAGE_BYTES_MAX 255
+/* An error message is truncated to this length. A replica's refusal fits whole, also after an
+ * introduction, because it ends with the way on. */
+#define MESSAGE_BYTES_MAX (REPLICA_REFUSAL_BYTES + 64)
+/* Room for the other parts of an error: its code, its outcome, and further fields. */
+#define ERROR_FRAME_BYTES 512
 /* Most responses have at most this many headers, so one allocation of this size is enough. */
 #define FIELDS_USUAL 10
 
@@ -258,7 +261,8 @@ static void send_error(h2o_req_t *req, const char *code, const char *message,
                                            [RESPOND_OUTCOME_NOT_APPLIED] =
                                                ",\"outcome\":\"not applied\"",
                                            [RESPOND_OUTCOME_UNKNOWN] = ",\"outcome\":\"unknown\""};
-    char text[2048], quoted[JSON_ESCAPE_BYTES * MESSAGE_BYTES_MAX + JSON_SLACK_BYTES];
+    char quoted[JSON_ESCAPE_BYTES * MESSAGE_BYTES_MAX + JSON_SLACK_BYTES];
+    char text[sizeof(quoted) + ERROR_FRAME_BYTES];
     int n;
 
     if (is_read(req)) {

@@ -126,6 +126,8 @@ TEST_WITH(a_replaced_cluster_serves_nobody_until_it_removes_the_forced_member, N
     cluster_node_start(cluster, 0);
     expect_replaced(cluster, 0);
 
+    /* The way back comes last in a long message. */
+    expect(NODE(cluster, 0), "GET /readyz", 503, "~and start its nodes only empty");
     eventually(NODE(cluster, 0), "DELETE /members/n2", 200, "");
     eventually(NODE(cluster, 1), "PUT /key/a\ntierkv-forward: true\n\n1", 200, "");
     cluster_stop(cluster);
