@@ -56,6 +56,8 @@
     X(FOREIGN, "foreign", true,                                                                    \
       "Check the address, node-id and data-dir of that server. If it is the member and lost its "  \
       "data, " REFILL)                                                                             \
+    X(WRONG_CLUSTER, "wrong_cluster", true,                                                        \
+      "It serves nobody until you act. Decide which cluster is the right one.")                    \
     X(CUT_OFF, "cut_off", true,                                                                    \
       "Check the network and the certificates between it and the leader's raft-address.")          \
     X(NOT_READY, "not_ready", true, "Wait a moment. If this lasts, read its log.")                 \
@@ -323,8 +325,8 @@ static bool presence_judge(struct judge *judge, const json_t *row, const struct 
     return judge->works;
 }
 
-/* Adds a finding if the member hangs, has no contact with the leader, is not ready, or lags behind.
- */
+/* Adds a finding if the member is in the wrong cluster, hangs, has no contact with the leader, is
+ * not ready, or lags behind. */
 static void replication_judge(struct judge *judge, const json_t *row,
                               const struct survey_node *node)
 {
@@ -340,7 +342,9 @@ static void replication_judge(struct judge *judge, const json_t *row,
     const bool is_told_elsewhere = has_reason(node, "cold_disk") || has_reason(node, "no_space") ||
                                    (has_reason(node, "no_leader") && judge->leader == NULL);
 
-    if (has_reason(node, "disk_hangs") || has_reason(node, "raft_silent")) {
+    if (has_reason(node, "wrong_cluster")) {
+        note(judge, FINDING_WRONG_CLUSTER, "%s", node->cause);
+    } else if (has_reason(node, "disk_hangs") || has_reason(node, "raft_silent")) {
         note(judge, FINDING_DISK_HANGS, "%s", node->cause);
     } else if (has_reason(node, "too_far_behind") ||
                json_is_true(json_object_get(row, "tooFarBehind"))) {

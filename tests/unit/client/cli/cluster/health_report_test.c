@@ -34,6 +34,8 @@ static const struct story {
     {"b", "warning 0 b:foreign", .status = "{\"cluster_id\":\"2\",\"state_hash\":\"2\"}"},
     {"b", "warning 0 b:cut_off", .row = "{\"lastContactMs\":5001}"},
     {"b", "warning 0 b:cut_off b:cold_disk", .status = "{\"leader\":\"\"}", .reason = "cold_disk"},
+    {"abcd", "critical 0 a:wrong_cluster b:wrong_cluster c:wrong_cluster d:wrong_cluster",
+     .reason = "wrong_cluster"},
     {"b", "warning 0 b:not_ready", .reason = "of_a_later_release"},
     {"b", "warning 0 b:too_far_behind", .row = "{\"tooFarBehind\":true}"},
     {"b", "healthy 1", .row = "{\"lag\":1000}"},
