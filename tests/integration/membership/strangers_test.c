@@ -104,6 +104,7 @@ TEST_WITH(a_node_that_is_to_join_at_a_port_for_peers_is_told_which_port_to_name,
     cluster_node_flag(newcomer, 0, flag);
     cluster_node_start(newcomer, 0);
     cluster_wait_logged(newcomer, 0, "join takes client addresses", 1);
+    eventually(NODE(newcomer, 0), "GET /readyz", 503, "~has not joined a cluster yet");
     cluster_stop(newcomer);
     cluster_stop(cluster);
 }

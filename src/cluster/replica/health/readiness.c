@@ -87,6 +87,10 @@ const char *replica_obstacle_cause(const struct replica_status *status,
         return "members disagree about the state, and this node waits for a majority: start the "
                "missing members";
     }
+    if (status->empty && obstacle == REPLICA_OBSTACLE_NO_LEADER) {
+        return "this node has not joined a cluster yet. If this lasts, check join or "
+               "initial-cluster: its log has the cause, as `not joined yet`";
+    }
     const bool is_of_room = obstacle == REPLICA_OBSTACLE_NO_SPACE ||
                             (obstacle == REPLICA_OBSTACLE_TOO_FAR_BEHIND && !status->no_space);
     const char *cause = "";
