@@ -220,13 +220,6 @@ void fake_replica_release_when_viewed(struct replica *replica)
     unlock(replica);
 }
 
-static void viewed(struct replica *replica)
-{
-    if (replica->release_when_viewed) {
-        release(replica);
-    }
-}
-
 /* ---- What replica.h promises ---- */
 
 int replica_admit(struct replica *replica, const struct replica_operation *operation)
@@ -280,7 +273,6 @@ uint64_t replica_status_version(const struct replica *replica)
 {
     struct replica *locked = lock(replica);
     uint64_t version = locked->version;
-    viewed(locked);
     unlock(locked);
     return version;
 }
@@ -288,7 +280,9 @@ uint64_t replica_status_version(const struct replica *replica)
 void replica_status(const struct replica *replica, struct replica_status *ret_status)
 {
     struct replica *locked = lock(replica);
-    viewed(locked);
+    if (locked->release_when_viewed) {
+        release(locked);
+    }
     *ret_status = locked->view;
     ret_status->version = locked->version;
     ret_status->leads = locked->view.role == REPLICA_LEADER;

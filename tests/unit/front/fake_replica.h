@@ -30,7 +30,7 @@ size_t fake_replica_held(struct replica *replica);
 void fake_replica_release(struct replica *replica);
 /* Carries out those that are held, and holds those to come. */
 void fake_replica_step(struct replica *replica);
-/* Calls fake_replica_release() as soon as somebody asks who leads or when the leader was heard of. */
+/* Calls fake_replica_release() as soon as somebody reads the whole status, as for the state's age. */
 void fake_replica_release_when_viewed(struct replica *replica);
 
 #endif
