@@ -25,7 +25,6 @@
 #include "runtime/service.h"
 #include "runtime/signals.h"
 #include "state/backup/reader.h"
-#include "state/machine/restore.h"
 #include "tiers/checkpoint.h"
 
 #include <errno.h>
@@ -546,7 +545,7 @@ static int file_restore(struct restore *restore, int fd)
         warn_restore_ignored(restore);
         return 0;
     }
-    if (restore_clock_check(clock_wall_ms(), restore->error_text, restore->error_text_size) != 0) {
+    if (storage_clock_check(restore->error_text, restore->error_text_size) != 0) {
         return -1;
     }
     if (directory_restore(restore) != 0) {

@@ -103,6 +103,11 @@ static int revision_advance(struct tiers *tiers, uint64_t revision,
     return erasure_rows_each(&(struct store){.tiers = tiers}, serial_note, ret_erased);
 }
 
+int storage_clock_check(char *error_text, size_t error_text_size)
+{
+    return restore_clock_check(clock_wall_ms(), error_text, error_text_size);
+}
+
 int storage_bump_revision(const char *warm_path, const char *cold_path, uint64_t map_bytes,
                           uint64_t revision, struct tiers_position *ret_position,
                           uint64_t *ret_erased)

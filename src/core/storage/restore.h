@@ -15,6 +15,9 @@ typedef int (*storage_rollback_next)(void *context, struct backup_former *ret_ke
  */
 int storage_rollback(const char *warm_path, const char *cold_path, uint64_t map_bytes,
                      storage_rollback_next next, void *context);
+/* Fails if this machine's clock is too wrong for storage_bump_revision(), which takes the revision
+ * from it. Opens nothing. Returns 0, or -1 with error_text. */
+int storage_clock_check(char *error_text, size_t error_text_size);
 /* Moves the store's revision far beyond its last one, `revision`, so that no revision known to
  * clients is used again. Also ends all rollouts, which are changes staged under ".rollout/". Sets
  * *ret_position to the engine's new log index and revision. Sets *ret_erased to the serial number
