@@ -119,7 +119,8 @@ static void put_derive(struct volume_series *journal, struct entry_puts *all, si
     meta->mod_revision = revision;
     meta->version = key.known ? meta->version + 1 : 0;
     /* The journal does not know the entry's cluster version, so it assumes today's rule. */
-    meta->flags = op->flags != 0 ? op->flags : format_flags_kept(meta->flags);
+    const uint64_t kept_flags = format_flags_kept(meta->flags);
+    meta->flags = op->flags != 0 ? op->flags : kept_flags;
     all->known[i] = key;
     outcome_add_put(outcome, meta, NULL);
 }
