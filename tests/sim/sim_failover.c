@@ -157,13 +157,17 @@ static void trial_step(struct sim_failover *trial)
                  fault_texts[trial->fault], trial->safe_until_ms - world->now_ms,
                  holder_of(trial) != 0 ? ", and its lock has a second holder" : "");
     }
-    /* As under steady default reads, so that the fault meets a lease. */
-    (void)sim_node_lease_use(trial->leader);
+    /* Steady reads keep the voters bound by promises. A failover is to meet those. After a reset
+     * they would hide a needless election, so the clients then leave gaps. */
+    const bool is_steady = trial->fault != FAULT_RESETS;
+    if (is_steady) {
+        (void)sim_node_lease_use(trial->leader);
+    }
     if (trial->replaced_ms == 0 && sim_checks_committed_term(world->checks) > trial->term) {
         trial->replaced_ms = world->now_ms;
     }
     if (world->now_ms >= trial->ask_ms) {
-        trial->ask_ms = world->now_ms + world->election_ms / 10;
+        trial->ask_ms = world->now_ms + world->election_ms / (is_steady ? 10 : 2);
         requests_send(trial);
     }
 }
