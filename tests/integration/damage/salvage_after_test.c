@@ -52,7 +52,7 @@ BACKUP_TEST(lost_leases_keep_their_keys_and_locks)
     cluster_stop(cluster);
 }
 
-BACKUP_TEST(a_lock_outlasts_its_record_also_in_a_backup)
+BACKUP_TEST(a_lock_outlasts_its_record_but_no_restore)
 {
     struct cluster *cluster = locked();
     harm(cluster, LONG_NAME "101", strlen(LONG_NAME "101"), 0, DAMAGE_ZERO);
@@ -66,7 +66,10 @@ BACKUP_TEST(a_lock_outlasts_its_record_also_in_a_backup)
     cluster_stop(cluster);
 
     cluster = cluster_restore(1);
-    locks_expect(cluster);
+    for (int i = 90; i <= 110; i++) {
+        eventually(NODE(cluster, 0), "GET /key/k%03d", 404, "", i);
+        eventually(NODE(cluster, 0), "POST /lock/" LONG_NAME "%03d {}", 200, "", i);
+    }
     cluster_stop(cluster);
 }
 

@@ -364,7 +364,7 @@ static void follow_briefly(const char *option, const char *source)
 
 static bool has(const char *path)
 {
-    return says(NODE(cluster, 0), "GET %s", 200, "", path);
+    return says(NODE(cluster, 0), "GET %s?meta", 200, "", path);
 }
 
 TEST_WITH(following_deletes_only_keys_that_came_from_its_source, set_up, tear_down)

@@ -170,9 +170,16 @@ NODES_TEST(many_transactions_with_ranges_at_once_are_all_carried_out)
     struct node *node = leader_start(*test_state);
     lease_set(node, 1, 60000);
     for (size_t i = 0; i < N; i++) {
-        const struct command_op ops[] = {
-            {.type = COMMAND_OP_DELETE_RANGE, .key = "a", .key_len = 1},
-            {.type = COMMAND_OP_PUT, .key = "b", .key_len = 1}};
+        /* Each has a range of its own, because the writes that wait for one key are limited. */
+        char first[8], last[8];
+        snprintf(first, sizeof(first), "%04zu/a", i);
+        snprintf(last, sizeof(last), "%04zu/z", i);
+        const struct command_op ops[] = {{.type = COMMAND_OP_DELETE_RANGE,
+                                          .key = first,
+                                          .key_len = 6,
+                                          .value = last,
+                                          .value_len = 6},
+                                         {.type = COMMAND_OP_PUT, .key = last, .key_len = 6}};
         operations[i] = replica_command_new(COMMAND_TXN, ops, 2);
         operations[i]->reply = node->reply;
     }
