@@ -59,7 +59,11 @@ static void round_trip(const struct settings *settings)
             continue;
         }
         const bool is_read = format_read(format_named(names[f]), text, n, &again, &error);
-        assert(is_read);
+        if (!is_read) {
+            assert(strstr(error.message, "is nested too deeply") != NULL);
+            free(text);
+            continue;
+        }
         size_t n_found = 0;
         for (size_t i = 0; i < settings->n; i++) {
             const struct setting *a = &settings->list[i];

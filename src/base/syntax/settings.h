@@ -12,7 +12,7 @@
 /* The *shape* of a setting is a set of bits that say how the setting was written in its file. These
  * bits are stored in a key's flags, so they must not change. */
 #define SETTING_QUOTED 1u /* The value is a string that looks like another type, such as "1.10" */
-/* The value was unquoted in YAML, and quotes would change its meaning, as for `no`, `~` or `0644`.
+/* The value was unquoted in YAML, and quotes would change its meaning, as for `no`, `0644` or `${N}`.
  * The bit also applies to an array with such elements. The array is stored as JSON text, in which a
  * space after a string marks that the string was unquoted. */
 #define SETTING_BARE       2u
@@ -28,6 +28,9 @@
  * setting. An example is the password pa$word. Only .env files use this bit. In other formats the
  * same bit is one of those that describe the name (see SETTING_NAME), which .env does not need. */
 #define SETTING_LOOSE_WORDS (1u << 23)
+/* The same bit in YAML, for a name that is too short to reach it: the parts of the name that are
+ * symbols or placeholders, such as :queues or ${REGION}, were unquoted. */
+#define SETTING_BARE_NAMES (1u << 23)
 
 struct setting {
     char *name, *value; /* Any bytes, each with a final NUL. One allocation, owned by `name` */

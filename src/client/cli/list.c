@@ -4,7 +4,6 @@
  * common prefix up to the delimiter instead, like a folder. The code calls that a beginning.
  */
 #include "client/cli/files/export.h"
-#include "client/cli/formats/formats.h"
 #include "client/cli/import/import.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
@@ -183,10 +182,6 @@ int cli_run_list(struct cli *cli, char **arguments, int n)
 
 int cli_run_export(struct cli *cli, char **arguments, int n)
 {
-    if (cli_item(cli, "dotted") != NULL &&
-        (cli->format == NULL || format_named(cli->format) != format_named("properties"))) {
-        return cli_usage_error("export takes --dotted only with --format properties", "");
-    }
     if (cli_copy_options.to_etcd != NULL) {
         return import_export_copy(cli, arguments, n);
     }

@@ -18,7 +18,7 @@ ROUNDS = int(os.environ.get("TIERKV_ROUNDS", 15))
 BARE_NAMES = ["on", "no", "~", "80", "0644", "1.5", "0x1F", "2024-01-02", "12:30", "y", "plain", "a.b", "Z"]
 BARE = [*BARE_NAMES, "Yes", "OFF", "True", "null", "1_000", "+1", "-0", ".5", "1.10", "1e3", "1.0e+3",
         "-.inf", "0b11", "0o7", "09", "1.2.3", "2001-12-14 21:59:43.10 -5", "2001-12-14t21:59:43Z",
-        "two words", "é", "9007199254740993", "db:80"]
+        "two words", "é", "9007199254740993", "db:80", "$A", "a<%b%>"]
 NAMES = ["off", "443", "k8s.io/name", "^/api/", "/v/2/x", "b", "a", "a-b", "é 😀", "#", "null", "n" * 200]
 TEXTS = [*BARE, *NAMES, "", " ", "[1]", "[1, 2]", "{}", '{"a":1}', "a: b", "x\n", '"', "\\", '["no" ]',
          "\x7f\x85\u2028", "\t\0", "<<", "- x", "${HOME}"]
@@ -150,10 +150,41 @@ class RoundTrip(unittest.TestCase):
         self.publish("in.yaml", text)
         self.assertEqual(ordered(yaml.safe_load(self.export("yaml"))), ordered(yaml.safe_load(text)))
 
-    def test_a_type_that_json_lacks_is_named(self) -> None:
-        self.publish("in.yaml", "a: [1, no]\n")
-        self.assertEqual(json.loads(self.export("json")), {"a": [1, "no"]})
-        self.assertIn('"a" has a form of YAML that JSON lacks', self.said)
+    def test_a_type_that_json_lacks_is_refused(self) -> None:
+        for value in ("[1, no]", "0644", "12:30", "1_000", ".inf", "0x1F"):
+            self.publish("in.yaml", f"a: {value}\n")
+            self.tierkv("render", self.prefix, "--to", "lacking.json", code=1)
+            self.assertIn('"a" has a form of YAML that JSON lacks', self.said)
+        texts = ["2024-01-02", "8080:80", "3fa9", "10d", "${A}"]
+        self.publish("in.yaml", "l:\n" + "".join(f"- {text}\n" for text in texts))
+        self.assertEqual(json.loads(self.export("json")), {"l": texts})
+
+    def test_placeholders_keep_their_quotes_or_their_lack_of_them(self) -> None:
+        text = "\n".join([
+            "port: ${N}", 'label: "${N}"', "token: __N__", "${N}: name", "list:", "- ${N}", '- "${N}"', "- no",
+            "- {a: b}", "- k: ${N}", "  ${N}:", "  - - 1${N}", "    - []", "deep:", "  ${N}:", "    a: 1", ""])
+        self.publish("in.yaml", text)
+        found = self.render("out.yaml")
+        for number in ("${N}", "31"):
+            after, before = (yaml.safe_load(one.replace("${N}", number).replace("__N__", number))
+                             for one in (found, text))
+            self.assertEqual(ordered(after), ordered(before), found)
+        self.assertEqual(self.publish("in.yaml", found)["keys"], 0)
+        for value in ("${A}: b", "${A} #b", "${A}\nb: 1", "*${A}", "${A} "):
+            self.tierkv("put", self.prefix + "port", value)
+            self.assertEqual(yaml.safe_load(self.export("yaml"))["port"], value)
+
+    def test_ruby_in_yaml_stays_ruby(self) -> None:
+        shared = """  pool: <%= ENV.fetch("THREADS") { 5 } %>\n  password: '<%= ENV["P"] %>'\n  :mode: :fast\n"""
+        self.publish("in.yaml", f"default: &default\n{shared}production:\n  <<: *default\n")
+        self.assertEqual(self.render("out.yaml"), f"default:\n{shared}production:\n{shared}")
+        self.stage.write("in.yaml", 'a: <%= "x #{b}" %>\n')
+        self.tierkv("import", "in.yaml", "--into", self.prefix, code=6)
+
+    def test_properties_come_back_as_they_were(self) -> None:
+        text = "a/b/1/c=1\nnothing=null\nlist=[1, 2]\nmap={}\n"
+        self.publish("in.properties", text)
+        self.assertEqual(self.export("properties"), text)
 
     def test_a_change_of_order_is_a_change(self) -> None:
         first = self.publish("in.properties", "z=1\nm=2\na=3\n")["revision"]
@@ -198,11 +229,6 @@ class RoundTrip(unittest.TestCase):
                        "-e", self.cluster.nodes[0].address, "edit", self.prefix + "list")
         self.assertEqual(self.export("yaml"), "list: [2]\n")
 
-    def test_documents_that_properties_cannot_separate_are_named(self) -> None:
-        self.publish("in.yaml", "port: 1\n---\nport: 2\n")
-        self.export("properties")
-        self.assertIn('"---2/port" is in a further document', self.said)
-
     def test_references_follow_the_names_of_a_folder(self) -> None:
         self.stage.write("in.env", "host=db\nURL=${host}/$host/${OUTER:-$host}/$URL\n")
         self.tierkv("import", "in.env", "--into", self.prefix + "db/")
@@ -213,11 +239,33 @@ class RoundTrip(unittest.TestCase):
         self.publish("in.env", "\n".join([
             "Z=db", 'URL="x://${Z}/\\"a\\""', "http_proxy=$Z:80", "HTTP_PROXY='$Z'", 'B="it\'s\\$ecret"',
             "A=${NONE:-${Z}}  # $(comment)", 'E="\\${Z}"', ""]))
-        self.assertIn("in.env: line 2: URL refers to a variable", self.said)
         self.assertEqual(self.render("out.env"), self.export("env"))
         self.assertEqual(*(self.stage.run("sh", "-ac", f". ./{name}; env | sort")
                            for name in ("in.env", "out.env")))
-        self.assertEqual(self.tierkv("exec", self.prefix, "--", "printenv", "http_proxy"), "$Z:80\n")
+        self.assertEqual(self.tierkv("exec", self.prefix, "--", "printenv", "http_proxy"), "db:80\n")
+
+    def test_exec_expands_references_as_sh_does(self) -> None:
+        words = [f"${{{name}{colon}{sign}<${{H}}${{U:-u}}>}}$H"
+                 for name in "HEU" for colon in ("", ":") for sign in "-+"]
+        words += ["${H:?no}", "${E?no}", "${PATH}}", "${V0}"]
+        lines = [f'V{i}="{word}"\n' for i, word in enumerate(words)]
+        self.publish("in.env", "".join(["H=db\nE=\nT='${H}'\nW=${T}\n", *lines]))
+        names = ["T", "W", *(f"V{i}" for i in range(len(words)))]
+        self.assertEqual(self.tierkv("exec", self.prefix, "--", "printenv", *names),
+                         self.stage.run("sh", "-ac", '. ./in.env; printenv "$@"', "sh", *names))
+        self.tierkv("render", self.prefix, "--to", "references.json", code=1)
+        self.stage.write("template", "{{W}}")
+        self.tierkv("render", self.prefix, "--to", "references.txt", "--template", "template", code=1)
+        self.publish("in.env", "H=db\nP=pa$word@${H}\n")
+        self.assertEqual(self.tierkv("exec", self.prefix, "--", "printenv", "P"), "pa$word@db\n")
+
+    def test_exec_refuses_references_without_a_fit_value(self) -> None:
+        doubling = "A0=xx\n" + "".join(f"A{i + 1}=${{A{i}}}${{A{i}}}\n" for i in range(40))
+        for text, cause in (("A=${UNSET}\n", "A refers to UNSET"), ("E=\nA=${E:?}\n", "A refers to E"),
+                            (doubling, "too much text")):
+            self.publish("in.env", text)
+            self.tierkv("exec", self.prefix, "--", "true", code=1)
+            self.assertIn(cause, self.said)
 
     def sourced(self, *names: str) -> list[str]:
         self.render("out.env")
@@ -260,9 +308,10 @@ class RoundTrip(unittest.TestCase):
         self.assertEqual(self.tierkv("exec", "base", self.prefix, "--", "printenv", *names), "a\na\nb\nc\n")
         self.tierkv("exec", self.prefix, "--keep-case", "--", "printenv", "DB_HOST", code=1)
 
-    def test_a_lost_tag_is_named(self) -> None:
-        self.publish("in.yaml", "a: [!!float 1]\n")
-        self.assertIn("line 1: a loses the tag !!float", self.said)
+    def test_a_tag_that_would_be_lost_is_refused(self) -> None:
+        self.stage.write("in.yaml", "a: [!!float 1]\n")
+        self.tierkv("import", "in.yaml", "--into", self.prefix, code=6)
+        self.assertIn("line 1: a would lose the tag !!float", self.said)
 
     def stored(self) -> dict[str, tuple[str, int]]:
         return {row["key"].removeprefix(self.prefix): (row["value"], int(row.get("flags", 0)))
@@ -332,7 +381,7 @@ class RoundTrip(unittest.TestCase):
     def layers_render(self, n: int, kind: str, *options: str, code: int = 0) -> str:
         name = f"{self.prefix[:-1]}.{kind}"
         self.tierkv("render", *(f"{self.prefix}{i}/" for i in range(n)), "--to", name, *options, code=code)
-        return (self.stage.folder / name).read_text(encoding="utf-8")
+        return (self.stage.folder / name).read_text(encoding="utf-8") if code == 0 else ""
 
     def test_random_overlays_mean_what_their_files_do_under_all_profiles(self) -> None:
         conditions = ["spring.config.activate.on-profile: a", "spring.config.activate.on-profile: b",
@@ -356,7 +405,7 @@ class RoundTrip(unittest.TestCase):
             texts = ["---\n".join(map(document, file)) for file in files]
             before = list(yaml.safe_load_all("---\n".join(texts)))
             nested = list(yaml.safe_load_all(self.overlaid(*texts)))
-            dotted = [*map(properties_load, self.layers_render(3, "properties", "--dotted").split("#---\n"))]
+            dotted = [*map(properties_load, self.layers_render(3, "properties").split("#---\n"))]
             for active in itertools.product(["", "a"], ["", "b"], ["", "kubernetes"]):
                 self.assertEqual(activated(nested, active), activated(before, active), texts)
                 self.assertEqual(activated(dotted, active), activated(before, active), texts)
@@ -372,7 +421,6 @@ class RoundTrip(unittest.TestCase):
         found = self.overlaid("spring.a: 1\nport: 1\ningress: false\n", "port: 2\ningress: {host: h}\n")
         merged = "spring.a: 1\nport: 2\ningress:\n  host: h\n"
         self.assertEqual(found, merged + "---\ningress: false\n---\ningress:\n  host: h\n")
-        self.assertIn("3 documents", self.said)
 
     def test_random_single_documents_suit_spring_and_a_reader_of_the_first(self) -> None:
         fields = [["port: N"],
@@ -383,7 +431,6 @@ class RoundTrip(unittest.TestCase):
             self.dice.choice(lines).append("spring: {a: 1}")
             texts = ["\n".join([*one, ""]).replace("N", str(i)) for i, one in enumerate(lines)]
             found = list(yaml.safe_load_all(self.overlaid(*texts)))
-            self.assertEqual("documents" in self.said, len(found) > 1, texts)
             self.assertEqual(activated(found, ()), activated([*map(yaml.safe_load, texts)], ()), texts)
             merged = json.loads(self.layers_render(3, "json"))
             self.assertEqual(ordered(found[0]), ordered(merged), texts)
@@ -396,7 +443,7 @@ class RoundTrip(unittest.TestCase):
                     line = form.replace("G", group).replace("L", leaf) + "\n"
                     found = self.overlaid(line.replace("V", "first"), line.replace("V", "second"), kind=kind)
                     self.assertRegex(found, r"(?s)first.*---.*second")
-        self.assertNotIn("first", self.layers_render(2, "json"))
+        self.layers_render(2, "json", code=1)
         self.assertIn("spring.profiles.include", self.said)
 
     def test_an_import_keeps_its_place_among_the_layers(self) -> None:
@@ -408,54 +455,53 @@ class RoundTrip(unittest.TestCase):
         including = "spring.profiles.include: x\n"
         self.assertEqual(self.overlaid(including, "a: 2\n"), including + "a: 2\n")
 
-    def test_a_patch_for_kustomize_gets_a_warning(self) -> None:
+    def test_a_patch_for_kustomize_is_refused(self) -> None:
         pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\n"
         whole = pod + "spec: {containers: [{name: c, image: i}]}\n"
         partial = pod + "spec: {containers: [{name: c, env: []}]}\n"
-        self.overlaid(whole, partial)
-        self.assertIn("without an image", self.said)
+        last = self.overlaid(partial, whole)
+        self.overlaid(whole, partial, code=1)
+        self.assertEqual((self.stage.folder / f"{self.prefix[:-1]}.yaml").read_text(encoding="utf-8"), last)
         for patch in ("$patch: delete\n", "spec: {volumes: [{name: v, $patch: delete}]}\n"):
-            self.overlaid(whole, pod + patch)
-            self.assertIn("$patch", self.said)
-        for harmless in ((partial,), (partial, whole), (whole, partial, whole)):
-            self.overlaid(*harmless)
-            self.assertEqual(self.said, "")
+            self.overlaid(whole, pod + patch, code=1)
+            self.assertIn("only kustomize obeys", self.said)
 
-    def test_a_list_that_kustomize_would_merge_gets_a_warning_if_it_loses_something(self) -> None:
+    def test_a_list_that_kustomize_would_merge_loses_something_only_on_request(self) -> None:
         def pod(containers: str) -> str:
             return f"apiVersion: v1\nkind: Pod\nmetadata: {{name: a}}\nspec: {{containers: [{containers}]}}\n"
 
         main, side = "{name: a, image: i, args: [x], env: [{name: X, value: v}]}", "{name: s, image: s}"
         base = "apiVersion: v1\nkind: Service\nmetadata: {name: a}\n---\n" + pod(f"{main}, {side}")
         for lossy in (main, f"{{name: a, image: j}}, {side}", f"{main.replace('X', 'Z')}, {side}", ""):
-            self.overlaid(base, pod(lossy))
-            self.assertIn('list "---2/spec/containers", and drops', self.said, lossy)
+            self.overlaid(base, pod(lossy), code=1)
+            self.assertIn('list "spec/containers", and drops', self.said, lossy)
+            found = self.overlaid(base, pod("{$patch: replace}, " + lossy))
+            self.assertEqual([*yaml.safe_load_all(found)][1], yaml.safe_load(pod(lossy)))
         self.overlaid(base, pod(f"{side}, {main.replace('[x]', '[z]').replace(': v', ': w')}"))
         self.assertEqual(self.said, "")
-        self.overlaid(pod(f"{main}, {side}"), pod(main))
-        self.layers_render(2, "json")
-        self.assertIn("and drops", self.said)
+        self.overlaid(pod(f"{main}, {side}"), pod(main), code=1)
+        for kind in ("json", "properties"):
+            self.layers_render(2, kind, code=1)
+            self.assertIn("and drops", self.said)
 
-    def test_pairing_different_conditions_by_number_gets_a_warning(self) -> None:
+    def test_pairing_different_conditions_by_number_is_refused(self) -> None:
         text = "x: 1\n---\nspring.config.activate.on-profile: dev\nx: 2\n"
+        self.stage.write("template", "{{---2/x}}")
         self.overlaid(text, text.replace("dev", "prod"))
-        self.assertIn("documents", self.said)
-        self.assertNotIn("dev", self.layers_render(2, "json"))
+        self.layers_render(2, "txt", "--template", "template", code=1)
         self.assertIn("document 2 of an overlay", self.said)
         self.overlaid(text, text.replace("2", "3"))
-        self.layers_render(2, "json")
-        self.assertEqual(self.said, "")
+        self.assertEqual(self.layers_render(2, "txt", "--template", "template"), "3")
 
-    def test_an_output_that_loses_an_import_or_a_profile_gets_a_warning(self) -> None:
-        text = "spring.config.import=V\nspring.profiles.include=V\n"
-        self.stage.write("template", "{{spring.config.import}}\n")
-        for value, n_warnings in (("ab", 2), ("a", 0), ("b, a", 0)):
-            self.overlaid(text.replace("V", "a"), text.replace("V", value), kind="properties")
-            for output in (["env"], ["json"], ["txt", "--template", "template"]):
-                self.layers_render(2, *output)
-                self.assertEqual(self.said.count("replaces an earlier spring."), n_warnings, output)
-            self.tierkv("exec", f"{self.prefix}0/", f"{self.prefix}1/", "--", "true")
-            self.assertEqual(self.said.count("replaces an earlier spring."), n_warnings)
+    def test_an_output_that_loses_an_import_or_a_profile_is_refused(self) -> None:
+        self.stage.write("template", "text\n")
+        for name in ("spring.config.import", "spring.profiles.include"):
+            for value, code in (("ab", 1), ("a", 0), ("b, a", 0)):
+                self.overlaid(f"{name}=a\n", f"{name}={value}\n", kind="properties")
+                for output in (["env"], ["json"], ["txt", "--template", "template"]):
+                    self.layers_render(2, *output, code=code)
+                self.tierkv("exec", f"{self.prefix}0/", f"{self.prefix}1/", "--", "true", code=code)
+                self.assertEqual(self.said.count(f"replaces an earlier {name}"), code)
 
     def test_a_separator_that_is_read_as_a_comment_is_named_where_it_matters(self) -> None:
         self.publish("in.properties", "spring.config.import=a\n#---\nx=1\n")
@@ -475,12 +521,12 @@ class RoundTrip(unittest.TestCase):
         self.assertEqual(found[0]["replicas"], 5)
         self.assertEqual(activated(found, ())["server.port"], "2")
 
-    def test_variables_of_a_further_document_get_a_warning(self) -> None:
-        self.publish("in.yaml", "a: 1\n---\nb: 2\nc: 3\n")
-        self.assertEqual(self.tierkv("exec", self.prefix, "--", "printenv", "___2_B"), "2\n")
-        self.assertEqual(self.said.count("further document"), 1)
-        self.render("out.env")
-        self.assertEqual(self.said.count("further document"), 1)
+    def test_an_output_that_would_hide_a_document_is_refused(self) -> None:
+        self.overlaid("a: 1\n---\nb: 2\nc: 3\n")
+        self.tierkv("exec", self.prefix + "0/", "--", "true", code=1)
+        for kind in ("env", "json"):
+            self.layers_render(1, kind, code=1)
+            self.assertIn('"---2/b" is in a further document', self.said)
 
     def test_a_respelled_property_leaves_the_overlay_in_force(self) -> None:
         for head in ("spring.application.name=shop\n", ""):
@@ -488,24 +534,16 @@ class RoundTrip(unittest.TestCase):
             overlay = "app.max-size=2\nport=443\nl[0]=c\n"
             self.assertEqual(self.overlaid(base, overlay, kind="properties"),
                              f"{head}app.maxSize=1\n#---\n{overlay}")
-            self.assertIn("the output has 2 documents", self.said)
         self.assertEqual(self.overlaid("a-b=1\n", "aB=2\n", "a-b=3\n", kind="properties"),
                          "aB=2\n#---\na-b=3\n")
 
     def test_properties_separate_documents_without_conditions(self) -> None:
-        for head, first, *options in (("spring.a: 1", "spring.a=1"), ("a: 1", "a=1", "--dotted"),
-                                      ("spring: {a: 1}", "spring.a=1", "--dotted")):
+        for head, first in (("spring.a: 1", "spring.a=1"), ("a: 1", "a=1"), ("spring: {a: 1}", "spring.a=1")):
             self.overlaid(f"{head}\nport: 1\nx: 1\n---\nx: 2\n", "port: 3\n")
-            self.assertEqual(self.layers_render(2, "properties", *options),
+            self.assertEqual(self.layers_render(2, "properties"),
                              f"{first}\n#---\nx=2\nport=3\n")
-            self.assertEqual(self.tierkv("export", self.prefix + "0/", "--format", "properties", *options),
+            self.assertEqual(self.tierkv("export", self.prefix + "0/", "--format", "properties"),
                              f"{first}\nport=1\n#---\nx=2\n")
-
-    def test_a_condition_that_keeps_its_slashes_activates_no_document(self) -> None:
-        self.overlaid("port: 1\n---\nspring: {profiles: a}\nport: 2\n", "port: 3\n")
-        self.assertEqual(self.layers_render(2, "properties"),
-                         "port=3\n---2/spring/profiles=a\n---2/port=2\n")
-        self.assertIn("--dotted", self.said)
 
     def test_properties_keep_their_documents_with_any_condition(self) -> None:
         for condition in ("spring.profiles=a", "spring.config.activate.on-profile=a"):
@@ -517,7 +555,6 @@ class RoundTrip(unittest.TestCase):
         text = "".join(f"{name}=x\n" for name in names)
         self.assertEqual(self.overlaid(text, kind="properties"), text)
         self.assertEqual(self.said, "")
-        self.assertEqual(self.layers_render(1, "properties", "--dotted"), text)
         for kind in ("yaml", "json"):
             self.assertEqual(yaml.safe_load(self.layers_render(1, kind)), dict.fromkeys(names, "x"))
 
@@ -525,14 +562,15 @@ class RoundTrip(unittest.TestCase):
         self.overlaid('app: {url: {"[/a/b]": 1}}\n')
         self.stage.write("in.properties", "app.url[/a/b]=2\n")
         self.tierkv("import", "in.properties", "--into", self.prefix + "1/")
-        self.assertEqual(self.layers_render(2, "properties", "--dotted"), "app.url[/a/b]=2\n")
+        self.assertEqual(self.layers_render(2, "properties"), "app.url[/a/b]=2\n")
 
     def test_only_matching_brackets_hide_a_level(self) -> None:
         document = {"[a]": {"[b]": 1}, "[0,5)": {"l[]": 1}, "c]": {"d]": 1}}
         self.publish("in.json", json.dumps(document))
         self.assertEqual(self.said, "")
         self.assertEqual(json.loads(self.export("json")), document)
-        self.publish("in.json", '{"a[": {"b]": 1}}')
+        self.stage.write("in.json", '{"a[": {"b]": 1}}')
+        self.tierkv("import", "in.json", "--into", self.prefix, code=6)
         self.assertIn("has [ and ] in different names", self.said)
 
     def test_a_key_that_is_put_names_its_document(self) -> None:

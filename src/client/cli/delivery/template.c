@@ -25,21 +25,25 @@ static const char *blanks_before(const char *start, const char *end)
 }
 
 /* Writes the value of one field, whose text between the braces runs from `name` to `end`. Returns
- * false if the key is missing and the field has no default. */
-static bool field_write(FILE *out, const char *name, const char *end,
-                        const struct settings *settings)
+ * NULL, or the words for a fault, which the field's text completes. */
+static const char *field_write(FILE *out, const char *name, const char *end,
+                               const struct settings *settings)
 {
     name += strspn(name, " \t");
     end = blanks_before(name, end);
     const char *mark = pair_find(name, end, ":-");
     const struct setting *found =
         settings_find(settings, name, (size_t)(blanks_before(name, mark) - name));
+    if (found != NULL && settings_format_has_references(found)) {
+        return "a template cannot expand variables. Use --format env or exec, or import the value "
+               "in 'single quotes' if it is text:";
+    }
     if (found != NULL && found->value_len > 0) {
         fwrite(found->value, 1, found->value_len, out);
     } else if (mark < end) {
         fwrite(mark + 2, 1, (size_t)(end - mark - 2), out);
     }
-    return found != NULL || mark < end;
+    return found != NULL || mark < end ? NULL : "there is no key for";
 }
 
 /* Finds the "}}" that closes a field, or returns `end`. Balanced braces belong to the default, as
@@ -76,9 +80,9 @@ static bool line_write(FILE *out, const char *at, const char *end, const struct 
             return false;
         }
         at = close + 2;
-        if (!field_write(out, open + 2, close, settings)) {
-            fprintf(stderr, "tierkv: %s:%zu: there is no key for %.*s\n", path, line,
-                    (int)(at - open), open);
+        const char *fault = field_write(out, open + 2, close, settings);
+        if (fault != NULL) {
+            fprintf(stderr, "tierkv: %s:%zu: %s %.*s\n", path, line, fault, (int)(at - open), open);
             return false;
         }
     }

@@ -1,4 +1,4 @@
-/* Implements --dotted: flattens nested keys and lists into Java property names, such as server.port
+/* Flattens nested keys and lists into Java property names, such as server.port
  * and hosts[0].name. */
 #include "client/cli/formats/dotted.h"
 
@@ -36,7 +36,7 @@ static bool property_add(struct dotter *dotter, const char *value, size_t n, uin
     dotter->names_bytes += dotter->name.n;
     if (dotter->dotted->n == SETTINGS_NAMES_MAX || dotter->names_bytes > NAMES_BYTES_MAX) {
         return syntax_fail(dotter->error, 0,
-                           "--dotted would write more than %d names, or %u MiB of them",
+                           "the properties would have more than %d names, or %u MiB of them",
                            SETTINGS_NAMES_MAX, NAMES_BYTES_MAX >> 20);
     }
     if (dotter->name.failed) {
@@ -149,19 +149,28 @@ bool dotted_make(const struct settings *settings, struct settings *dotted,
                        twin->name);
 }
 
-bool dotted_is_advised(const struct settings *settings, struct settings_format_error *ret_warning)
+/* Returns a bit for each slash that would become a dot, with bit 0 for the name's last slash. */
+static uint32_t joining_slashes_find(const struct setting *setting)
 {
-    for (size_t i = 0; i < settings->n; i++) {
-        const struct setting *setting = &settings->list[i];
-        for (size_t at = 0; at < setting->name_len; at++) {
-            if (joins_levels(setting, at)) {
-                syntax_fail(
-                    ret_warning, 0,
-                    "names such as \"%.300s\" keep their slashes; --dotted joins them with dots",
-                    setting->name);
-                return true;
-            }
+    uint32_t slashes = 0;
+
+    for (size_t at = 0; at < setting->name_len; at++) {
+        if (setting->name[at] == '/') {
+            slashes = slashes << 1 | joins_levels(setting, at);
         }
     }
-    return false;
+    return slashes;
+}
+
+void dotted_protect(struct settings *settings)
+{
+    for (size_t i = 0; i < settings->n; i++) {
+        struct setting *setting = &settings->list[i];
+        setting->shape |= format_flags_of_slashes(joining_slashes_find(setting), setting->name,
+                                                  setting->name_len);
+        if (parse_tree_is_vacant(setting) ||
+            parse_tree_is_array(setting->value, setting->value_len)) {
+            setting->shape |= SETTING_QUOTED;
+        }
+    }
 }

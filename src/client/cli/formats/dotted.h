@@ -9,8 +9,8 @@
  * same name. Free `dotted` even after a failure. */
 bool dotted_make(const struct settings *settings, struct settings *dotted,
                  struct settings_format_error *ret_error);
-/* Whether any name has a slash that --dotted would turn into a dot. If so, *ret_warning names the
- * first such key. */
-bool dotted_is_advised(const struct settings *settings, struct settings_format_error *ret_warning);
+/* Gives the settings of a .properties file the shapes with which dotted_make() leaves them as they
+ * are: a slash is part of its name, and null or [1] is text. */
+void dotted_protect(struct settings *settings);
 
 #endif

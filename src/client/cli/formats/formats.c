@@ -5,8 +5,10 @@
 #include "base/json/body_value.h"
 #include "base/syntax/unicode.h"
 #include "base/utf8.h"
+#include "client/cli/formats/bare_text.h"
+#include "client/cli/formats/dotted.h"
 #include "client/cli/formats/parse_tree.h"
-#include "client/cli/formats/shape.h"
+#include "client/cli/formats/warning.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -37,12 +39,21 @@ const struct format *format_named(const char *name)
     return NULL;
 }
 
+bool format_stays_whole(const char *path)
+{
+    const char *ending = strrchr(path, '.');
+    return ending != NULL && (strcasecmp(ending, ".toml") == 0 || strcasecmp(ending, ".ini") == 0);
+}
+
 const struct format *format_of_path(const char *path)
 {
     const char *file = basename(path), *dot = strrchr(file, '.');
     const struct format *format = dot != NULL ? format_named(dot + 1) : NULL;
 
-    return format == NULL && strcasestr(file, ".env.") != NULL ? format_named("env") : format;
+    if (format != NULL || format_stays_whole(file)) {
+        return format;
+    }
+    return strcasestr(file, ".env.") != NULL ? format_named("env") : NULL;
 }
 
 bool format_decode(const char *bytes, size_t n, char **ret_text, size_t *ret_n,
@@ -67,6 +78,9 @@ bool format_read(const struct format *format, const char *bytes, size_t n,
 
     if (is_read && format->read == syntax_read_env) {
         syntax_env_words_judge(ret_settings);
+    }
+    if (is_read && format->read == syntax_read_properties) {
+        dotted_protect(ret_settings);
     }
     return is_read;
 }
@@ -99,57 +113,71 @@ bool format_write(const struct format *format, const struct settings *settings, 
     return true;
 }
 
-/* Whether the value is a number followed by letters, such as 2x or 3d. YAML parsers read such a
- * value as a string even without quotes, so writing it as a JSON string loses nothing. */
-static bool is_number_with_unit(const char *value)
+static bool has_ambiguous_item(const struct parse_tree_node *node)
 {
-    const char *rest = value + strspn(value, SYNTAX_DIGITS ".");
-    return rest > value && *rest != '\0' && rest[strspn(rest, SYNTAX_LETTERS)] == '\0' &&
-           !(rest == value + 1 && *value == '0' && *rest == 'x');
+    for (size_t i = 0; i < node->n_members; i++) {
+        if (has_ambiguous_item(node->members[i].value)) {
+            return true;
+        }
+    }
+    return node->is_bare && bare_text_is_ambiguous(node->text, node->text_len);
 }
 
-/* Returns a warning if writing the setting in this format may change its meaning, or else NULL. */
+/* Whether the value is or contains bare text of YAML whose type depends on the parser. */
+static bool is_ambiguous(const struct setting *setting)
+{
+    if ((setting->shape & SETTING_BARE) == 0) {
+        return false;
+    }
+    if (!parse_tree_has_marks(setting->value, setting->value_len)) {
+        return bare_text_is_ambiguous(setting->value, setting->value_len);
+    }
+    struct settings_format_error ignored;
+    struct syntax_cursor cursor = {setting->value, 1, &ignored};
+    struct parse_tree parse_tree = parse_tree_begin(&cursor);
+    const struct parse_tree_node *list = parse_tree_list_parse(&parse_tree, setting);
+    const bool has_item = list != NULL && has_ambiguous_item(list);
+    parse_tree_free(&parse_tree);
+    return has_item;
+}
+
+/* Returns the reason why the format would change the setting's meaning, or else NULL. */
 static const char *loss_of(const struct format *format, const struct setting *setting)
 {
-    const char *value = setting->value;
-    const size_t n = setting->value_len;
-
-    if (format->write == syntax_write_env) {
-        return syntax_env_has_escapes(setting)
-                   ? "needs backslashes, which sh removes but some dotenv libraries keep"
-                   : NULL;
+    if (format->write != syntax_write_env && settings_format_has_references(setting)) {
+        return "refers to a variable, which only --format env and exec can express. If it is "
+               "text, import it in 'single quotes'";
     }
-    if ((setting->shape & SETTING_REFERENCES) != 0) {
-        return "refers to a variable, which only .env can express; it is written as text";
+    if (format->write == format_write_json && is_ambiguous(setting)) {
+        return "has a form of YAML that JSON lacks, such as no or 0644. Use --format yaml, or "
+               "import it as false, as a decimal number or in quotes";
     }
-    if (format->write != format_write_json || (setting->shape & SETTING_BARE) == 0) {
-        return NULL;
-    }
-    const bool is_bare =
-        *value == '[' ? (strstr(value, "\" ,") != NULL || strstr(value, "\" ]") != NULL ||
-                         strstr(value, "\" }") != NULL) &&
-                            parse_tree_has_marks(value, n)
-                      : format_hint_is_typed(value, n) && parse_tree_word(value, n) == NULL &&
-                            parse_tree_literal_length(value) != n && !is_number_with_unit(value);
-    return is_bare
-               ? "has a form of YAML that JSON lacks, such as no or 0644; it is written as a string"
-               : NULL;
+    return NULL;
 }
 
-bool format_keeps_all(const struct format *format, const struct settings *settings,
-                      struct settings_format_error *ret_warning)
+bool format_export(const struct format *format, const struct settings *settings, char **ret_text,
+                   size_t *ret_n, struct settings_format_error *ret_error)
 {
-    const bool joins =
-        format->write == syntax_write_properties && !syntax_properties_split(settings);
+    const struct setting *escaped = NULL;
 
     for (size_t i = 0; i < settings->n; i++) {
-        const char *loss = joins && syntax_document_of(&settings->list[i]) != 0
-                               ? "is in a further document, but keeps its folder; --dotted writes "
-                                 "documents as Spring reads them"
-                               : loss_of(format, &settings->list[i]);
+        const struct setting *setting = &settings->list[i];
+        const char *loss = loss_of(format, setting);
         if (loss != NULL) {
-            return syntax_fail(ret_warning, 0, "\"%.300s\" %s", settings->list[i].name, loss);
+            return syntax_fail(ret_error, 0, "\"%.300s\" %s", setting->name, loss);
         }
+        if (escaped == NULL && format->write == syntax_write_env &&
+            syntax_env_has_escapes(setting)) {
+            escaped = setting;
+        }
+    }
+    if (!format_write(format, settings, ret_text, ret_n, ret_error)) {
+        return false;
+    }
+    if (escaped != NULL) {
+        warning_print_once("\"%.300s\" needs backslashes, which sh removes but some dotenv "
+                           "libraries keep",
+                           escaped->name);
     }
     return true;
 }

@@ -1,6 +1,6 @@
 /* Reads and writes configuration files: .env, .properties, JSON and YAML. Nested names are joined
  * by a slash, arrays become JSON text, and scalars keep their spelling. Nothing is expanded or
- * executed. No I/O. */
+ * executed. */
 #ifndef TIERKV_CLIENT_CLI_FORMATS_FORMATS_H
 #define TIERKV_CLIENT_CLI_FORMATS_FORMATS_H
 
@@ -14,6 +14,8 @@ struct format;
  * .env.production. They return NULL if no format matches. */
 const struct format *format_named(const char *name);
 const struct format *format_of_path(const char *path);
+/* Whether the path names a TOML or INI file, which is one value instead of many settings. */
+bool format_stays_whole(const char *path);
 
 /* Checks that a file is UTF-8, and copies it without its byte-order mark. *ret_text comes from malloc,
  * and a NUL follows it. */
@@ -31,10 +33,10 @@ bool format_read(const struct format *format, const char *bytes, size_t n,
  * *ret_text. */
 bool format_write(const struct format *format, const struct settings *settings, char **ret_text,
                   size_t *ret_n, struct settings_format_error *ret_error);
-/* Whether writing the settings in this format keeps the meaning that they had in the imported file.
- * If not, *ret_warning names the first affected key. */
-bool format_keeps_all(const struct format *format, const struct settings *settings,
-                      struct settings_format_error *ret_warning);
+/* Like format_write(), for a file that a user gets. Also fails if the format would change the
+ * meaning that a setting had in its imported file. Warns once if a .env file needs backslashes. */
+bool format_export(const struct format *format, const struct settings *settings, char **ret_text,
+                   size_t *ret_n, struct settings_format_error *ret_error);
 
 /* Sets the value's type for JSON and YAML output: a string if `is_string`, and otherwise unquoted.
  */

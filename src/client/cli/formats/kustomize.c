@@ -1,9 +1,9 @@
-/* Warns about overlays that kustomize would apply differently. */
+/* Refuses overlays that kustomize would apply differently. */
 #include "client/cli/formats/kustomize.h"
 
 #include "client/cli/formats/parse_tree.h"
-#include "client/cli/formats/warning.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define ADVICE "run kustomize first, and import its output"
@@ -45,6 +45,22 @@ static const struct parse_tree_node *member_find(const struct parse_tree_node *n
     return NULL;
 }
 
+static bool is_marker(const struct parse_tree_node *item)
+{
+    const struct parse_tree_node *patch = member_find(item, "$patch");
+    return patch != NULL && item->n_members == 1 && strcmp(patch->text, "replace") == 0;
+}
+
+static bool has_marker(const struct parse_tree_node *node)
+{
+    for (size_t i = 0; node->kind == PARSE_TREE_ARRAY && i < node->n_members; i++) {
+        if (is_marker(node->members[i].value)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Whether the node or one below it has a member $patch. The parser has limited the depth. */
 static bool has_patch(const struct parse_tree_node *node)
 {
@@ -56,58 +72,17 @@ static bool has_patch(const struct parse_tree_node *node)
     return member_find(node, "$patch") != NULL;
 }
 
-static bool lacks_image(const struct parse_tree_node *containers)
+/* Removes the markers from all lists of the tree. */
+static void markers_remove(struct parse_tree *parse_tree)
 {
-    for (size_t i = 0; i < containers->n_members; i++) {
-        const struct parse_tree_node *container = containers->members[i].value;
-        if (container->kind == PARSE_TREE_OBJECT && member_find(container, "image") == NULL) {
-            return true;
+    for (struct parse_tree_node *node = parse_tree->newest; node != NULL; node = node->older) {
+        size_t n_kept = 0;
+        for (size_t i = 0; i < node->n_members; i++) {
+            if (node->kind != PARSE_TREE_ARRAY || !is_marker(node->members[i].value)) {
+                node->members[n_kept++] = node->members[i];
+            }
         }
-    }
-    return false;
-}
-
-/* Whether some document of `joined` has the setting, so that no later layer has replaced it. */
-static bool is_delivered(const struct setting *setting, const struct settings *joined)
-{
-    const char *name = setting->name + syntax_document_folder_len(setting);
-
-    for (size_t i = 0; i < joined->n; i++) {
-        const struct setting *one = &joined->list[i];
-        if (strcmp(one->name + syntax_document_folder_len(one), name) == 0 &&
-            strcmp(one->value, setting->value) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void setting_warn(const struct setting *setting, const struct settings *joined)
-{
-    struct settings_format_error ignored;
-    struct syntax_cursor cursor = {setting->value, 1, &ignored};
-    struct parse_tree parse_tree = parse_tree_begin(&cursor);
-    const struct parse_tree_node *list = parse_tree_list_parse(&parse_tree, setting);
-    const char *field = basename(setting->name);
-    const bool has_containers =
-        list != NULL && (strcmp(field, "containers") == 0 || strcmp(field, "initContainers") == 0);
-
-    if (strcmp(field, "$patch") == 0 || (list != NULL && has_patch(list))) {
-        warning_print_once("the overlay's \"%.300s\" is written as it is, because only kustomize "
-                           "obeys $patch; " ADVICE,
-                           setting->name);
-    } else if (has_containers && lacks_image(list) && is_delivered(setting, joined)) {
-        warning_print_once("the overlay's \"%.300s\" replaces the whole list, and leaves a "
-                           "container without an image; " ADVICE,
-                           setting->name);
-    }
-    parse_tree_free(&parse_tree);
-}
-
-void kustomize_warn(const struct settings *overlay, const struct settings *joined)
-{
-    for (size_t i = 0; i < overlay->n; i++) {
-        setting_warn(&overlay->list[i], joined);
+        node->n_members = n_kept;
     }
 }
 
@@ -146,6 +121,9 @@ static bool has_lost(const char *field, const struct parse_tree_node *before,
     if (after == NULL) {
         return before->kind != PARSE_TREE_ARRAY || before->n_members > 0;
     }
+    if (has_marker(after)) {
+        return false;
+    }
     for (size_t i = 0; before->kind == after->kind && i < before->n_members; i++) {
         const struct parse_tree_node *value = before->members[i].value;
         if (before->kind == PARSE_TREE_OBJECT) {
@@ -163,34 +141,74 @@ static bool has_lost(const char *field, const struct parse_tree_node *before,
     return false;
 }
 
-static void list_warn(const struct setting *before, const struct setting *after)
+/* Whether `list` lacks something of the setting `before` that kustomize would keep. */
+static bool drops_something(const struct setting *before, const struct parse_tree_node *list)
 {
     struct settings_format_error ignored;
-    struct syntax_cursor old_cursor = {before->value, 1, &ignored};
-    struct syntax_cursor new_cursor = {after->value, 1, &ignored};
-    struct parse_tree old_tree = parse_tree_begin(&old_cursor);
-    struct parse_tree new_tree = parse_tree_begin(&new_cursor);
-    const struct parse_tree_node *old_list = parse_tree_list_parse(&old_tree, before);
-    const struct parse_tree_node *new_list = parse_tree_list_parse(&new_tree, after);
+    struct syntax_cursor cursor = {before->value, 1, &ignored};
+    struct parse_tree parse_tree = parse_tree_begin(&cursor);
+    const struct parse_tree_node *old_list = parse_tree_list_parse(&parse_tree, before);
+    const bool drops = old_list != NULL && has_lost(basename(before->name), old_list, list);
 
-    if (old_list != NULL && new_list != NULL &&
-        has_lost(basename(after->name), old_list, new_list)) {
-        warning_print_once(
-            "an overlay replaces the whole list \"%.300s\", and drops items or fields "
-            "that kustomize would keep; repeat them in the overlay, or " ADVICE,
-            after->name);
-    }
-    parse_tree_free(&old_tree);
-    parse_tree_free(&new_tree);
+    parse_tree_free(&parse_tree);
+    return drops;
 }
 
-void kustomize_warn_of_lists(const struct settings *earlier, const struct settings *joined)
+static bool patch_refuse(const struct setting *setting, struct settings_format_error *error)
 {
-    for (size_t i = 0; i < earlier->n; i++) {
-        const struct setting *before = &earlier->list[i];
-        const struct setting *after = settings_find(joined, before->name, before->name_len);
-        if (after != NULL && strcmp(before->value, after->value) != 0) {
-            list_warn(before, after);
-        }
+    return syntax_fail(error, 0,
+                       "the overlay's \"%.300s\" has a $patch that only kustomize obeys; " ADVICE,
+                       setting->name);
+}
+
+/* Checks one setting of an overlay, and adds it to `plain`. The parse tree's cursor points to its
+ * value. */
+static bool setting_read(struct parse_tree *parse_tree, const struct settings *lower,
+                         const struct setting *setting, struct settings *plain,
+                         struct settings_format_error *error)
+{
+    const struct parse_tree_node *list = parse_tree_list_parse(parse_tree, setting);
+    const struct setting *before = settings_find(lower, setting->name, setting->name_len);
+
+    if (strcmp(basename(setting->name), "$patch") == 0) {
+        return patch_refuse(setting, error);
     }
+    const bool drops = list != NULL && before != NULL && drops_something(before, list);
+    struct setting copy = *setting;
+    struct text json = {0};
+    if (list != NULL && has_patch(list)) {
+        markers_remove(parse_tree);
+        if (has_patch(list)) {
+            return patch_refuse(setting, error);
+        }
+        parse_tree_to_json(list, parse_tree_has_marks(setting->value, setting->value_len), &json);
+        copy.value = json.bytes;
+        copy.value_len = json.n;
+    }
+    const bool is_copied = !json.failed && settings_copy(plain, &copy) != NULL;
+    free(json.bytes);
+    if (drops) {
+        return syntax_fail(
+            error, 0,
+            "an overlay replaces the whole list \"%.200s\", and drops items or fields "
+            "that kustomize would keep. If that is meant, add the item "
+            "\"- $patch: replace\" to the list. Otherwise repeat them in the overlay, or " ADVICE,
+            setting->name);
+    }
+    return is_copied || syntax_fail_memory(error);
+}
+
+bool kustomize_overlay_read(const struct settings *lower, const struct settings *upper,
+                            struct settings *plain, struct settings_format_error *ret_error)
+{
+    bool ok = true;
+
+    for (size_t i = 0; ok && i < upper->n; i++) {
+        struct settings_format_error ignored;
+        struct syntax_cursor cursor = {upper->list[i].value, 1, &ignored};
+        struct parse_tree parse_tree = parse_tree_begin(&cursor);
+        ok = setting_read(&parse_tree, lower, &upper->list[i], plain, ret_error);
+        parse_tree_free(&parse_tree);
+    }
+    return ok;
 }

@@ -13,6 +13,8 @@
  * - A Kubernetes object's partner has the same kind and name. The merge fails if the partner is
  *   ambiguous, or if an incomplete object has none.
  * - All other layers are merged key by key, which pairs their documents by number.
+ *
+ * The merge fails where Spring or kustomize would read the layers differently from the result.
  */
 #include "client/cli/formats/layers.h"
 
@@ -22,7 +24,6 @@
 #include "client/cli/formats/overlay.h"
 #include "client/cli/formats/parse_tree.h"
 #include "client/cli/formats/spring.h"
-#include "client/cli/formats/warning.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -47,11 +48,10 @@ struct documents {
 
 struct merger {
     struct documents result;
-    /* What each Kubernetes object held before an overlay changed it, with its document's folder */
-    struct settings former;
     enum pairing pairing;
     enum overlay_kind kind;
     bool is_dotted;
+    bool has_objects; /* The layers are Kubernetes objects */
     struct settings_format_error *error;
 };
 
@@ -313,13 +313,12 @@ static bool object_partner_find(const struct merger *merger, const struct docume
 
 /* The signs that tell which kind of file the layers are. */
 struct traits {
-    bool has_condition;      /* An activation condition, whose name may have slashes for its dots */
-    bool has_flat_condition; /* An activation condition whose name has dots */
-    bool has_spring;         /* A name below "spring" */
-    bool has_object;         /* A layer that begins with a Kubernetes object */
-    bool has_documents;      /* A layer with several documents */
-    unsigned directives;     /* Spring's directives in any layer */
-    unsigned repeated;       /* Those in more than one layer */
+    bool has_condition;  /* An activation condition, whose name may have slashes for its dots */
+    bool has_spring;     /* A name below "spring" */
+    bool has_object;     /* A layer that begins with a Kubernetes object */
+    bool has_documents;  /* A layer with several documents */
+    unsigned directives; /* Spring's directives in any layer */
+    unsigned repeated;   /* Those in more than one layer */
 };
 
 static struct traits traits_find(const struct settings *layers, size_t n)
@@ -330,7 +329,6 @@ static struct traits traits_find(const struct settings *layers, size_t n)
         for (size_t i = 0; i < layer->n; i++) {
             const struct setting *one = &layer->list[i];
             traits.has_condition |= spring_is_condition(one, true);
-            traits.has_flat_condition |= spring_is_condition(one, false);
             traits.has_spring |= is_below_spring(one);
             traits.has_documents |= syntax_document_of(one) != 0;
         }
@@ -359,36 +357,37 @@ static enum pairing yaml_pairing_find(const struct traits *traits)
     return traits->has_spring || traits->directives != 0 ? PAIRING_CONDITION : PAIRING_NUMBER;
 }
 
-/* Pairs .properties documents as Spring's, unless that would activate a document by mistake. With
- * PAIRING_NUMBER the further documents keep their folders, where they override nothing. */
-static enum pairing properties_pairing_find(const struct traits *traits, bool is_dotted)
-{
-    if (is_dotted || traits->has_flat_condition) {
-        return PAIRING_CONDITION;
-    }
-    /* Spring does not recognize a condition whose name keeps its slashes. */
-    if (traits->has_condition) {
-        return PAIRING_NUMBER;
-    }
-    return traits->has_spring || !traits->has_documents ? PAIRING_CONDITION : PAIRING_NUMBER;
-}
-
 /* Chooses how documents are paired. Only YAML and .properties files can have several documents. */
-static enum pairing pairing_find(const struct traits *traits, const struct format *format,
-                                 bool is_dotted)
+static enum pairing pairing_find(const struct traits *traits, const struct format *format)
 {
     if (format == format_named("yaml")) {
         return yaml_pairing_find(traits);
     }
     if (format == format_named("properties")) {
-        return properties_pairing_find(traits, is_dotted);
+        return traits->has_object ? PAIRING_NUMBER : PAIRING_CONDITION;
     }
     return PAIRING_NUMBER;
 }
 
+/* Merges `upper` into `lower`. `is_overlay` is false for the settings of the first layer. */
+static bool settings_lay(const struct merger *merger, struct settings *lower,
+                         const struct settings *upper, bool is_overlay)
+{
+    if (!merger->has_objects || !is_overlay) {
+        return overlay_add(lower, upper, merger->kind) || syntax_fail_memory(merger->error);
+    }
+    struct settings plain = {0};
+    bool ok = kustomize_overlay_read(lower, upper, &plain, merger->error);
+    if (ok && !overlay_add(lower, &plain, merger->kind)) {
+        ok = syntax_fail_memory(merger->error);
+    }
+    settings_free(&plain);
+    return ok;
+}
+
 /* Merges the document into `partner`, or appends it to the result if `partner` is NULL. */
 static bool document_lay(struct merger *merger, const struct document *upper,
-                         struct document *partner)
+                         struct document *partner, bool is_overlay)
 {
     struct documents *result = &merger->result;
 
@@ -396,13 +395,11 @@ static bool document_lay(struct merger *merger, const struct document *upper,
         const size_t number = result->n > 0 ? result->list[result->n - 1].number + 1 : 1;
         partner = document_append(result, upper->number > number ? upper->number : number);
     }
-    if (partner == NULL ||
-        (merger->pairing == PAIRING_OBJECT && !document_store(partner, &merger->former)) ||
-        !overlay_add(&partner->settings, &upper->settings, merger->kind)) {
+    if (partner == NULL) {
         return syntax_fail_memory(merger->error);
     }
     partner->is_taken = true;
-    return true;
+    return settings_lay(merger, &partner->settings, &upper->settings, is_overlay);
 }
 
 /* Converts the document to dotted names. That precedes the merge, so that server.port in one layer
@@ -438,7 +435,7 @@ static bool layer_add_by_document(struct merger *merger, const struct settings *
         struct document *upper = &uppers.list[i], *partner = NULL;
         ok = (!merger->is_dotted || document_dot(upper, merger->error)) &&
              (is_first || partner_find(merger, upper, uppers.n == 1, &partner)) &&
-             document_lay(merger, upper, partner);
+             document_lay(merger, upper, partner, !is_first);
     }
     documents_free(&uppers);
     return ok;
@@ -448,17 +445,12 @@ static bool layer_add_by_document(struct merger *merger, const struct settings *
 static bool layers_add_by_number(const struct merger *merger, const struct settings *layers,
                                  size_t n, struct settings *joined)
 {
-    bool ok = true;
-
-    for (size_t i = 0; ok && i < n; i++) {
-        struct settings dotted = {0};
-        ok = !merger->is_dotted || dotted_make(&layers[i], &dotted, merger->error);
-        if (ok && !overlay_add(joined, merger->is_dotted ? &dotted : &layers[i], merger->kind)) {
-            ok = syntax_fail_memory(merger->error);
+    for (size_t i = 0; i < n; i++) {
+        if (!settings_lay(merger, joined, &layers[i], joined->n > 0)) {
+            return false;
         }
-        settings_free(&dotted);
     }
-    return ok;
+    return true;
 }
 
 /* Removes each property that a later document sets again, except for directives. All documents must
@@ -565,127 +557,46 @@ static bool layers_add_by_document(struct merger *merger, const struct settings 
     return true;
 }
 
-/* ---- Warning where the result may surprise ---- */
+/* ---- Refusing a merge by number that would change the meaning ---- */
 
-/* Returns the highest document number in `n` lists of settings. */
-static size_t documents_count(const struct settings *lists, size_t n)
-{
-    size_t most = 1;
-
-    for (const struct settings *list = lists; list < lists + n; list++) {
-        for (size_t i = 0; i < list->n; i++) {
-            const size_t number = syntax_document_of(&list->list[i]);
-            most = number > most ? number : most;
-        }
-    }
-    return most;
-}
-
-/* Warns about each document of `uppers` whose conditions differ from those of the document with the
- * same number in `lowers`. */
-static void conditions_warn(const struct documents *lowers, const struct documents *uppers)
+/* Fails if a document of `uppers` has other conditions than the one with its number in `lowers`. */
+static bool conditions_check(const struct documents *lowers, const struct documents *uppers,
+                             struct settings_format_error *error)
 {
     for (size_t i = 0; i < uppers->n; i++) {
         const struct document *upper = &uppers->list[i];
         const struct document *lower = document_numbered(lowers, upper->number);
         if (lower != NULL && !is_chosen_by_number(upper) &&
             !spring_conditions_agree(&lower->settings, &upper->settings)) {
-            warning_print_once("document %zu of an overlay is merged into one with another Spring "
-                               "condition, so settings are lost or move to another profile; YAML "
-                               "output keeps both",
+            return syntax_fail(error, 0,
+                               "document %zu of an overlay would be merged into one with another "
+                               "Spring condition; render with --format yaml, which keeps both",
                                upper->number);
         }
     }
+    return true;
 }
 
-void layers_warn_of_flat_merge(const struct settings *layers, size_t n)
+static bool layer_conditions_check(const struct settings *lower, const struct settings *upper,
+                                   struct settings_format_error *error)
 {
-    const unsigned lost = spring_directives_lost(layers, n);
-
-    for (unsigned bit = SPRING_IMPORT; bit <= SPRING_INCLUDE; bit <<= 1) {
-        if ((lost & bit) != 0) {
-            warning_print_once("an overlay replaces an earlier %s, although Spring would obey both "
-                               "files; repeat the earlier entries in the overlay",
-                               bit == SPRING_IMPORT ? "spring.config.import"
-                                                    : "spring.profiles.include");
-        }
-    }
-    if (!traits_find(layers, n).has_condition) {
-        return;
-    }
-    for (size_t upper = 1; upper < n; upper++) {
-        for (size_t lower = 0; lower < upper && layers[upper].n > 0; lower++) {
-            struct documents lowers = {0}, uppers = {0};
-            if (documents_split(&layers[lower], &lowers) &&
-                documents_split(&layers[upper], &uppers)) {
-                conditions_warn(&lowers, &uppers);
-            }
-            documents_free(&lowers);
-            documents_free(&uppers);
-        }
-    }
-}
-
-static void layers_warn(const struct merger *merger, const struct settings *layers, size_t n,
-                        const struct traits *traits, const struct settings *joined)
-{
-    const size_t n_documents = documents_count(joined, 1);
-
-    if (n_documents > documents_count(layers, n)) {
-        warning_print_once("the output has %zu documents, more than any prefix, and a program may "
-                           "read only the first%s",
-                           n_documents,
-                           traits->has_condition || directives_need_documents(traits)
-                               ? ". Spring reads all, and needs them apart"
-                               : "");
-    }
-    if (!traits->has_object) {
-        return;
-    }
-    kustomize_warn_of_lists(&merger->former, joined);
-    for (size_t i = 1; i < n; i++) {
-        kustomize_warn(&layers[i], joined);
-        if (merger->pairing == PAIRING_NUMBER) {
-            kustomize_warn_of_lists(&layers[i - 1], joined);
-        }
-    }
-}
-
-bool layers_merge(const struct settings *layers, size_t n, const struct format *format,
-                  bool is_dotted, struct settings *joined, struct settings_format_error *ret_error)
-{
-    const struct traits traits = traits_find(layers, n);
-    struct merger merger = {.pairing = pairing_find(&traits, format, is_dotted),
-                            .kind = OVERLAY_FLAT,
-                            .is_dotted = is_dotted,
-                            .error = ret_error};
+    struct documents lowers = {0}, uppers = {0};
     bool ok;
 
-    if (format != NULL) {
-        merger.kind = format == format_named("properties") ? OVERLAY_INDEXED : OVERLAY_NESTED;
-    }
-    if (merger.pairing == PAIRING_NUMBER) {
-        ok = layers_add_by_number(&merger, layers, n, joined);
+    if (documents_split(lower, &lowers) && documents_split(upper, &uppers)) {
+        ok = conditions_check(&lowers, &uppers, error);
     } else {
-        ok = layers_add_by_document(&merger, layers, n, &traits, joined);
+        ok = syntax_fail_memory(error);
     }
-    joined->is_for_spring = merger.pairing == PAIRING_CONDITION;
-    settings_sort(joined);
-    documents_free(&merger.result);
-    if (ok && merger.pairing == PAIRING_NUMBER) {
-        layers_warn_of_flat_merge(layers, n);
-    }
-    if (ok && format != NULL) {
-        layers_warn(&merger, layers, n, &traits, joined);
-    }
-    settings_free(&merger.former);
+    documents_free(&lowers);
+    documents_free(&uppers);
     return ok;
 }
 
 /* Whether the later layer `upper` spells a property of the earlier layer `lower` differently, and
  * so does not replace that property. */
 static bool respelling_find(const struct settings *lower, const struct settings *upper,
-                            struct settings_format_error *ret_warning)
+                            struct settings_format_error *error)
 {
     struct settings below = {0}, above = {0};
     const bool ok = spring_spellings_collect(lower, OVERLAY_NESTED, &below) &&
@@ -697,10 +608,11 @@ static bool respelling_find(const struct settings *lower, const struct settings 
         const struct setting *rival = settings_find(&above, one->name, one->name_len);
         is_found = rival != NULL && settings_find(upper, one->value, one->value_len) == NULL;
         if (is_found) {
-            (void)syntax_fail(ret_warning, 0,
-                              "the overlay's \"%s\" does not replace \"%s\"; if they are one "
-                              "setting, spell them alike",
-                              rival->value, one->value);
+            (void)syntax_fail(
+                error, 0,
+                "the overlay's \"%.150s\" does not replace \"%.150s\". If they are one "
+                "setting, spell them alike. Otherwise set both in the overlay",
+                rival->value, one->value);
         }
     }
     settings_free(&below);
@@ -708,22 +620,104 @@ static bool respelling_find(const struct settings *lower, const struct settings 
     return is_found;
 }
 
-bool layers_have_respelling(const struct settings *layers, size_t n, const struct format *format,
-                            struct settings_format_error *ret_warning)
+/* Fails if merging the layers key by key loses one of Spring's imports, included profiles or
+ * conditions. For YAML it also fails on two spellings of what may be one setting. */
+static bool number_merge_check(const struct settings *layers, size_t n, const struct traits *traits,
+                               bool is_yaml, struct settings_format_error *error)
 {
-    if (format != format_named("yaml")) {
-        return false;
-    }
-    const struct traits traits = traits_find(layers, n);
-    if (pairing_find(&traits, format, false) != PAIRING_NUMBER) {
-        return false;
+    const unsigned lost = spring_directives_lost(layers, n);
+
+    if (lost != 0) {
+        return syntax_fail(error, 0,
+                           "an overlay replaces an earlier %s, although Spring would obey both "
+                           "files. Repeat the earlier entries in the overlay, or render with "
+                           "--format yaml",
+                           (lost & SPRING_IMPORT) != 0 ? "spring.config.import"
+                                                       : "spring.profiles.include");
     }
     for (size_t upper = 1; upper < n; upper++) {
         for (size_t lower = 0; lower < upper && layers[upper].n > 0; lower++) {
-            if (respelling_find(&layers[lower], &layers[upper], ret_warning)) {
-                return true;
+            if (traits->has_condition &&
+                !layer_conditions_check(&layers[lower], &layers[upper], error)) {
+                return false;
+            }
+            if (is_yaml && respelling_find(&layers[lower], &layers[upper], error)) {
+                return false;
             }
         }
     }
-    return false;
+    return true;
+}
+
+/* Fails if a layer has further documents, which the output cannot hold. */
+static bool single_documents_check(const struct settings *layers, size_t n,
+                                   struct settings_format_error *error)
+{
+    for (const struct settings *layer = layers; layer < layers + n; layer++) {
+        for (size_t i = 0; i < layer->n; i++) {
+            if (syntax_document_of(&layer->list[i]) != 0) {
+                return syntax_fail(
+                    error, 0,
+                    "\"%.300s\" is in a further document, which this output cannot "
+                    "hold. Render with --format yaml, or import each document into a "
+                    "prefix of its own",
+                    layer->list[i].name);
+            }
+        }
+    }
+    return true;
+}
+
+bool layers_check_for_variables(const struct settings *layers, size_t n,
+                                struct settings_format_error *ret_error)
+{
+    const struct traits traits = traits_find(layers, n);
+
+    return single_documents_check(layers, n, ret_error) &&
+           number_merge_check(layers, n, &traits, false, ret_error);
+}
+
+/* Checks the layers, and merges them key by key. */
+static bool layers_merge_by_number(const struct merger *merger, const struct settings *layers,
+                                   size_t n, const struct traits *traits,
+                                   const struct format *format, struct settings *joined)
+{
+    const bool is_yaml = format == format_named("yaml");
+
+    if (format != NULL && !is_yaml && !single_documents_check(layers, n, merger->error)) {
+        return false;
+    }
+    if (!number_merge_check(layers, n, traits, is_yaml, merger->error)) {
+        return false;
+    }
+    struct document merged = {0};
+    bool ok = layers_add_by_number(merger, layers, n, &merged.settings);
+    if (ok && merger->is_dotted) {
+        ok = document_dot(&merged, merger->error);
+    }
+    *joined = merged.settings;
+    return ok;
+}
+
+bool layers_merge_as(const struct settings *layers, size_t n, const struct format *format,
+                     struct settings *joined, struct settings_format_error *ret_error)
+{
+    const struct traits traits = traits_find(layers, n);
+    struct merger merger = {.pairing = pairing_find(&traits, format),
+                            .kind = format != NULL ? OVERLAY_NESTED : OVERLAY_FLAT,
+                            .is_dotted = format == format_named("properties"),
+                            .has_objects = traits.has_object,
+                            .error = ret_error};
+    bool ok;
+
+    if (merger.pairing == PAIRING_NUMBER) {
+        ok = layers_merge_by_number(&merger, layers, n, &traits, format, joined);
+    } else {
+        merger.kind = merger.is_dotted ? OVERLAY_INDEXED : OVERLAY_NESTED;
+        ok = layers_add_by_document(&merger, layers, n, &traits, joined);
+    }
+    joined->is_for_spring = merger.pairing == PAIRING_CONDITION;
+    settings_sort(joined);
+    documents_free(&merger.result);
+    return ok;
 }

@@ -4,24 +4,21 @@
 #define TIERKV_CLIENT_CLI_FORMATS_LAYERS_H
 
 #include "client/cli/formats/formats.h"
+#include "client/cli/formats/former.h"
 
 /* Merges `n` sorted layers into the empty list `joined`, which ends up sorted. Later layers win.
- * `format` is the output file's format, or NULL if the settings will fill a template. `is_dotted`
- * turns names like a/b into a.b, and needs the format .properties. Prints a warning, once, if the
- * result has more documents than any layer, or if kustomize or Spring would give another one.
+ * `format` is the output file's format, or NULL if the settings will fill a template. For
+ * .properties, names like a/b become a.b.
  *
- * Fails if two names become equal in that way. Also fails if the YAML documents are Kubernetes
- * objects, and it is unclear which of them a later layer's document overrides. Free `joined` even
- * after a failure.
+ * Fails if two names become equal in that way, or if the result would not mean what the layers
+ * mean: if it hides a document, if Spring or kustomize would give another one, or if it is unclear
+ * which Kubernetes object a document overrides. Free `joined` even after a failure.
  */
-bool layers_merge(const struct settings *layers, size_t n, const struct format *format,
-                  bool is_dotted, struct settings *joined, struct settings_format_error *ret_error);
-/* Warns, once, if merging the layers key by key loses one of Spring's imports, included profiles or
- * conditions. layers_merge() calls it whenever it merges that way. */
-void layers_warn_of_flat_merge(const struct settings *layers, size_t n);
-/* Whether the merged YAML would keep two keys that may mean one setting, such as maxSize and
- * max-size. If so, *ret_warning names the first such pair. */
-bool layers_have_respelling(const struct settings *layers, size_t n, const struct format *format,
-                            struct settings_format_error *ret_warning);
+bool layers_merge_as(const struct settings *layers, size_t n, const struct format *format,
+                     struct settings *joined, struct settings_format_error *ret_error);
+/* Fails if environment variables cannot mean what the layers mean: if a layer has further
+ * documents, or if an overlay drops one of Spring's imports, included profiles or conditions. */
+bool layers_check_for_variables(const struct settings *layers, size_t n,
+                                struct settings_format_error *ret_error);
 
 #endif

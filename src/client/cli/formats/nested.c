@@ -5,6 +5,7 @@
  * - Names appear in the order of the original file. A level appears at the position of its earliest
  *   setting.
  * - A value is written without quotes if it is JSON that an import would read back byte for byte.
+ * - A YAML array is in flow style, unless it has active text (see bare_text.h).
  * - Outside arrays, the YAML uses only forms that mean the same in YAML 1.1 and 1.2.
  *
  * A setting's *shape* (the SHAPE_ bits of base/syntax/settings.h) records its quoting and nesting
@@ -16,6 +17,7 @@
  */
 #include "base/syntax/format_flags.h"
 #include "base/syntax/unicode.h"
+#include "client/cli/formats/bare_text.h"
 #include "client/cli/formats/parse_tree.h"
 
 #include <stdlib.h>
@@ -46,14 +48,6 @@ static bool is_plain_in_yaml(const char *text, size_t n)
            strspn(text, SYNTAX_LETTERS SYNTAX_DIGITS "_-./:@") >= n && text[n - 1] != ':';
 }
 
-/* Returns whether the character needs no escape sequence. YAML forbids the excluded characters, or
- * treats them as line breaks. */
-static bool is_printable(uint32_t c)
-{
-    return c >= ' ' && (c < 0x7f || c >= 0xa0) && c != 0x2028 && c != 0x2029 && c != 0xfeff &&
-           c != 0xfffe && c != 0xffff;
-}
-
 static void quoted_write(struct text *out, const char *text, size_t n)
 {
     text_add(out, "\"", 1);
@@ -68,7 +62,7 @@ static void quoted_write(struct text *out, const char *text, size_t n)
         if (c == '"' || c == '\\') {
             text_add(out, "\\", 1);
         }
-        if (is_printable(c)) {
+        if (bare_text_is_printable(c)) {
             text_add(out, begin, (size_t)(at - begin));
         } else {
             unicode_escape(out, c);
@@ -77,10 +71,27 @@ static void quoted_write(struct text *out, const char *text, size_t n)
     text_add(out, "\"", 1);
 }
 
+/* Whether the text has Ruby code between <% and %> that the escapes of double quotes would break,
+ * and single quotes can hold it. */
+static bool needs_single_quotes(const char *text, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (text[i] < ' ' || text[i] > '~' || text[i] == '\'') {
+            return false;
+        }
+    }
+    return memmem(text, n, "<%", 2) != NULL &&
+           (memchr(text, '"', n) != NULL || memchr(text, '\\', n) != NULL);
+}
+
 static void string_write(const struct writer *writer, const char *text, size_t n, bool is_bare)
 {
     if (writer->is_yaml && (is_bare || is_plain_in_yaml(text, n))) {
         text_add(writer->out, text, n);
+    } else if (writer->is_yaml && needs_single_quotes(text, n)) {
+        text_add_string(writer->out, "'");
+        text_add(writer->out, text, n);
+        text_add_string(writer->out, "'");
     } else {
         quoted_write(writer->out, text, n);
     }
@@ -131,7 +142,7 @@ static const struct parse_tree_node *array_parse(struct parse_tree *parse_tree, 
     return node != NULL && node->height <= LEVELS_MAX ? node : NULL;
 }
 
-static bool is_array(const char *text, size_t n)
+bool parse_tree_is_array(const char *text, size_t n)
 {
     struct settings_format_error ignored;
     struct syntax_cursor cursor = {text, 1, &ignored};
@@ -194,12 +205,15 @@ uint32_t parse_tree_shape(const struct parse_tree_node *value)
     const char *text = value->text;
     const size_t n = value->text_len;
 
+    if (value->is_bare && bare_text_is_active(text, n)) {
+        return SETTING_BARE;
+    }
     if (value->is_bare || value->kind == PARSE_TREE_LITERAL) {
         return format_hint_is_typed(text, n) && !reads_back_unquoted(true, text, n) ? SETTING_BARE
                                                                                     : 0;
     }
     return value->kind == PARSE_TREE_STRING &&
-                   (reads_back_unquoted(false, text, n) || is_array(text, n))
+                   (reads_back_unquoted(false, text, n) || parse_tree_is_array(text, n))
                ? SETTING_QUOTED
                : 0;
 }
@@ -225,6 +239,10 @@ static void remove_marks(struct setting *array)
 
 void format_type_set(struct setting *setting, bool is_string)
 {
+    if ((setting->shape & SETTING_BARE) != 0 &&
+        bare_text_is_active(setting->value, setting->value_len)) {
+        return; /* Its type shows only after the program has replaced it */
+    }
     /* With SETTING_BARE, a space after a string in an array means "write this string without
      * quotes". This value lacks SETTING_BARE so far, so any such spaces are accidental. Remove them
      * before the bit is set. */
@@ -301,18 +319,65 @@ static void flow_write(const struct parse_tree_node *node, bool marks, struct te
     text_add_string(out, node->kind == PARSE_TREE_ARRAY ? "]" : "}");
 }
 
+static bool is_active(const struct parse_tree_node *node)
+{
+    return node->is_bare && bare_text_is_active(node->text, node->text_len);
+}
+
+static bool has_active_text(const struct parse_tree_node *node)
+{
+    for (size_t i = 0; i < node->n_members; i++) {
+        const struct parse_tree_member *member = &node->members[i];
+        if ((member->name != NULL && is_active(member->name)) || has_active_text(member->value)) {
+            return true;
+        }
+    }
+    return is_active(node);
+}
+
+/* Writes parsed JSON that has marks, after the dash or colon that it belongs to. Active text needs
+ * the block style, because braces and commas end a bare text in flow style. */
+static void block_write(const struct writer *writer, const struct parse_tree_node *node,
+                        size_t level)
+{
+    if (!has_active_text(node)) {
+        text_add_string(writer->out, " ");
+        flow_write(node, true, writer->out);
+        return;
+    }
+    if (node->kind == PARSE_TREE_STRING) {
+        text_add_string(writer->out, " ");
+        text_add(writer->out, node->text, node->text_len);
+    }
+    for (size_t i = 0; i < node->n_members; i++) {
+        const struct parse_tree_node *name = node->members[i].name;
+        if (name != NULL) {
+            name_write(writer, name->text, name->text_len, level, parse_tree_needs_mark(name));
+        } else {
+            line_begin(writer, level);
+            text_add_string(writer->out, "-");
+        }
+        block_write(writer, node->members[i].value, level + 1);
+    }
+}
+
 /* Writes the value of a setting with SETTING_BARE as an array. Returns false, and writes nothing,
  * if the value is not an array. */
-static bool array_write(const struct writer *writer, const struct setting *setting)
+static bool array_write(const struct writer *writer, const struct setting *setting, size_t level)
 {
     struct settings_format_error ignored;
     struct syntax_cursor cursor = {setting->value, 1, &ignored};
     struct parse_tree parse_tree = parse_tree_begin(&cursor);
     const struct parse_tree_node *node = array_parse(&parse_tree, setting->value_len);
-    if (node != NULL && writer->is_yaml) {
-        flow_write(node, parse_tree_has_marks(setting->value, setting->value_len), writer->out);
+    if (node != NULL && writer->is_yaml &&
+        parse_tree_has_marks(setting->value, setting->value_len)) {
+        block_write(writer, node, level + 1);
+    } else if (node != NULL && writer->is_yaml) {
+        text_add_string(writer->out, " ");
+        flow_write(node, false, writer->out);
     } else if (node != NULL) {
         struct text json = {0};
+        text_add_string(writer->out, " ");
         parse_tree_to_json(node, false, &json);
         text_add(writer->out, json.failed ? "" : json.bytes, json.failed ? 0 : json.n);
         writer->out->failed |= json.failed;
@@ -322,20 +387,20 @@ static bool array_write(const struct writer *writer, const struct setting *setti
     return node != NULL;
 }
 
-static void value_write(const struct writer *writer, const struct setting *setting)
+static void value_write(const struct writer *writer, const struct setting *setting, size_t level)
 {
     const char *value = setting->value;
     const size_t n = setting->value_len;
-    const bool is_bare =
-        writer->is_yaml && (setting->shape & SETTING_BARE) != 0 && format_hint_is_typed(value, n);
+    const bool is_bare = writer->is_yaml && (setting->shape & SETTING_BARE) != 0 &&
+                         (format_hint_is_typed(value, n) || bare_text_is_active(value, n));
 
     if (is_bare && n == 0) {
         return;
     }
-    text_add_string(writer->out, " ");
-    if ((setting->shape & SETTING_BARE) != 0 && array_write(writer, setting)) {
+    if ((setting->shape & SETTING_BARE) != 0 && array_write(writer, setting, level)) {
         return;
     }
+    text_add_string(writer->out, " ");
     const char *literal = (setting->shape & SETTING_BARE) != 0 ? parse_tree_word(value, n) : NULL;
     if (literal != NULL && !writer->is_yaml) {
         text_add_string(writer->out, literal);
@@ -484,6 +549,16 @@ static size_t list_children(const struct writer *writer, const struct syntax_tur
 static bool folder_write(const struct writer *writer, const struct syntax_turn *folder,
                          size_t folder_len, size_t level);
 
+static bool has_bare_names(const struct syntax_turn *turn)
+{
+    for (size_t i = 0; i < turn->n; i++) {
+        if ((turn->first[i].shape & SETTING_BARE_NAMES) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Writes one child of a folder: a name with its value, a subfolder, or a further YAML document. */
 static bool write_child(const struct writer *writer, const struct syntax_turn *turn,
                         size_t folder_len, size_t level)
@@ -502,9 +577,11 @@ static bool write_child(const struct writer *writer, const struct syntax_turn *t
     for (size_t i = 0; i < turn->n && !is_bare; i++) {
         is_bare = decode_name_bits(&first[i], folder_len);
     }
-    name_write(writer, name, n, level, is_bare && format_hint_is_typed(name, n));
+    name_write(writer, name, n, level,
+               (is_bare && format_hint_is_typed(name, n)) ||
+                   (bare_text_is_active_name(name, n) && has_bare_names(turn)));
     if (end == first->name_len) {
-        value_write(writer, first);
+        value_write(writer, first, level);
         return true;
     }
     if (value != NULL && !parse_tree_is_vacant(value)) {

@@ -6,6 +6,7 @@
 #include "base/array.h"
 #include "base/json/writer.h"
 #include "base/key.h"
+#include "client/cli/formats/bare_text.h"
 #include "client/cli/formats/shape.h"
 
 #include <assert.h>
@@ -19,6 +20,8 @@
 #define NODE_BYTES       32 /* Added to each node's size, so that empty nodes count towards the limit */
 
 #define YAML_NAME_BYTES_MAX 1024
+/* With more slashes, the bits that describe a name may reach SETTING_BARE_NAMES. */
+#define BARE_NAMES_SLASHES_MAX 9
 
 struct parse_tree parse_tree_begin(struct syntax_cursor *cursor)
 {
@@ -181,11 +184,17 @@ const char *parse_tree_word(const char *text, size_t n)
     return NULL;
 }
 
+bool parse_tree_needs_mark(const struct parse_tree_node *node)
+{
+    return node->is_bare && node->text_len > 0 &&
+           (format_hint_is_typed(node->text, node->text_len) ||
+            bare_text_is_active(node->text, node->text_len));
+}
+
 static void string_to_json(const struct parse_tree_node *node, bool marks, struct text *out)
 {
     json_put_stringn(out, NULL, node->text, node->text_len);
-    if (marks && node->is_bare && node->text_len > 0 &&
-        format_hint_is_typed(node->text, node->text_len)) {
+    if (marks && parse_tree_needs_mark(node)) {
         text_add(out, " ", 1);
     }
 }
@@ -257,29 +266,42 @@ static uint32_t array_shape(const struct setting *array)
                : 0;
 }
 
-/* Returns a warning if an export would write the setting otherwise than the imported file did, or
- * else NULL. The setting's flags record the slashes and types of the nested names that lead to it.
+static size_t slashes_count(const struct setting *setting)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < setting->name_len; i++) {
+        n += setting->name[i] == '/';
+    }
+    return n;
+}
+
+/* Returns the reason why an export would change the setting's meaning, or else NULL. The setting's flags record the slashes and types of the nested names that lead to it.
  * `has_all_bits` is false if they had no room for the outer names. */
 static const char *loss_find(const struct setting *setting, const struct parse_tree_node *value,
                              bool has_all_bits)
 {
     if (value->lacks_tag) {
-        return "loses the tag !!float; write the number with a point";
+        return "would lose the tag !!float; write the number with a point";
     }
     if (!has_all_bits) {
-        return "is nested too deeply to keep the slashes and types of its outer names";
+        return "is nested too deeply to keep the slashes and types of its outer names; store the "
+               "file as one value: tierkv put KEY < FILE";
     }
     if (parse_tree_loses_level(setting)) {
-        return "has [ and ] in different names, which an export joins into one name";
+        return "has [ and ] in different names, which an export would join; store the file as one "
+               "value: tierkv put KEY < FILE";
     }
     return NULL;
 }
 
 /* Adds a setting for each value below `object`, recursively. An array or an empty object is one
  * value, stored as JSON text. `path` holds the names that lead to the object, each followed by a
- * slash. `above` holds the result of name_bits_append() for these names. */
+ * slash. `above` holds the result of name_bits_append() for these names, and `is_below_active`
+ * says that one of them is bare and active. */
 static bool flatten(const struct parse_tree_node *object, struct text *path, uint64_t above,
-                    struct settings *settings, struct settings_format_error *error)
+                    bool is_below_active, struct settings *settings,
+                    struct settings_format_error *error)
 {
     const uint64_t bits_end = (1u << FORMAT_FLAGS_BITS) / SETTING_NAME;
     const size_t path_len = path->n;
@@ -294,9 +316,12 @@ static bool flatten(const struct parse_tree_node *object, struct text *path, uin
             text_add(path, name->text, name->text_len);
         }
         const uint64_t bits = name_bits_append(above, name);
+        const bool is_active =
+            is_below_active ||
+            (name->is_bare && bare_text_is_active_name(name->text, name->text_len));
         if (value->kind == PARSE_TREE_OBJECT && value->n_members > 0) {
             text_add(path, "/", 1);
-            ok = flatten(value, path, bit_append(bits, false), settings, error);
+            ok = flatten(value, path, bit_append(bits, false), is_active, settings, error);
             continue;
         }
         text.n = 0;
@@ -312,7 +337,13 @@ static bool flatten(const struct parse_tree_node *object, struct text *path, uin
                 value->kind == PARSE_TREE_ARRAY || value->kind == PARSE_TREE_PACKED;
             setting->shape = (uint32_t)(bits % bits_end) * SETTING_NAME |
                              (is_array ? array_shape(setting) : parse_tree_shape(value));
-            setting->loss = loss_find(setting, value, bits < bits_end);
+            setting->shape |= is_active ? SETTING_BARE_NAMES : 0;
+            const bool has_all_bits =
+                bits < bits_end && (!is_active || slashes_count(setting) <= BARE_NAMES_SLASHES_MAX);
+            const char *loss = loss_find(setting, value, has_all_bits);
+            if (loss != NULL) {
+                ok = syntax_fail(error, name->line, "%.300s %s", setting->name, loss);
+            }
         }
     }
     free(text.bytes);
@@ -329,7 +360,7 @@ bool parse_tree_read(parse_tree_parser *parse, struct syntax_cursor *cursor,
     bool ok = false;
 
     if (root != NULL && root->kind == PARSE_TREE_OBJECT) {
-        ok = flatten(root, &path, 0, settings, cursor->error);
+        ok = flatten(root, &path, 0, false, settings, cursor->error);
     } else if (root != NULL) {
         syntax_fail(cursor->error, root->line,
                     "expected names with values at the top level, but found %s",

@@ -6,7 +6,7 @@
  *
  * An array is stored as one value, in JSON. A *mark* is a space after a string in such an array. It
  * records that the string was *bare* (unquoted) in YAML, and that quotes would change its meaning,
- * as for no or 0644.
+ * as for no, 0644 or ${PORT}.
  */
 #ifndef TIERKV_CLIENT_CLI_FORMATS_PARSE_TREE_H
 #define TIERKV_CLIENT_CLI_FORMATS_PARSE_TREE_H
@@ -97,6 +97,8 @@ size_t parse_tree_literal_length(const char *text);
 /* Translates a YAML spelling such as True or ~ to "true", "false" or "null". Returns NULL for any
  * other text. */
 const char *parse_tree_word(const char *text, size_t n);
+/* Whether the node is a bare string that must stay unquoted in YAML. */
+bool parse_tree_needs_mark(const struct parse_tree_node *node);
 /* Appends the node to `out` as compact JSON. If `marks` is set, a space follows each string that
  * must stay unquoted in YAML. */
 void parse_tree_to_json(const struct parse_tree_node *node, bool marks, struct text *out);
@@ -110,6 +112,8 @@ uint32_t parse_tree_shape(const struct parse_tree_node *value);
  * returns NULL. The parse tree's cursor must point to the value. */
 const struct parse_tree_node *parse_tree_list_parse(struct parse_tree *parse_tree,
                                                     const struct setting *setting);
+/* Returns whether the text is a JSON array, with any spacing. */
+bool parse_tree_is_array(const char *text, size_t n);
 bool parse_tree_is_empty_map(const struct setting *setting);
 /* Returns whether the value is {}, [] or null. An export to JSON or YAML omits such a value if
  * there are keys below its name. */

@@ -1,5 +1,6 @@
 /* Parses YAML into a tree (see parse_tree.h), using libyaml's events. Supports anchors, aliases and
  * merge keys. Scalars keep their text, and are not converted to numbers or booleans. */
+#include "client/cli/formats/bare_text.h"
 #include "client/cli/formats/parse_tree.h"
 
 #include <search.h>
@@ -123,6 +124,12 @@ static const struct parse_tree_node *scalar_read(const struct reader *reader)
     }
     const char *tag = (const char *)reader->event.data.scalar.tag;
     if (!syntax_check_yaml_scalar(text, reader->cursor->line, reader->cursor->error)) {
+        return NULL;
+    }
+    if (bare_text_has_open_code(text)) {
+        syntax_fail(reader->cursor->error, reader->cursor->line,
+                    "YAML ends this value between <%%= and %%>; quote it, or store the file as one "
+                    "value: tierkv put KEY < FILE");
         return NULL;
     }
     struct parse_tree_node *node =

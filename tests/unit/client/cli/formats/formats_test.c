@@ -103,6 +103,7 @@ TEST(the_file_name_tells_the_format)
     assert_ptr_equal(format_of_path(".env.json"), format_named("json"));
     assert_null(format_of_path(".env.d/app"));
     assert_null(format_of_path("app.toml"));
+    assert_null(format_of_path("app.env.toml"));
 }
 
 TEST(a_leading_mark_and_line_endings_change_nothing)
@@ -187,7 +188,8 @@ TEST(yaml_scalars_stay_as_typed)
     reads("yaml", "a: 1\n---\n---\na: 2", "---2/a=2|a=1|");
     refuses("yaml", "a: 1\n---\n- 2", 3, "an array");
     refuses("yaml", "a: 1\n'---2': 2", 2, "reserved");
-    reads("yaml", "a: !!float 1", "a=1|");
+    reads("yaml", "a: !!float 1.0", "a=1.0|");
+    refuses("yaml", "a: !!float 1", 1, "would lose the tag");
     refuses("yaml", "a: @version@", 1, "(at '@')");
     refuses("yaml", "a:1", 1, "needs a space");
     refuses("yaml", "a: !vault x", 1, "tag");
@@ -279,12 +281,18 @@ TEST(long_and_deep_names_read_back)
 {
     char pairs[2048];
 
-    for (const char *c = "a/"; *c != '\0'; c++) {
-        memset(pairs, *c, 2000);
-        memcpy(pairs + 2000, "/b=1|", 6);
-        writes("json", pairs, NULL);
-        writes("yaml", pairs, NULL);
-    }
+    memset(pairs, 'a', 2000);
+    memcpy(pairs + 2000, "/b=1|", 6);
+    writes("json", pairs, NULL);
+    writes("yaml", pairs, NULL);
+    memset(pairs + 1940, '/', 60);
+    writes("json", pairs, NULL);
+    writes("yaml", pairs, NULL);
+}
+
+TEST(a_name_with_more_slashes_than_the_flags_can_record_is_refused)
+{
+    refuses("yaml", "'/////////////////////////': 1", 1, "nested too deeply");
 }
 
 TEST(a_key_that_a_format_cannot_express_is_named)
