@@ -17,7 +17,7 @@ function(tierkv_module folder)
   target_link_libraries(tierkv_${name} PUBLIC ${ARGN})
 endfunction()
 
-set(client_packages PkgConfig::TIERKV_CURL PkgConfig::TIERKV_JANSSON)
+set(client_packages PkgConfig::TIERKV_CURL PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_OPENSSL)
 tierkv_module(base Threads::Threads)
 tierkv_module(client/library tierkv_base PRIVATE ${client_packages})
 tierkv_public_library(client "tierkv_client;tierkv_base" tierkv Threads::Threads ${client_packages})
@@ -113,7 +113,7 @@ file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS client/cli/*.c)
 list(FILTER cli_sources EXCLUDE REGEX "/client/cli/formats/")
 add_executable(tierkv ${cli_sources})
 target_link_libraries(tierkv PRIVATE tierkv_client tierkv_form tierkv_formats tierkv_backup tierkv_tiers
-                      ${client_packages} PkgConfig::TIERKV_OPENSSL)
+                      ${client_packages})
 
 if(TIERKV_INSTALL)
   install(TARGETS tierkvd tierkv)

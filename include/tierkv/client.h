@@ -116,7 +116,10 @@ struct tierkv_security {
  * - `id_token_file` together with a token or a user;
  * - fields of `security` that this release of the library does not know.
  *
- * If `authority` or `certificate` is set, an endpoint without a scheme means https. If a node
+ * If `authority` or `certificate` is set, an endpoint without a scheme means https. With only a
+ * token, a password or an ID token, it means https unless it is on loopback. Then the client uses
+ * TLS for all other machines, unless an endpoint says http://. A server is refused if a revocation
+ * list (CRL) in `authority` has its certificate; TLS needs a libcurl built with OpenSSL. If a node
  * redirects to the leader, the client also sends the token or password to the leader. A request
  * that began with https keeps using TLS, even if the redirect names plain HTTP.
  *

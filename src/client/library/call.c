@@ -620,13 +620,14 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
         request.header = waited;
         request.pulse = "/leader";
     }
-    if (client->prefers_tls && !endpoint_is_tls(endpoint)) {
+    const bool needs_tls = client->needs_remote_tls && !endpoint_is_loopback(endpoint);
+    if ((needs_tls || client->prefers_tls) && !endpoint_is_tls(endpoint)) {
         char with_tls[ENDPOINT_BYTES_MAX];
         endpoint_with(endpoint, true, with_tls);
         request.endpoint = with_tls;
         exchange_run(client->exchange, &request, ret_answer);
         request.endpoint = endpoint;
-        if (ret_answer->failure != EXCHANGE_NOT_TLS || ret_answer->sent) {
+        if (needs_tls || ret_answer->failure != EXCHANGE_NOT_TLS || ret_answer->sent) {
             return;
         }
     }

@@ -36,6 +36,9 @@ struct tierkv_client {
     /* The client may ask followers to forward its requests to the leader. False if this client
      * belongs to a node, which must reach the leader directly. */
     bool may_forward;
+    /* The client has a secret, and no endpoint says http://. So it uses TLS beyond loopback, also
+     * for addresses that it learns from a node. */
+    bool needs_remote_tls;
     bool forwards;    /* Ask the endpoints to forward requests to the leader */
     bool was_cut;     /* An attempt of the last call seems to have hit a proxy's idle timeout */
     bool has_written; /* A write of this client was applied, or may have been */

@@ -57,6 +57,19 @@ static int trust_take(struct tierkv_client *client, const struct client_trust *t
     return 0;
 }
 
+static bool has_secret(const struct credentials *credentials)
+{
+    return credentials->authorization != NULL || credentials->id_token_file != NULL;
+}
+
+static enum endpoint_default scheme_implied(const struct credentials *credentials)
+{
+    if (credentials->authority != NULL || credentials->certificate != NULL) {
+        return ENDPOINT_DEFAULT_TLS;
+    }
+    return has_secret(credentials) ? ENDPOINT_DEFAULT_REMOTE_TLS : ENDPOINT_DEFAULT_PLAIN;
+}
+
 int client_open_trusting(const struct tierkv_client_options *options,
                          const struct tierkv_security *security, const struct client_trust *trust,
                          struct tierkv_client **ret_client)
@@ -75,8 +88,11 @@ int client_open_trusting(const struct tierkv_client_options *options,
     if (status != 0) {
         goto done;
     }
-    const bool is_tls = credentials->authority != NULL || credentials->certificate != NULL;
-    status = endpoints_parse(options->endpoints, is_tls && trust == NULL, &client->endpoints);
+    const enum endpoint_default scheme =
+        trust == NULL ? scheme_implied(credentials) : ENDPOINT_DEFAULT_PLAIN;
+    client->needs_remote_tls = trust == NULL && has_secret(credentials) &&
+                               strcasestr(options->endpoints, "http://") == NULL;
+    status = endpoints_parse(options->endpoints, scheme, &client->endpoints);
     if (status != 0) {
         goto done;
     }

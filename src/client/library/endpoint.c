@@ -4,6 +4,7 @@
 
 #include "tierkv/client.h"
 
+#include <arpa/inet.h>
 #include <curl/curl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,6 +26,16 @@ void endpoint_with(const char *endpoint, bool is_tls, char ret_endpoint[ENDPOINT
 {
     snprintf(ret_endpoint, ENDPOINT_BYTES_MAX, "%s%.*s", is_tls ? ENDPOINT_TLS : "",
              ADDRESS_BYTES_MAX - 1, endpoint_address(endpoint));
+}
+
+bool endpoint_is_loopback(const char *endpoint)
+{
+    const char *address = endpoint_address(endpoint);
+    char host[ENDPOINT_BYTES_MAX];
+    struct in_addr four;
+    snprintf(host, sizeof(host), "%.*s", (int)strcspn(address, ":"), address);
+    return strcasecmp(host, "localhost") == 0 || strncmp(address, "[::1]:", 6) == 0 ||
+           (inet_pton(AF_INET, host, &four) == 1 && ntohl(four.s_addr) >> 24 == IN_LOOPBACKNET);
 }
 
 /* Formats a parsed URL as "host:port" or "https://host:port". Returns false if the scheme is not
@@ -69,16 +80,14 @@ static bool only_address(CURLU *url)
     return root;
 }
 
-static int endpoint_parse(const char *text, size_t length, bool is_tls,
+static int endpoint_parse(const char *text, size_t length, enum endpoint_default scheme,
                           char ret_endpoint[ENDPOINT_BYTES_MAX])
 {
     char address[ENDPOINT_BYTES_MAX + 8];
-    const char *scheme = memmem(text, length, "://", 3) != NULL ? ""
-                         : is_tls                               ? ENDPOINT_TLS
-                                                                : "http://";
+    const bool has_scheme = memmem(text, length, "://", 3) != NULL;
     if (length == 0 || length >= ENDPOINT_BYTES_MAX ||
-        snprintf(address, sizeof(address), "%s%.*s", scheme, (int)length, text) >=
-            (int)sizeof(address)) {
+        snprintf(address, sizeof(address), "%s%.*s", has_scheme ? "" : "http://", (int)length,
+                 text) >= (int)sizeof(address)) {
         return TIERKV_INVALID;
     }
     CURLU *url = curl_url();
@@ -89,14 +98,17 @@ static int endpoint_parse(const char *text, size_t length, bool is_tls,
     int status = TIERKV_INVALID;
     if (curl_url_set(url, CURLUPART_URL, address, 0) == CURLUE_OK && only_address(url) &&
         url_endpoint(url, result)) {
-        memcpy(ret_endpoint, result, sizeof(result));
+        const bool implies_tls =
+            scheme == ENDPOINT_DEFAULT_TLS ||
+            (scheme == ENDPOINT_DEFAULT_REMOTE_TLS && !endpoint_is_loopback(result));
+        endpoint_with(result, has_scheme ? endpoint_is_tls(result) : implies_tls, ret_endpoint);
         status = 0;
     }
     curl_url_cleanup(url);
     return status;
 }
 
-int endpoints_parse(const char *list, bool is_tls, struct endpoints *ret_endpoints)
+int endpoints_parse(const char *list, enum endpoint_default scheme, struct endpoints *ret_endpoints)
 {
     struct endpoints endpoints = {.n = 0};
     int status = 0;
@@ -120,7 +132,7 @@ int endpoints_parse(const char *list, bool is_tls, struct endpoints *ret_endpoin
             status = TIERKV_INVALID;
             goto done;
         }
-        status = endpoint_parse(item, length, is_tls, endpoints.texts[endpoints.n]);
+        status = endpoint_parse(item, length, scheme, endpoints.texts[endpoints.n]);
         if (status != 0) {
             goto done;
         }
@@ -159,10 +171,27 @@ bool endpoint_of_url(const char *text, char ret_endpoint[ENDPOINT_BYTES_MAX])
     return good;
 }
 
-static bool stands_for_itself(unsigned char byte)
+static bool stands_for_itself(unsigned char byte, const char *punctuation)
 {
     return (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') ||
-           (byte >= '0' && byte <= '9') || (byte != 0 && strchr("-._~/", byte) != NULL);
+           (byte >= '0' && byte <= '9') || (byte != 0 && strchr(punctuation, byte) != NULL);
+}
+
+/* Whether a proxy that cleans paths might change the key: a part of it between slashes is empty,
+ * "." or "..". */
+static bool invites_cleaning(const unsigned char *key, size_t key_len)
+{
+    size_t begin = 0;
+    for (size_t end = 0; end <= key_len; end++) {
+        if (end < key_len && key[end] != '/') {
+            continue;
+        }
+        if (end - begin <= 2 && memcmp(key + begin, "..", end - begin) == 0) {
+            return true;
+        }
+        begin = end + 1;
+    }
+    return false;
 }
 
 char *endpoint_key_target(const char *prefix, const void *key, size_t key_len, const char *query)
@@ -170,6 +199,8 @@ char *endpoint_key_target(const char *prefix, const void *key, size_t key_len, c
     static const char hex[] = "0123456789ABCDEF";
     const unsigned char *bytes = key;
     size_t prefix_len = strlen(prefix), query_len = strlen(query);
+    const bool is_in_path = prefix_len > 0 && prefix[prefix_len - 1] == '/';
+    const bool hides_parts = is_in_path && key_len > 0 && invites_cleaning(bytes, key_len);
 
     char *target = malloc(prefix_len + 3 * key_len + query_len + 1);
     if (target == NULL) {
@@ -177,7 +208,7 @@ char *endpoint_key_target(const char *prefix, const void *key, size_t key_len, c
     }
     char *out = stpcpy(target, prefix);
     for (size_t i = 0; i < key_len; i++) {
-        if (stands_for_itself(bytes[i])) {
+        if (stands_for_itself(bytes[i], hides_parts ? "-_~" : "-_~./")) {
             *out++ = (char)bytes[i];
         } else {
             *out++ = '%';

@@ -17,14 +17,24 @@ struct endpoints {
     char (*texts)[ENDPOINT_BYTES_MAX];
 };
 
+/* What an endpoint without a scheme means. */
+enum endpoint_default {
+    ENDPOINT_DEFAULT_PLAIN,
+    ENDPOINT_DEFAULT_REMOTE_TLS, /* http on loopback, and https elsewhere */
+    ENDPOINT_DEFAULT_TLS,
+};
+
 /* Parses "host:port[,host:port…]". Accepts blanks around an item, a leading http:// or https://,
- * and a trailing slash. With `is_tls`, an item without a scheme uses https. A missing port becomes
+ * and a trailing slash. A missing port becomes
  * ENDPOINT_PORT. IPv6 addresses need brackets. Returns 0, TIERKV_INVALID or TIERKV_NO_MEMORY. Call
  * endpoints_free() on the result. */
-int endpoints_parse(const char *list, bool is_tls, struct endpoints *ret_endpoints);
+int endpoints_parse(const char *list, enum endpoint_default scheme,
+                    struct endpoints *ret_endpoints);
 void endpoints_free(struct endpoints *endpoints);
 
 bool endpoint_is_tls(const char *endpoint);
+/* Whether the host is a loopback address, or localhost. */
+bool endpoint_is_loopback(const char *endpoint);
 /* Returns a pointer to the "host:port" part of `endpoint`. */
 const char *endpoint_address(const char *endpoint);
 /* Copies `endpoint`, and adds or removes "https://" according to `is_tls`. */
@@ -35,7 +45,9 @@ void endpoint_with(const char *endpoint, bool is_tls, char ret_endpoint[ENDPOINT
 bool endpoint_of_url(const char *url, char ret_endpoint[ENDPOINT_BYTES_MAX]);
 
 /* Builds a request target by joining `prefix` (such as "/key/"), the percent-encoded key, and
- * `query`, which may be empty. Only unreserved characters and slashes stay unencoded. The caller
+ * `query`, which may be empty. Only unreserved characters and slashes stay unencoded. If
+ * `prefix` ends with a slash, the key is a part of the path. Then its slashes and dots are encoded too
+ * where a proxy might otherwise clean them away, as in /a, a//b, a/ or a/../b. The caller
  * frees the result. Returns NULL if out of memory. */
 char *endpoint_key_target(const char *prefix, const void *key, size_t key_len, const char *query);
 /* Returns a copy of `target` with &NAME=VALUE appended, and frees `target`, which must already have

@@ -21,6 +21,7 @@
 #include "base/number.h"
 #include "client/library/connector.h"
 #include "client/library/handshake.h"
+#include "client/library/revocation.h"
 #include "tierkv/client.h"
 
 #include <assert.h>
@@ -699,6 +700,11 @@ static CURLcode request_send(struct exchange *exchange, const struct exchange_re
     if (headers == NULL ||
         asprintf(&url, "%s%s%s", is_tls ? "" : "http://", request->endpoint, request->target) < 0) {
         url = NULL;
+        goto out;
+    }
+    if (is_tls && !revocation_is_supported()) {
+        answer.failure = EXCHANGE_TLS;
+        answer.cause = "this libcurl cannot check revocations; use one that is built with OpenSSL";
         goto out;
     }
     if (!exchange_prepare(exchange, request, url, headers, &reception)) {

@@ -4,6 +4,7 @@
 #include "client/library/handshake.h"
 
 #include "base/ca_certificates.h"
+#include "client/library/revocation.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -42,7 +43,7 @@ static bool trust_prepare(CURL *curl, const struct credentials *credentials)
     /* Do not cache the CA file, because it may be replaced while the client runs. */
     curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, 0L);
 #endif
-    return good;
+    return good && revocation_prepare(curl);
 }
 
 bool handshake_prepare(CURL *curl, const struct credentials *credentials)
@@ -86,6 +87,8 @@ static const struct {
                             "cluster's authority"},
     {"alert protocol version", "the server knows neither TLS 1.2 nor 1.3"},
     {"alert handshake failure", "the server refuses the handshake; see its log"},
+    {"certificate revoked", "the server's certificate was revoked; give the node a new one: tierkv "
+                            "certificates node NAME --renew"},
     {"certificate has expired",
      "the server's certificate has expired; renew it, or correct this machine's clock"},
     {"certificate is not yet valid",

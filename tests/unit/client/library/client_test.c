@@ -58,9 +58,9 @@ TEST(keys_of_any_bytes_are_sent_encoded_and_otherwise_untouched)
 
     assert_int_equal(tierkv_put(client, key, sizeof(key) - 1, "v", 1, &revision), 0);
     assert_true(revision == 42);
-    assert_string_equal(story.last.path, "/key/a/../b//%252F%3F%23%00%FF%C3%A4%20%2B");
+    assert_string_equal(story.last.path, "/key/a%2F%2E%2E%2Fb%2F%2F%252F%3F%23%00%FF%C3%A4%20%2B");
     assert_int_equal(tierkv_delete(client, ".", 1, NULL), 0);
-    assert_string_equal(story.last.path, "/key/.");
+    assert_string_equal(story.last.path, "/key/%2E");
     assert_string_equal(story.last.method, "DELETE");
     tierkv_client_close(client);
     stub_stop(stub);
@@ -221,6 +221,24 @@ TEST(status_and_members_come_as_the_server_wrote_them)
     stub_stop(stub);
 }
 
+TEST(only_paths_that_a_proxy_might_clean_hide_their_slashes)
+{
+    static const char *const cases[][3] = {
+        {"/key/", "/app/db", "/key/%2Fapp%2Fdb"},
+        {"/key/", "a//b", "/key/a%2F%2Fb"},
+        {"/lock/", "a/", "/lock/a%2F"},
+        {"/key/", "a/./b", "/key/a%2F%2E%2Fb"},
+        {"/key/", "a/..", "/key/a%2F%2E%2E"},
+        {"/key/", ".a/.../b.c", "/key/.a/.../b.c"},
+        {"/key?prefix=", "/a//", "/key?prefix=/a//"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char *target = endpoint_key_target(cases[i][0], cases[i][1], strlen(cases[i][1]), "");
+        assert_string_equal(target, cases[i][2]);
+        free(target);
+    }
+}
+
 TEST(endpoint_lists_are_checked)
 {
     static const char *const bad[] = {"",      ",",     "a:1,",  "a:99999", "ftp://a:1",
@@ -228,15 +246,18 @@ TEST(endpoint_lists_are_checked)
     struct endpoints endpoints;
 
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        assert_int_equal(endpoints_parse(bad[i], false, &endpoints), TIERKV_INVALID);
+        assert_int_equal(endpoints_parse(bad[i], ENDPOINT_DEFAULT_PLAIN, &endpoints),
+                         TIERKV_INVALID);
     }
-    assert_int_equal(endpoints_parse("a:1, http://b/ ,[::1]:3", false, &endpoints), 0);
+    assert_int_equal(endpoints_parse("a:1, http://b/ ,[::1]:3", ENDPOINT_DEFAULT_PLAIN, &endpoints),
+                     0);
     assert_int_equal(endpoints.n, 3);
     assert_string_equal(endpoints.texts[0], "a:1");
     assert_string_equal(endpoints.texts[1], "b:8091");
     assert_string_equal(endpoints.texts[2], "[::1]:3");
     endpoints_free(&endpoints);
-    assert_int_equal(endpoints_parse("a:1,http://b:2,https://c", true, &endpoints), 0);
+    assert_int_equal(endpoints_parse("a:1,http://b:2,https://c", ENDPOINT_DEFAULT_TLS, &endpoints),
+                     0);
     assert_string_equal(endpoints.texts[0], "https://a:1");
     assert_string_equal(endpoints.texts[1], "b:2");
     assert_string_equal(endpoints.texts[2], "https://c:8091");

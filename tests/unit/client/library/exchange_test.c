@@ -15,7 +15,7 @@ TEST(a_redirect_keeps_method_body_and_path_and_the_leader_is_remembered)
 
     assert_int_equal(tierkv_put(client, "a/../k", 6, "value", 5, NULL), 0);
     assert_string_equal(leader_story.last.method, "PUT");
-    assert_string_equal(leader_story.last.path, "/key/a/../k");
+    assert_string_equal(leader_story.last.path, "/key/a%2F%2E%2E%2Fk");
     assert_string_equal(leader_story.last.body, "value");
     assert_string_equal(leader_story.last.content_type, "application/octet-stream");
     assert_int_equal(tierkv_put(client, "k", 1, "", 0, NULL), 0);
