@@ -8,9 +8,9 @@
  * Each request is a transaction. If the leader changes, the client retries the request, and the
  * cluster answers with the counts of the first attempt.
  */
-#include "client/cli/neighbours.h"
 #include "client/cli/options.h"
 #include "client/cli/own_rights.h"
+#include "client/cli/prefix.h"
 
 #include "client/library/call.h"
 #include "client/library/row.h"
@@ -239,8 +239,7 @@ int cli_run_delete(struct cli *cli, char **arguments, int n)
         return cli_usage_error("del --prefix needs a KEY that is not empty", "");
     }
     if (cli->prefix) {
-        const int code =
-            neighbours_confirm(&(struct neighbours){.cli = cli, .prefix = arguments[0]}, true);
+        const int code = prefix_check(cli, arguments[0]);
         if (code != CLI_OK) {
             return code;
         }

@@ -2,8 +2,8 @@
  * remains: in current values, and on members that have not confirmed the erasure. With --wait, it
  * waits until the erased bytes have left the files of all members. */
 #include "client/cli/cluster/survey.h"
-#include "client/cli/neighbours.h"
 #include "client/cli/options.h"
+#include "client/cli/prefix.h"
 #include "client/cli/rollout/stage.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
@@ -220,8 +220,8 @@ static int erasure_send(const struct cli *cli, const char *key, struct tierkv_er
 
 /* Erases the earlier versions of .rollout/KEY, where KEY is the given key or prefix. A rollout,
  * which gives a change to a few hosts first, stores copies of the new values there. Most keys never
- * had a rollout, so the history is checked first. A failed erasure is only a warning, because the
- * user may lack the rights for .rollout/. */
+ * had a rollout, so the history is checked first. If that cannot be read, as without the right to
+ * read .rollout/, there may be copies. */
 static int staged_erase(struct cli *cli, const char *key)
 {
     char *staged = stage_key(key);
@@ -236,11 +236,12 @@ static int staged_erase(struct cli *cli, const char *key)
         code = cli_no_memory();
         goto done;
     }
-    if (call_write(cli->client, &(struct call){.method = "GET", .target = target}, &root) == 0 &&
-        json_array_size(json_object_get(root, "revisions")) > 0 &&
-        erasure_send(cli, staged, &erasure) != 0) {
-        fprintf(stderr, "tierkv: warning: rollouts may have left values in %s: %s\n", staged,
-                tierkv_client_error_text(cli->client));
+    int status = call_write(cli->client, &(struct call){.method = "GET", .target = target}, &root);
+    if (status == TIERKV_REFUSED || json_array_size(json_object_get(root, "revisions")) > 0) {
+        status = erasure_send(cli, staged, &erasure);
+    }
+    if (status != 0) {
+        code = cli_report(cli, status);
     }
 done:
     tierkv_erasure_free(erasure);
@@ -259,13 +260,9 @@ int cli_run_erase(struct cli *cli, char **arguments, int n)
     if (cli->prefix && *key == '\0') { /* An empty prefix may come from an unset shell variable */
         return cli_usage_error("erase --prefix needs a KEY that is not empty", "");
     }
-    struct neighbours neighbours = {.cli = cli, .prefix = key, .includes_past = true};
-    int code;
-    if (cli->prefix) {
-        code = neighbours_confirm(&neighbours, true);
-        if (code != CLI_OK) {
-            return code;
-        }
+    int code = cli->prefix ? prefix_check(cli, key) : CLI_OK;
+    if (code != CLI_OK) {
+        return code;
     }
     code = staged_erase(cli, key);
     if (code != CLI_OK) {

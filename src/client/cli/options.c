@@ -195,9 +195,9 @@ static const struct cli_option options[] = {
      "Delete keys in etcd even if the cluster shows none at all."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "rollback",
      "Bring back one absent key as a permanent one, whatever end it had. With --prefix: take an "
-     "empty one, for all keys, and do not ask about neighbouring folders."},
-    {"force", 'f', NULL, KIND_FLAG, AT(force), "del erase",
-     "With --prefix: do not ask about neighbouring folders."},
+     "empty one, for all keys, or one that ends within a name."},
+    {"force", 'f', NULL, KIND_FLAG, AT(force), "del erase role",
+     "Take a prefix that ends within a name: shop also matches shopping/."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "rollout",
      "Promote even if a chosen host is not healthy with the change."},
     {"folder", 0, "FOLDER", KIND_TEXT, OWN(certificates, folder), "certificates",

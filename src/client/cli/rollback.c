@@ -4,8 +4,8 @@
 #include "client/cli/change_set.h"
 #include "client/cli/dry_run.h"
 #include "client/cli/intent.h"
-#include "client/cli/neighbours.h"
 #include "client/cli/options.h"
+#include "client/cli/prefix.h"
 #include "client/cli/revision_diff.h"
 #include "client/cli/rollout/rivals.h"
 #include "client/cli/rows.h"
@@ -62,19 +62,6 @@ static int difference_undo(void *context, const struct tierkv_row *before,
     return change_set_add(change_set, operation, stored != NULL ? stored->revision : 0);
 }
 
-/* Warns, and may ask for confirmation, if the prefix also matches neighbouring folders, as "shop"
- * matches shopping/. The change set's keys count too, because they include deleted keys that the
- * rollback brings back. */
-static int prefix_confirm(const struct change_set *change_set, const char *prefix)
-{
-    struct neighbours neighbours = {.cli = change_set->changes->cli, .prefix = prefix};
-    for (size_t i = 0; i < change_set->n; i++) {
-        neighbours_note(&neighbours, change_set->operations[i].key,
-                        change_set->operations[i].key_len);
-    }
-    return neighbours_confirm(&neighbours, change_set->n > 0 && !neighbours.cli->dry_run);
-}
-
 static int prefix_rollback(struct cli *cli, const char *prefix, uint64_t revision)
 {
     static struct changes changes;
@@ -87,10 +74,6 @@ static int prefix_rollback(struct cli *cli, const char *prefix, uint64_t revisio
         goto done;
     }
     code = revision_diff_compare(cli, &range, difference_undo, &change_set);
-    if (code != CLI_OK) {
-        goto done;
-    }
-    code = prefix_confirm(&change_set, prefix);
     if (code != CLI_OK) {
         goto done;
     }
@@ -225,7 +208,10 @@ int cli_run_rollback(struct cli *cli, char **arguments, int n)
     if (transients_options_check(cli) != CLI_OK) {
         return CLI_USAGE;
     }
-    int code;
+    int code = cli->prefix ? prefix_check(cli, arguments[0]) : CLI_OK;
+    if (code != CLI_OK) {
+        return code;
+    }
     do {
         if (cli->prefix) {
             code = prefix_rollback(cli, arguments[0], revision);

@@ -84,24 +84,24 @@ static const char edit_details[] =
     "stay JSON, and a value of one line gets no newline. Flags, lease and expiry stay.\n"
     "After a failure your text stays in a file, whose name is printed.\n";
 
-#define NEIGHBOURS_DETAILS                                                                         \
+#define PREFIX_DETAILS                                                                             \
     "\n"                                                                                           \
-    "--prefix shop also matches shopping/. The command names such neighbours, and at a terminal\n" \
-    "asks first. For the folder alone, write shop/.\n"
+    "A prefix that ends with a letter or a digit needs --force, because shop also matches\n"       \
+    "shopping/. For the folder alone, write shop/.\n"
 
 static const char del_details[] =
     "--prefix deletes any number of keys. Up to 65,536 keys, or 16 MiB of key names, go in one\n"
     "atomic request. More go in steps, and tierkv says so on standard error. Other clients then\n"
     "see a part of the keys for a while, and keys that they write meanwhile may stay. If the\n"
     "command fails, repeat it. With -o json the output has \"deleted\" and "
-    "\"atomic\".\n" NEIGHBOURS_DETAILS;
+    "\"atomic\".\n" PREFIX_DETAILS;
 
 static const char erase_details[] =
     "Erases all versions that were replaced or deleted, on all members and for good. The current\n"
     "value stays: to remove a leaked secret, first delete or overwrite the key. No API returns "
     "the\n"
     "versions afterwards, and their bytes leave the files in the background. Earlier backups keep\n"
-    "them. Needs the right admin, and for --wait also monitor.\n" NEIGHBOURS_DETAILS;
+    "them. Needs the right admin, and for --wait also monitor.\n" PREFIX_DETAILS;
 
 static const char list_details[] =
     "PREFIX is the beginning of the keys; without it all are listed. With -o json the output is\n"
@@ -219,7 +219,7 @@ static const char rollback_details[] =
     "changes\n"
     "no key that has or had a lease or a lock, and deletes none with a TTL. It names the keys "
     "that\n"
-    "it leaves out.\n" NEIGHBOURS_DETAILS;
+    "it leaves out.\n" PREFIX_DETAILS;
 
 static const char import_details[] =
     "FILE is .env, .properties, JSON or YAML; - reads standard input. Nested names are joined by "
@@ -359,7 +359,7 @@ static const char role_details[] =
     "\n"
     "  tierkv role grant app read,write,watch --prefix app/\n"
     "  tierkv role revoke app --prefix app/\n"
-    "  tierkv role add prometheus monitor\n";
+    "  tierkv role add prometheus monitor\n" PREFIX_DETAILS;
 
 static const char issuer_details[] =
     "  issuer set NAME        Add an issuer, or change the named settings. All else stays.\n"

@@ -103,7 +103,7 @@ TEST_WITH(a_user_who_may_only_write_deletes_any_number_of_keys, NULL, cluster_te
     RUN(0, "user", "grant", "boss", "root"); /* Rights are checked from now on */
 
     RUN(4, "--token", token, "list", "t/");
-    RUN(4, "--token", token, "del", "--prefix", "t");
+    RUN(4, "--token", token, "del", "--force", "--prefix", "t");
     assert_null(strstr(last.errors, "steps"));
     RUN(0, "--token", token, "del", "--prefix", "t/", "--json");
     assert_non_null(strstr(last.errors, "in steps, which is not atomic"));
@@ -115,7 +115,7 @@ TEST_WITH(a_user_who_may_only_write_deletes_any_number_of_keys, NULL, cluster_te
 
     RUN(0, "--token", token, "del", "--prefix", "t/", "--json");
     assert_non_null(strstr(last.output, "\"deleted\":0,\"atomic\":true"));
-    RUN(0, "--token", boss, "del", "--prefix", "t", "--json");
+    RUN(0, "--token", boss, "del", "--force", "--prefix", "t", "--json");
     assert_non_null(strstr(last.output, "\"deleted\":2,\"atomic\":true"));
     assert_string_equal(last.errors, "");
     free(boss);
@@ -131,7 +131,7 @@ TEST_WITH(long_keys_that_differ_only_at_their_end_are_deleted, NULL, cluster_tea
     memset(stem, 'x', sizeof(stem) - 1);
     keys_put(stem, 0, n);
     keys_put("xy", 0, 10);
-    RUN(0, "del", "--prefix", "x");
+    RUN(0, "del", "--force", "--prefix", "x");
     assert_int_equal(number_after(last.errors, "tierkv: deleted "), n + 10);
     assert_true(number_after(last.output, "revision ") > 0);
     RUN(0, "list", "--keys");

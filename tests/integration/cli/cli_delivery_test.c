@@ -395,7 +395,7 @@ TEST(a_vanished_overlay_keeps_the_old_state)
                "t del vo/a; t del vo/b; t render vb vo --to v.env; cat v.env");
     run(0, "which had 3",
         WITH_T "for k in a b1 b2; do t put vo/$k 1; done; t render vb vo --to v.env\n"
-               "t del --prefix vo/b; t del vo/a; t render vb vo --to v.env");
+               "t del -f --prefix vo/b; t del vo/a; t render vb vo --to v.env");
 }
 
 TEST(another_spelling_wins_in_spring_and_warns_elsewhere)

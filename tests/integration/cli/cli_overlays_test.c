@@ -192,7 +192,7 @@ TEST_WITH(allowed_commands_leave_no_refusal_in_the_audit_log, set_up, tear_down)
     run("", "export TIERKV_TOKEN_FILE=ci.token; begin; t diff own.yaml --into web/own/\n"
             "t export web/ >all.json; t rollback --prefix web/ $before\n"
             "TIERKV_TOKEN_FILE=host.token; hosts base\n"
-            "TIERKV_TOKEN_FILE=blind.token; t import all.json; t del --prefix web/own\n"
+            "TIERKV_TOKEN_FILE=blind.token; t import all.json; t del -f --prefix web/own\n"
             "t put elsewhere 1 || true");
     WAIT_UNTIL(has("audit", "elsewhere"));
     run("", "grep '\"forbidden\"' audit; test $(grep -c '\"forbidden\"' audit) = 1");

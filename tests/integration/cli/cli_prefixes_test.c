@@ -244,7 +244,7 @@ TEST(large_prefixes_are_compared_page_by_page)
     expect_only("t diff g1 g2 | cut -f1", 0, "- g1/K01500\n+ g2/K01500\n+ g2/K02501\n");
     expect_only("t diff g1 g3 | { read -r; t del g1/K02500 >said; cat; } | grep -c K02500", 0,
                 "1\n");
-    expect("as reader diff g1 g3 | { read -r; t role grant reader read --prefix g1/K00;"
+    expect("as reader diff g1 g3 | { read -r; t role grant reader read --prefix g1/K00 --force;"
            "t role revoke reader --prefix g1/; cat >said; }; exit ${PIPESTATUS[0]}",
            4, "needs the right read on all keys below \"g1/\"");
 }

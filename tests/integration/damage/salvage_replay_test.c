@@ -90,7 +90,7 @@ BACKUP_TEST(a_replayed_delete_across_damage_brings_no_key_back)
 {
     struct cluster *cluster = unflushed();
     const uint64_t before = revision_put(cluster, "k1-unflushed", "x");
-    TIERKV(0, "", cluster, "del", "--prefix", "k1");
+    TIERKV(0, "", cluster, "del", "--force", "--prefix", "k1");
     crash_with_damage(cluster);
     expect(NODE(cluster, 0), "GET /key/k1-unflushed", 500, "");
     /* The history may have had the delete. */
@@ -271,7 +271,7 @@ BACKUP_TEST(a_retry_beside_a_damaged_block_gets_its_first_result)
     harm(cluster, value_of(100), VALUE_BYTES, 0, DAMAGE_ZERO);
     cluster_node_run(cluster, 0);
     retries_expect(cluster, retries);
-    TIERKV(3, "salvage", cluster, "del", "--prefix", "k100");
+    TIERKV(3, "salvage", cluster, "del", "--force", "--prefix", "k100");
     cluster_stop(cluster);
 }
 

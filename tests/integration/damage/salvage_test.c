@@ -20,7 +20,7 @@ BACKUP_TEST(a_damaged_block_fails_only_its_keys)
     assert_in_range(n_hidden, 1, 10);
     expect(NODE(cluster, 0, .headers = {"If-None-Match: *"}), "PUT /key/k100 new", 500, "~salvage");
     expect(NODE(cluster, 0), "GET /key/k100", 500, "~\"reason\":\"index\"");
-    TIERKV(3, "salvage", cluster, "del", "--prefix", "k");
+    TIERKV(3, "salvage", cluster, "del", "--force", "--prefix", "k");
     TIERKV(3, "the list is incomplete\n", cluster, "list", "k", "--keys");
     TIERKV(3, "--skip-damaged", cluster, "backup", file);
     TIERKV(3, "salvage", cluster, "list", "k");
@@ -378,7 +378,7 @@ BACKUP_TEST(neither_a_quota_nor_a_join_spreads_the_failure)
            "POST /join {'id':'new','httpAddr':'127.0.0.1:1','raftAddr':'127.0.0.1:2'}", 409,
            "~Salvage it first");
     TIERKV(0, "revision", cluster, "put", "k100", "new");
-    TIERKV(0, "", cluster, "del", "--prefix", "k00");
+    TIERKV(0, "", cluster, "del", "--force", "--prefix", "k00");
     expect(NODE(cluster, 0), "PUT /key/k999 new", 200, "");
     cluster_stop(cluster);
 }

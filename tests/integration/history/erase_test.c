@@ -230,7 +230,7 @@ TEST_WITH(an_erasure_needs_admin_and_is_audited, temp_folder_set_up, tear_down)
     expect_run(TIERKV(cluster, "erase", "--before", "2", "app/db"), 2, "takes no --before");
     expect(NODE(cluster, 0), "DELETE /history/app/db {'dry_run':true}", 400, "~takes no body");
     expect_run(TIERKV(cluster, "erase", "app/d"), 0, "knows no such key");
-    expect_run(TIERKV(cluster, "erase", "--prefix", "apq"), 0, "knows no recent change");
+    expect_run(TIERKV(cluster, "erase", "--force", "--prefix", "apq"), 0, "knows no recent change");
 
     rights_open(&rights, cluster_address(cluster, 0));
     const char *token = rights_user(
@@ -240,7 +240,7 @@ TEST_WITH(an_erasure_needs_admin_and_is_audited, temp_folder_set_up, tear_down)
     expect_run(TIERKV(cluster, "--token", rights.root, "erase", "app/db"), 0,
                "the key still exists, and its current value is NOT erased");
     assert_false(says(NODE(cluster, 0, .token = token), "GET /history/app/db", 200, "~" LEAKED));
-    expect_run(TIERKV(cluster, "--token", rights.root, "erase", "--prefix", "app"), 0,
+    expect_run(TIERKV(cluster, "--token", rights.root, "erase", "--force", "--prefix", "app"), 0,
                "keys with this prefix still exist");
     WAIT_UNTIL(trail_has(trail, "\"erase\",\"key\":\"app/db\",\"user\":\"root\""));
     WAIT_UNTIL(

@@ -55,7 +55,7 @@ output 4
 
 # Each kind of grant.
 $ export TIERKV_TOKEN_FILE=root.token; tierkv role add all monitor && tierkv role grant all read --exact a && tierkv role grant all read --from b --to d && \
-    tierkv role grant all read --service web && tierkv role grant all write --service-prefix db && tierkv role show all
+    tierkv role grant all read --service web && tierkv role grant all write --service-prefix db --force && tierkv role show all
 exit 0
 output all  monitor
 output all  read                   --exact a

@@ -3,6 +3,7 @@
  * issuer that have certain claims. See docs/operating/security.md. */
 #include "client/cli/access/access.h"
 #include "client/cli/options.h"
+#include "client/cli/prefix.h"
 #include "client/library/row.h"
 
 #include <stdlib.h>
@@ -175,6 +176,20 @@ static int rights_check(bool revokes, const json_t *on_ranges, const json_t *bod
     return fault == NULL ? CLI_OK : CLI_USAGE;
 }
 
+static int prefixes_check(const struct cli *cli)
+{
+    int code = CLI_OK;
+    for (size_t i = 0; i < cli->n_items && code == CLI_OK; i++) {
+        const struct cli_item *item = &cli->items[i];
+        if (strcmp(item->option, "prefix") == 0) {
+            code = prefix_check(cli, item->text);
+        } else if (strcmp(item->option, "service-prefix") == 0) {
+            code = prefix_of_services_check(cli, item->text);
+        }
+    }
+    return code;
+}
+
 /* Fills the request body from the comma-separated `rights` and the range options. `on_ranges` is an
  * empty array that receives the rights on ranges. Returns an exit code. */
 static int body_fill(const struct cli *cli, const char *rights, bool revokes, json_t *on_ranges,
@@ -191,7 +206,11 @@ static int body_fill(const struct cli *cli, const char *rights, bool revokes, js
     if (code != CLI_OK) {
         return code;
     }
-    return rights_check(revokes, on_ranges, body);
+    code = rights_check(revokes, on_ranges, body);
+    if (code != CLI_OK || revokes) {
+        return code;
+    }
+    return prefixes_check(cli);
 }
 
 /* Adds the argument of one --claim, NAME=VALUE, to `claims`. Returns an exit code. */
@@ -318,11 +337,11 @@ static int role_distrust(struct cli *cli, char **arguments)
 int cli_run_role(struct cli *cli, char **arguments, int n)
 {
     static const struct access_action actions[] = {
-        {"add", "NAME [RIGHTS] " RANGES, 1, 2, true, role_add},
+        {"add", "NAME [RIGHTS] " RANGES " [--force]", 1, 2, true, role_add},
         {"list", "", 0, 0, false, role_list},
         {"show", "NAME", 1, 1, false, role_show},
         {"remove", "NAME", 1, 1, true, role_remove},
-        {"grant", "NAME RIGHTS " RANGES, 2, 2, true, role_grant},
+        {"grant", "NAME RIGHTS " RANGES " [--force]", 2, 2, true, role_grant},
         {"revoke", "NAME [RIGHTS] " RANGES, 1, 2, true, role_revoke},
         {"trust", "NAME --issuer ISSUER --claim NAME=VALUE...", 1, 1, true, role_trust},
         {"distrust", "NAME --issuer ISSUER [--claim NAME=VALUE]...", 1, 1, true, role_distrust},
