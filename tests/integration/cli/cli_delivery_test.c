@@ -398,12 +398,11 @@ TEST(a_vanished_overlay_keeps_the_old_state)
                "t del -f --prefix vo/b; t del vo/a; t render vb vo --to v.env");
 }
 
-TEST(another_spelling_wins_in_spring_and_warns_elsewhere)
+TEST(another_spelling_wins_in_spring_and_is_refused_elsewhere)
 {
     put("sb/server.port", "80");
     put("so/server/port", "81");
-    run(0, "\"server/port\" does not replace \"server.port\"", TIERKV "render sb so --to sp.yaml");
-    assert_false(has("sp.yaml", "---"));
+    run(1, "\"server/port\" does not replace \"server.port\"", TIERKV "render sb so --to sp.yaml");
     put("sb/spring/application/name", "shop");
     run(0, "---\nserver:\n  port: 81", TIERKV "render sb so --to sp.yaml; cat sp.yaml");
 }

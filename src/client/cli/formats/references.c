@@ -138,10 +138,12 @@ static bool variable_expand(struct expander *expander, struct setting *variable)
     if (expander->out.failed) {
         return syntax_fail_memory(expander->error);
     }
-    char *block = realloc(variable->name, variable->name_len + 1 + expander->out.n);
+    char *block = malloc(variable->name_len + 1 + expander->out.n);
     if (block == NULL) {
         return syntax_fail_memory(expander->error);
     }
+    memcpy(block, variable->name, variable->name_len + 1);
+    free(variable->name);
     variable->name = block;
     variable->value = memcpy(block + variable->name_len + 1, expander->out.bytes, expander->out.n);
     variable->value_len = expander->out.n - 1;
