@@ -74,6 +74,9 @@ int cli_run_diff(struct cli *cli, char **arguments, int n)
         return cli_usage_error(
             "diff takes --into and --format only with a file, not with two prefixes", "");
     }
+    if (n == 2 && (cli_copy_options.skip || cli_item(cli, "include-hidden") != NULL)) {
+        return cli_usage_error("diff takes --skip and --include-hidden only with a directory", "");
+    }
     if (n == 2) {
         return prefix_diff(cli, arguments[0], arguments[1]);
     }

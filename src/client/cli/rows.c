@@ -26,12 +26,6 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
-
-/* Limits for a value that a diff prints in full on the line of its key. A longer value would make
- * the changed lines hard to find for a reviewer. */
-#define SHORT_LINES_MAX 100
-#define SHORT_BYTES_MAX 8192
 
 #define CONTEXT_LINES 3
 
@@ -218,8 +212,7 @@ int rows_to_settings(struct cli *cli, const char *prefix, bool peeks, uint64_t *
     while (rows.status == 0 && rows_next(&rows, &row) == CLI_OK && row != NULL) {
         if (row->key_len == 0 || row->key_len < skip) {
             rows.status = call_fail(cli->client, TIERKV_PROTOCOL, "a key lacks the prefix");
-        } else if (transients != NULL && transient_kind(row) != NULL &&
-                   cli_list_options.only_permanent) {
+        } else if (transients != NULL && transients->leaves_all && transient_kind(row) != NULL) {
             transients_leave(transients, row);
         } else if (!is_folder_marker(row, skip)) {
             rows.status = row_to_setting(row, skip, settings) ? 0 : TIERKV_NO_MEMORY;
@@ -228,7 +221,6 @@ int rows_to_settings(struct cli *cli, const char *prefix, bool peeks, uint64_t *
             }
             if (rows.status == 0 && transients != NULL && transient_kind(row) != NULL) {
                 settings->list[settings->n - 1].loss = transient_kind(row);
-                transients->n_freed++;
             }
         }
     }
@@ -328,30 +320,9 @@ int cli_file_read_text(const char *path, size_t bytes_max, char **ret_text, size
 
 /* ---- Printing rows as diffs and as JSON ---- */
 
-/* Prints a multi-line value, escaped, on the line of its key, because scripts search that line for
- * it. Omits a long or binary value, and tells the user so once. */
-static void short_value_print(const struct tierkv_row *row)
-{
-    static bool has_told;
-    bool is_short = row->value_len <= SHORT_BYTES_MAX;
-    for (size_t i = 0, n_lines = 0; i < row->value_len && is_short; i++) {
-        n_lines += row->value[i] == '\n';
-        is_short = n_lines <= SHORT_LINES_MAX && row->value[i] != '\0';
-    }
-    if (is_short) {
-        cli_print_line(row->value, row->value_len, SIZE_MAX);
-        putchar('\t');
-    } else if (!has_told) {
-        has_told = true;
-        fputs("tierkv: note: long and binary values are only described; --json prints them whole\n",
-              stderr);
-    }
-}
-
 /* Prints the "-" or "+" line of a diff: the key, and its value, a mask or a summary of the value.
  * Prints nothing if `row` is NULL. */
-static void side_print(const struct cli *cli, char sign, const struct tierkv_row *row,
-                       bool is_hidden, bool is_summed_up)
+static void side_print(char sign, const struct tierkv_row *row, bool is_hidden, bool is_summed_up)
 {
     if (row == NULL) {
         return;
@@ -364,9 +335,6 @@ static void side_print(const struct cli *cli, char sign, const struct tierkv_row
     } else if (is_hidden) {
         fputs(RULEBOOK_MASK, stdout);
     } else if (is_summed_up) {
-        if (!isatty(STDOUT_FILENO) && cli_item(cli, "context") == NULL) {
-            short_value_print(row);
-        }
         line_diff_summary_write(stdout, row->value, row->value_len);
     } else {
         cli_print_line(row->value, row->value_len, SIZE_MAX);
@@ -393,8 +361,8 @@ void row_difference_print(struct cli *cli, const struct tierkv_row *before,
     const bool has_lines = !is_hidden && (!cli->json || context != NULL) &&
                            (line_diff_has_several_lines(old->value, old->value_len) ||
                             line_diff_has_several_lines(new->value, new->value_len));
-    side_print(cli, '-', before, is_hidden, has_lines);
-    side_print(cli, '+', after, is_hidden, has_lines);
+    side_print('-', before, is_hidden, has_lines);
+    side_print('+', after, is_hidden, has_lines);
     if (has_lines && !line_diff_write(stdout, n_context, old->value, old->value_len, new->value,
                                       new->value_len)) {
         fputs("tierkv: warning: there is no memory to compare these lines\n", stderr);

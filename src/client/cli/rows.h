@@ -53,9 +53,8 @@ int rows_next_if_allowed(struct rows *rows, const struct tierkv_row **ret_row);
  * corrected by the JSON Schemas that the cluster has for these keys. With `peeks`, the reads do not
  * count as accesses for the placement in tiers.
  *
- * Unless `transients` is NULL, keys with a lease, lock or TTL are counted there, and the field
- * `loss` of their setting says which of the three they have. With --only-permanent such keys are
- * named on stderr instead of being added.
+ * Unless `transients` is NULL, the field `loss` of a setting says whether its key has a lease, a
+ * lock or a TTL. With transients->leaves_all such keys are counted and named instead of being added.
  *
  * Returns 0 or a TIERKV_ code, and reports no failure.
  */

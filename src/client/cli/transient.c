@@ -129,6 +129,39 @@ bool transients_operation(const struct cli *cli, struct transients *transients,
     return true;
 }
 
+bool transients_block(const struct cli *cli, struct transients *transients,
+                      const struct tierkv_row *wanted, const struct tierkv_row *stored,
+                      bool shows_ttls, bool skips)
+{
+    if (cli->include_transient || wanted == NULL || stored == NULL ||
+        transient_kind(wanted) != NULL) {
+        return false;
+    }
+    if (!is_owned(stored) && (shows_ttls || !transient_loses_ttl(cli, wanted, stored))) {
+        return false;
+    }
+    if (skips) {
+        transients_leave(transients, stored);
+    } else {
+        count_and_print_key(&transients->n_blocking, "", stored, "has");
+    }
+    return true;
+}
+
+int transients_blocking_refuse(const struct transients *transients)
+{
+    const size_t n = transients->n_blocking;
+    if (n == 0) {
+        return CLI_OK;
+    }
+    fprintf(stderr,
+            "tierkv: nothing was written: the import would replace %zu key%s with a lease, a lock "
+            "or a TTL. Add --skip to leave them out, or --include-transient to make them "
+            "permanent. With --keep-ttl, a key with a TTL gets the new value and still expires\n",
+            n, n == 1 ? "" : "s");
+    return CLI_REFUSED;
+}
+
 void transients_report(const struct transients *transients)
 {
     const size_t n = transients->n_left_out;

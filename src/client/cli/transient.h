@@ -6,7 +6,7 @@
  * - They do not recreate a transient key as a permanent one.
  * - A written key expires no earlier than it does in the source (the file or the earlier revision).
  *
- * With --keep-ttl no key's expiry changes. With --include-transient the source alone decides.
+ * With import's --keep-ttl no key's expiry changes. With --include-transient the source alone decides.
  *
  * Below, `wanted` is the key in the source, and `stored` is the key in the cluster.
  */
@@ -17,9 +17,11 @@
 
 /* Counts the transient keys that a command has met. Initialise it with zeros. */
 struct transients {
+    bool leaves_all; /* Set by the caller, for an output that cannot show that a key ends */
     size_t n_left_out;
-    size_t n_kept;  /* Keys whose put must preserve their lease or expiry */
-    size_t n_freed; /* Keys that become permanent */
+    size_t n_blocking; /* Keys that stop an import: see transients_block() */
+    size_t n_kept;     /* Keys whose put must preserve their lease or expiry */
+    size_t n_freed;    /* Keys that become permanent */
 };
 
 /* Returns what makes the key transient: "a lock", "a lease" or "a TTL". Returns NULL if the key is
@@ -46,6 +48,14 @@ struct tierkv_operation transients_put(const struct cli *cli, struct transients 
 bool transients_operation(const struct cli *cli, struct transients *transients,
                           const struct tierkv_row *wanted, const struct tierkv_row *stored,
                           struct tierkv_operation *ret_operation);
+/* Returns whether an import cannot know what to do with `stored`: the source has the key as a
+ * permanent one, but a lease or a lock owns it, or it would lose its TTL to a source that cannot
+ * show TTLs. Such a key is named, and counted as blocking, or with `skips` as left out. */
+bool transients_block(const struct cli *cli, struct transients *transients,
+                      const struct tierkv_row *wanted, const struct tierkv_row *stored,
+                      bool shows_ttls, bool skips);
+/* Refuses the import if any key blocks it. Returns an exit code. */
+int transients_blocking_refuse(const struct transients *transients);
 /* Counts a transient key that the command skips, and tells the user its name. */
 void transients_leave(struct transients *transients, const struct tierkv_row *stored);
 /* Tells the user how many transient keys the command has skipped, if any. */

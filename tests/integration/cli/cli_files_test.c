@@ -63,9 +63,7 @@ TEST(each_format_and_a_directory_round_trip)
            "r; done",
            0, "");
     expect("printf '\\0\\xff' | t put r/sub/raw -; t export r --format json", 6, "sub/raw");
-    expect("t export r --to r; touch r/.hidden; ln -s A r/link; t diff r/ --into r; t import r "
-           "--into s",
-           0, "5 keys, ");
+    expect("t export r --to r; t diff r/ --into r; t import r --into s", 0, "5 keys, ");
     expect("t export r/ >r.dump; t diff r.dump --into s", 0, "");
     expect("t export r --to r", 6, "is not empty");
     expect("echo '{\"error\":{\"code\":\"busy\",\"message\":\"\"}}' >e.json; t import e.json "
@@ -158,7 +156,7 @@ TEST(a_rollback_neither_revives_nor_ends_transient_keys)
            0, "");
     post("POST", "/lock/b/lock", "{\"ttl\":\"1h\"}");
     expect("t rollback --prefix b/ $(<over); t get b/over", 1, "left out: b/over had a TTL");
-    expect("t rollback b/over $(<over) --keep-ttl", 1, "--force");
+    expect("t rollback b/over $(<over)", 1, "--force");
     expect("t rollback --prefix b/ $(<good) --json", 0, "\"left_out\":4}");
     expect("t list b/ --keys | xargs; t get b/limit; t get b/timed", 0,
            "b/limit b/live b/lock b/over b/timed b/week b/young\ngood1");
@@ -166,9 +164,7 @@ TEST(a_rollback_neither_revives_nor_ends_transient_keys)
            "b/over b/timed b/week b/young\n");
     expect("t lock --wait 0 b/lock true", 1, "");
 
-    expect("t rollback b/dead $(<good) --keep-ttl", 1, "had a lease");
-    expect("t rollback b/dead $(<good); t export b/dead | grep -v lease; t del b/dead", 0,
-           "had a lease, and comes back as a permanent key");
+    expect("t rollback b/dead $(<good) || t get b/dead", 1, "had a lease");
     expect("t rollback b/dead $(<good) --force; t put b/dead 2 --lease $(<new);"
            "t rollback b/dead $(<good); t export b/dead | grep 'value.:.1.*lease'",
            0, "b/dead");
@@ -183,8 +179,10 @@ TEST(an_import_neither_revives_nor_ends_transient_keys)
            "t put i/young 2 --ttl 1h; t put i/extra 2",
            0, "");
     post("POST", "/lock/i/lock", "{\"ttl\":\"1h\"}");
+    expect("t del i/a; t import i.dump || t import i.dump --delete", 4, "i/taken has a lease");
+    expect("t get i/a", 1, "");
     expect("for options in '' --delete; do t put i/timed 2 --ttl 1h; t import i.dump $options "
-           "--keep-ttl;"
+           "--keep-ttl --skip;"
            "t export i/timed | grep 'value.:.1.*expires_ms'; t export i/taken | grep "
            "'value.:.2.*lease'; done",
            0, "left out: i/dead had a lease");
@@ -226,10 +224,10 @@ TEST(a_restored_key_ends_no_earlier_than_its_source)
         "test \"$(t get u/k)$(t get u/week)$(t get u/short)$(end u/k)\" = 111;"
         "test $(end u/week) -gt $long; test $(end u/short) -gt $long; done",
         0, "u/k becomes permanent");
-    expect(END
-           "echo k: 1 >u.yml; for line in 'import u.yml --into u' \"rollback u/k $(<good)\" "
-           "\"rollback --prefix u/k $(<good)\"; do t put u/k 2 --ttl 2h; t $line --keep-ttl;"
-           "test -n \"$(end u/k)\"; t put u/k 2 --ttl 2h; t $line; test -z \"$(end u/k)\"; done",
+    expect("echo k: 1 >u.yml; t put u/k 1 --ttl 2h; t import u.yml --into u", 4, "u/k has a TTL");
+    expect(END "t put u/k 2 --ttl 2h; t import u.yml --into u --skip; test $(t get u/k) = 2;"
+               "t import u.yml --into u --keep-ttl; test $(t get u/k) = 1; test -n \"$(end u/k)\";"
+               "t import u.yml --into u --include-transient; test -z \"$(end u/k)\"",
            0, "u/k keeps a TTL");
     expect(
         END
@@ -313,33 +311,60 @@ TEST(no_write_ignores_an_option)
            0, "");
 }
 
-TEST(settings_are_exported_with_or_without_transient_keys)
+TEST(settings_are_exported_without_transient_keys)
 {
     post("POST", "/lock/x/held", "{\"ttl\":\"1h\"}");
     expect(
         "t put x/port 80; t put x/timed 1 --ttl 1h; t put x/leased 1 --lease $(t lease grant 1h);"
-        "t export x --to x --only-permanent; t export x --format properties --only-permanent "
-        ">x.out;"
-        "t sync x x.all;"
+        "t export x --to x; t export x --format properties >x.out; t sync x x.all;"
         "test \"$(ls x) $(<x.out) $(ls x.all/ | wc -l)\" = 'port port=80 4'",
         0, "left out: x/held has a lock");
-    expect("t export x --to x.each; t export x --format properties >x.out;"
-           "test \"$(ls x.each | wc -l) $(wc -l <x.out)\" = '4 4'",
-           0, "3 keys have a lease, a lock or a TTL");
 }
 
-TEST(a_transient_key_fails_no_export)
+TEST(an_export_of_no_settings_is_refused)
 {
-    expect("t put fit/x 1; t put fit/n/10.0.0.1:80 up --lease $(t lease grant 1h); t put fit/y 2 "
-           "--ttl 1h;"
-           "t export fit --format env >fit.out; test \"$(xargs <fit.out)\" = 'x=1 y=2'",
-           0, "left out: fit/n/10.0.0.1:80 has a lease");
+    expect("t export typo --to typo || test ! -e typo; t export typo --format json", 1,
+           "--allow-empty");
+    expect("t export typo --format json --allow-empty", 0, "{}");
+}
+
+TEST(a_folder_is_imported_whole_or_not_at_all)
+{
+    expect("mkdir -p site/.git; touch site/{index,.gitignore,.git/HEAD}; t import site --into site",
+           0, "1 key, ");
+    expect("echo deny >site/.htaccess; echo 1 >tls; ln -s ../tls site/tls; touch site/new;"
+           "t import site --into site || t get site/new",
+           1, "site/.htaccess is a dot file");
+    expect("t diff site --into site", 6, "site/tls is a link");
+    expect("t import site --into site --include-hidden; t list site/ --keys | xargs", 0,
+           "\nsite/.htaccess site/index site/new site/tls\n");
+    expect("t import site --into site --skip --delete; t export site --to site.out;"
+           "diff -r -x '.git*' site site.out",
+           0, "left out: site/tls is a link");
+    expect("ln -s nothing site/broken; t import site --into site --include-hidden", 6,
+           "site/broken is a link to nothing");
+    expect("t put site/.git/config 1; t export site --to site.git", 6, "git's own files");
+}
+
+TEST(fields_that_stay_move_into_no_other_document)
+{
+    expect("profile() { printf -- '---\\nspring.config.activate.on-profile: %s\\n%s\\n' \"$@\"; };"
+           "{ echo 'a: 1'; profile dev 'debug: true'; profile prod 'pool: 5'; } >both.yml;"
+           "{ echo 'a: 1'; profile dev 'debug: false'; } >dev.yml;"
+           "{ echo 'a: 1'; profile prod 'pool: 6'; } >prod.yml;"
+           "t import both.yml --into sp; t import dev.yml --into sp; t import prod.yml --into sp",
+           4, "document 2 is another profile");
+    expect("t import prod.yml --into sp --delete; t diff prod.yml --into sp;"
+           "t import both.yml --into sp",
+           4, "--delete");
     expect(
-        "t put fit/x/below 1 --ttl 1h; t put fit/y/below 3; t put fit/.dot 1 --ttl 1h;"
-        "t export fit --format json >fit.out; grep '\"x\": 1' fit.out; grep '\"below\": 3' fit.out;"
-        "t export fit --to fit; test $(cat fit/x fit/y/below fit/n/*) = 13up",
-        0, "left out: fit/.dot has a TTL");
-    expect("t export fit --format env", 6, "cannot write the key \"y/below\"");
+        "printf 'kind: %s\\n%s: 1\\n---\\n' Service port Job image >k.yml; t import k.yml --into k;"
+        "echo 'port: 2' | t import - --format yaml --into k; sed 1,3d k.yml >job.yml;"
+        "t import job.yml --into k",
+        4, "document 1 is another");
+    expect("printf '%s: 1\\n---\\n' a b c >abc.yml; t import abc.yml --into abc;"
+           "sed 3,4d abc.yml | t import - --format yaml --into abc",
+           4, "it has 2 documents, and 3 are stored");
 }
 
 TEST(a_file_takes_no_option_of_a_move)

@@ -87,7 +87,7 @@ TEST(a_review_shows_the_changed_lines)
     expect("t rollback d/ $(<good) --prefix --dry-run", 0, "    - x\n    + 120\n");
     expect("t diff d/ --revision $(<good)", 1, "    - 120\n    + x\n");
     expect("t put d/g $'a\\nb\\n'; t import d --into d --delete --dry-run", 0,
-           "- d/g\ta\\nb\\n\t(2 lines)\n    - a\n    - b\n");
+           "- d/g\t(2 lines)\n    - a\n    - b\n");
     expect("t import d --into d --delete --dry-run --json", 0, "- d/g\ta\\nb\\n\n");
     expect("echo a >d/h; t import d --into d --dry-run", 0, "+ d/h\ta\\n\n");
     expect(

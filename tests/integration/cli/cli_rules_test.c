@@ -630,12 +630,13 @@ TEST(a_web_page_is_not_split_into_keys)
            6, "this is HTML");
 }
 
-TEST(an_import_says_what_a_schema_has_not_seen)
+TEST(an_import_that_a_schema_cannot_check_needs_force)
 {
     expect("echo '{\"properties\":{\"db\":{\"required\":[\"a\"]}}}' >db.json; echo 'db: {b: 1}' "
            ">db.yml;"
            "t rule set 'ya/*.yaml' --format yaml --schema db.json; t import db.yml --into ya/",
-           0, "checks each setting, but not the whole");
+           4, "cannot be checked");
+    expect("t import db.yml --into ya/ --force", 0, "1 key, ");
 }
 
 TEST(a_name_with_slashes_is_judged_as_the_file_has_it)

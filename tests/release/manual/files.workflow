@@ -138,12 +138,12 @@ output documents/---2/a	2
 output documents/---2/spring.config.activate.on-profile	live
 output documents/a	1
 $ mkdir tree && echo 1 | tee tree/{seen,.hidden} > /dev/null && tierkv put tree/.hidden 0 > /dev/null && tierkv put tree/old 0 > /dev/null && \
-    tierkv import tree --into tree/ --delete > /dev/null && tierkv diff tree --into tree/ && tierkv list tree/
+    tierkv import tree --into tree/ --delete --skip > /dev/null && tierkv diff tree --into tree/ --skip && tierkv list tree/
 exit 0
 output tree/.hidden	0
 output tree/seen	1\n
 
-# A value of up to 100 lines stands in the line of its key, and a longer one is only described.
+# Of a value with several lines, only the changed ones are printed, with three around them.
 $ mkdir lines && seq 9 > lines/short && seq 101 > lines/long && tierkv import lines --into lines/ > /dev/null && \
     sed -i 's/^5$/five/' lines/* && tierkv diff lines --into lines/
 exit 1
@@ -158,8 +158,8 @@ output     + 5
 output       6
 output       7
 output       8
-output - lines/short	1\n2\n3\n4\nfive\n6\n7\n8\n9\n	(9 lines)
-output + lines/short	1\n2\n3\n4\n5\n6\n7\n8\n9\n	(9 lines)
+output - lines/short	(9 lines)
+output + lines/short	(9 lines)
 output     @@ -2 +2 @@
 output       2
 output       3

@@ -247,6 +247,18 @@ class Dumps(unittest.TestCase):
         self.assertEqual(run.returncode, -signal.SIGINT)
         self.tierkv("rule", "remove", "slow")
 
+    def test_a_dump_that_is_cut_off_meanwhile_tells_what_is_written(self) -> None:
+        dump = self.stage.write("dump", self.export_of(self.numbered(20000)))
+        # The rate keeps the import from ending before the cut.
+        self.cluster.nodes[0].api("PUT", "/rules/cut", {"prefix": self.prefix, "write_bytes_per_second": 1})
+        with subprocess.Popen([*self.command, "import", dump], stderr=subprocess.PIPE, text=True) as run:
+            self.stage.wait("a key is written", lambda: bool(self.stored()))
+            os.truncate(dump, 0)
+            self.tierkv("rule", "remove", "cut")
+            said = run.communicate()[1]
+        self.assertEqual(run.returncode, 6)
+        self.assertIn(f"{len(self.stored())} keys were changed", said)
+
     def test_a_late_refusal_writes_nothing(self) -> None:
         keys = self.numbered(5000)
         large = {**keys, f"{self.prefix}z".encode(): (b"x" * 2000000, 0)}

@@ -504,9 +504,9 @@ class RoundTrip(unittest.TestCase):
                 self.assertEqual(self.said.count(f"replaces an earlier {name}"), code)
 
     def test_a_separator_that_is_read_as_a_comment_is_named_where_it_matters(self) -> None:
-        self.publish("in.properties", "spring.config.import=a\n#---\nx=1\n")
+        self.stage.write("in.properties", "spring.config.import=a\n#---\nx=1\n")
+        self.tierkv("import", "in.properties", "--into", self.prefix, code=6)
         self.assertIn("read as a comment", self.said)
-        self.assertEqual(self.export("properties"), "spring.config.import=a\nx=1\n")
         self.publish("in.properties", "x=1\n#---\nspring.config.import=a\n#---\n")
         self.assertEqual(self.said, "")
         for text, is_named in (("x=1\n#---\nx=2\n", True), ("a=1\n#---\nx=1\nx=2\n", False)):
@@ -633,9 +633,9 @@ class RoundTrip(unittest.TestCase):
         kept = [".git/a", "link", "linked/a/b", "pipe"]
         for name in (*kept, "link2", ".gone"):
             self.tierkv("put", self.prefix + name, "1")
-        self.tierkv("import", "skipping", "--into", self.prefix, "--delete")
+        self.tierkv("import", "skipping", "--into", self.prefix, "--delete", "--skip")
         self.assertEqual({key.removeprefix(self.prefix) for key in self.stored()}, {"file", *kept})
-        self.tierkv("diff", "skipping", "--into", self.prefix)
+        self.tierkv("diff", "skipping", "--into", self.prefix, "--skip")
 
     def test_no_command_in_a_value_runs(self) -> None:
         self.publish("in.env", 'A=1\nB="${A} $(echo ran)"\nC=${A}\n')

@@ -13,6 +13,7 @@
 #include "base/progress.h"
 #include "client/cli/change_set.h"
 #include "client/cli/files/input.h"
+#include "client/cli/files/leftovers.h"
 #include "client/cli/files/pace.h"
 #include "client/cli/files/pipeline.h"
 #include "client/cli/import/revisions.h"
@@ -42,6 +43,7 @@ struct comparison {
     struct change_set *change_set;
     struct schedule *schedule;
     struct intent_search intent;
+    struct leftovers leftovers;
     size_t n;          /* All changes */
     size_t held_bytes; /* The server is asked again when the change set passes this size */
     bool is_too_large; /* The change set has stopped growing, as no transaction could take it */
@@ -135,9 +137,12 @@ static int difference_add(void *context, const struct tierkv_row *own,
     struct cli *cli = change_set->changes->cli;
     const struct tierkv_row *row = own != NULL ? own : stored;
     assert(row != NULL);
+    struct transients *transients = &change_set->changes->transients;
     struct tierkv_operation operation;
+    leftovers_note(&comparison->leftovers, own, stored);
     if ((own == NULL && !cli->delete) ||
-        !transients_operation(cli, &change_set->changes->transients, own, stored, &operation)) {
+        transients_block(cli, transients, own, stored, input->is_export, cli_copy_options.skip) ||
+        !transients_operation(cli, transients, own, stored, &operation)) {
         return CLI_OK;
     }
     if (own == NULL && input->may_be_page && !cli->force &&
@@ -240,6 +245,7 @@ static int differences_collect(const struct input *input, struct rollout_outset 
 {
     struct comparison comparison = {
         .input = input, .change_set = change_set, .schedule = schedule, .held_bytes = HELD_BYTES};
+    leftovers_begin(&comparison.leftovers, input);
     input_cursor_open(&comparison.cursor, input);
     if (change_set->changes->cli->delete) {
         input_cursor_open_keys(&comparison.intent.cursor, input);
@@ -253,6 +259,12 @@ static int differences_collect(const struct input *input, struct rollout_outset 
     }
     /* Flush the printed differences, so that they appear before any error message. */
     code = cli_print_finish();
+    if (code == CLI_OK) {
+        code = transients_blocking_refuse(&change_set->changes->transients);
+    }
+    if (code == CLI_OK && !change_set->changes->cli->delete) {
+        code = leftovers_check(&comparison.leftovers);
+    }
     if (code != CLI_OK) {
         return code;
     }
@@ -328,7 +340,8 @@ static int row_schedule(struct changes *changes, struct schedule *schedule,
     struct cli *cli = changes->cli;
     const struct tierkv_row wanted = rulebook_unmarked(cli, cursor->row);
     struct tierkv_operation put;
-    if (!transients_operation(cli, &changes->transients, &wanted, stored, &put)) {
+    if (transients_block(cli, &changes->transients, &wanted, stored, true, cli_copy_options.skip) ||
+        !transients_operation(cli, &changes->transients, &wanted, stored, &put)) {
         return CLI_OK;
     }
     if (is_blind && !cli->keep_ttl) {
@@ -390,6 +403,9 @@ static int all_write(const struct input *input, struct changes *changes)
     struct change_set change_set = {.changes = changes};
     struct schedule schedule = {.input = input};
     int code = all_schedule(changes, &schedule);
+    if (code == CLI_OK) {
+        code = transients_blocking_refuse(&changes->transients);
+    }
     if (code == CLI_OK) {
         pipeline_attach(&change_set, &schedule);
         code = change_set_write(&change_set);

@@ -192,6 +192,30 @@ static const char *unpacker_of(const char *bytes, size_t n)
     return NULL;
 }
 
+/* Refuses a file that would mean something else as keys. A $ in a .env file only gets a warning:
+ * its text is stored as typed, and the readers of such files disagree on its meaning. */
+static int losses_judge(const struct input *input, const struct settings *settings)
+{
+    size_t n_warnings = 0;
+    for (size_t i = 0; i < settings->n; i++) {
+        const struct setting *setting = &settings->list[i];
+        /* import_flags.c judges references, since it knows the stored key. */
+        if (setting->loss == NULL || (setting->shape & SETTING_REFERENCES) != 0) {
+            continue;
+        }
+        if (!input->is_env) {
+            (void)cli_file_fail(input->path, "cannot be split into keys. Change it, or store it as "
+                                             "one value: tierkv put KEY < FILE");
+            fprintf(stderr, "tierkv: line %zu: ", setting->line);
+            cli_write_line(stderr, setting->name, setting->name_len, 200);
+            fprintf(stderr, " %s\n", setting->loss);
+            return CLI_FAILED;
+        }
+        input_warn(input->path, setting->line, setting->name, setting->loss, &n_warnings);
+    }
+    return CLI_OK;
+}
+
 /* Parses a file that is no dump into `settings`. `format` is NULL if it is not known. */
 static int file_parse(const char *path, const struct format *format, const char *bytes, size_t n,
                       struct settings *settings, struct input *input)
@@ -226,15 +250,7 @@ static int file_parse(const char *path, const struct format *format, const char 
     *settings = read;
     input->has_shapes = true;
     input->is_env = format == format_named("env");
-    for (size_t i = 0, n_warnings = 0; i < read.n; i++) {
-        /* Print the parser's warning, unless the value has $NAME references. import_flags.c warns
-         * about those later, because the key stored in the cluster decides whether they count as
-         * references. */
-        if (read.list[i].loss != NULL && (read.list[i].shape & SETTING_REFERENCES) == 0) {
-            input_warn(path, read.list[i].line, read.list[i].name, read.list[i].loss, &n_warnings);
-        }
-    }
-    return CLI_OK;
+    return losses_judge(input, settings);
 }
 
 /* Reads all of input->file into memory, and parses it. */
@@ -273,7 +289,9 @@ static int path_read(const struct cli *cli, const char *path, struct settings *s
             return cli_usage_error("each file of a directory is one value: leave out --format for ",
                                    path);
         }
-        return tree_read(path, settings, &input->skipped);
+        const struct tree_choice choice = {.takes_hidden = cli_item(cli, "include-hidden") != NULL,
+                                           .skips = cli_copy_options.skip};
+        return tree_read(path, choice, settings, &input->skipped);
     }
     int code = spool_open(&input->file, path);
     if (code != CLI_OK) {

@@ -189,11 +189,13 @@ static int steps_each(const struct change_set *change_set, enum change_set_purpo
     struct pace pace = pace_begin(names[purpose], schedule->source.n);
     struct schedule_reader reader;
     int code = CLI_OK;
+    bool is_unreadable = false;
     schedule_reader_open(&reader, schedule);
     for (size_t n = 0, n_last = 1; code == CLI_OK && n_last > 0; n += n_last) {
         struct change_set step = {
             .changes = change_set->changes, .copies_values = true, .n_before = n};
         code = schedule_step_read(&reader, round, &step);
+        is_unreadable = code != CLI_OK;
         n_last = step.n;
         if (code == CLI_OK && step.n > 0) {
             pace_show(&pace, n + step.n, n + step.n, schedule->source.n);
@@ -203,6 +205,10 @@ static int steps_each(const struct change_set *change_set, enum change_set_purpo
     }
     code = drain(&pipeline, code);
     pace_end();
+    if (is_unreadable) {
+        /* Only now the count has the steps that were in flight. A failed write reports it itself. */
+        changes_tell_earlier(change_set->changes);
+    }
     schedule_reader_close(&reader);
     for (size_t i = 0; i < SENDERS; i++) {
         sender_close(&pipeline.senders[i]);

@@ -16,6 +16,7 @@
 
 /* The size limit of a file. No server accepts a larger value. */
 #define FILE_BYTES_MAX (16u << 20)
+#define NAMED_MAX      100
 
 /* ---- Reading a directory tree as keys ---- */
 
@@ -39,28 +40,86 @@ static int skipped_add(const char *name, struct settings *skipped)
     return CLI_OK;
 }
 
-int tree_read(const char *path, struct settings *settings, struct settings *skipped)
+bool tree_belongs_to_git(const char *name)
+{
+    static const char *const own[] = {".git", ".gitattributes", ".gitignore", ".gitkeep",
+                                      ".gitmodules"};
+    for (const char *part = name; *part != '\0'; part += strspn(part, "/")) {
+        const size_t n = strcspn(part, "/");
+        for (size_t i = 0; i < sizeof(own) / sizeof(*own); i++) {
+            if (n == strlen(own[i]) && strncasecmp(part, own[i], n) == 0) {
+                return true;
+            }
+        }
+        part += n;
+    }
+    return false;
+}
+
+/* Returns why the entry is not read, or NULL if it is. */
+static const char *obstacle_of(const FTSENT *entry, struct tree_choice choice)
+{
+    if (entry->fts_level > 0 && entry->fts_name[0] == '.' && !choice.takes_hidden) {
+        return "is a dot file";
+    }
+    switch (entry->fts_info) {
+    case FTS_SL:
+        return "is a link";
+    case FTS_SLNONE:
+        return "is a link to nothing";
+    case FTS_DC:
+        return "is a link to a folder above it";
+    case FTS_DEFAULT:
+        return "is no regular file";
+    default:
+        return NULL;
+    }
+}
+
+static void obstacle_tell(const FTSENT *entry, const char *obstacle, struct tree_choice choice)
+{
+    fputs(choice.skips ? "tierkv: left out: " : "tierkv: ", stderr);
+    cli_write_line(stderr, entry->fts_path, strlen(entry->fts_path), SIZE_MAX);
+    fprintf(stderr, " %s\n", obstacle);
+}
+
+static int obstacles_refuse(const char *path, size_t n, struct tree_choice choice)
+{
+    return cli_file_fail(
+        path, "%zu of its files would be missing. Add --skip to leave them out%s", n,
+        choice.takes_hidden ? "" : ", or --include-hidden to read dot files and follow links");
+}
+
+int tree_read(const char *path, struct tree_choice choice, struct settings *settings,
+              struct settings *skipped)
 {
     char *roots[] = {(char *)(uintptr_t)path, NULL};
-    FTS *walk = fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
+    const int links = choice.takes_hidden ? FTS_LOGICAL : FTS_PHYSICAL;
+    FTS *walk = fts_open(roots, links | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
     if (walk == NULL) {
         return cli_report_errno(path);
     }
     const size_t name_at = strlen(path) + (path[strlen(path) - 1] != '/');
+    size_t n_obstacles = 0;
     int code = CLI_OK;
     for (FTSENT *entry; code == CLI_OK && (entry = fts_read(walk)) != NULL;) {
         const int kind = entry->fts_info;
-        if (entry->fts_level > 0 && entry->fts_name[0] == '.') {
+        if (kind == FTS_DP) {
+            continue;
+        }
+        const bool is_gits = entry->fts_level > 0 && tree_belongs_to_git(entry->fts_name);
+        const char *obstacle = is_gits ? NULL : obstacle_of(entry, choice);
+        if (obstacle != NULL && ++n_obstacles <= NAMED_MAX) {
+            obstacle_tell(entry, obstacle, choice);
+        }
+        if (is_gits || obstacle != NULL) {
             fts_set(walk, entry, FTS_SKIP);
             code = skipped_add(entry->fts_path + name_at, skipped);
         } else if (kind == FTS_F) {
             code = file_add(entry->fts_path, entry->fts_path + name_at, settings);
-        } else if (kind == FTS_DNR || kind == FTS_NS || kind == FTS_ERR) {
+        } else if (kind != FTS_D) {
             errno = entry->fts_errno;
             code = cli_report_errno(entry->fts_path);
-        } else if (kind != FTS_D && kind != FTS_DP) {
-            fprintf(stderr, "tierkv: %s: skipped: a link, or no regular file\n", entry->fts_path);
-            code = skipped_add(entry->fts_path + name_at, skipped);
         }
     }
     if (code == CLI_OK && errno != 0) {
@@ -69,6 +128,9 @@ int tree_read(const char *path, struct settings *settings, struct settings *skip
     }
     fts_close(walk);
     settings_sort(skipped);
+    if (code == CLI_OK && n_obstacles > 0 && !choice.skips) {
+        return obstacles_refuse(path, n_obstacles, choice);
+    }
     return code;
 }
 
@@ -103,7 +165,9 @@ int tree_check(const struct settings *settings)
     for (size_t i = 0; i < settings->n; i++) {
         const char *fault = tree_name_fault(settings, &settings->list[i]);
         if (fault != NULL) {
-            fprintf(stderr, "tierkv: \"%s\" cannot be a file: %s\n", settings->list[i].name, fault);
+            fputs("tierkv: \"", stderr);
+            cli_write_line(stderr, settings->list[i].name, settings->list[i].name_len, SIZE_MAX);
+            fprintf(stderr, "\" cannot be a file: %s\n", fault);
             return CLI_FAILED;
         }
     }
@@ -146,7 +210,10 @@ int tree_write(const char *path, const struct settings *settings, mode_t mode)
         i++;
     }
     if (i < settings->n) {
-        fprintf(stderr, "tierkv: %s/%s: %s\n", path, settings->list[i].name, strerror(errno));
+        const char *cause = strerror(errno);
+        fprintf(stderr, "tierkv: %s/", path);
+        cli_write_line(stderr, settings->list[i].name, settings->list[i].name_len, SIZE_MAX);
+        fprintf(stderr, ": %s\n", cause);
     }
     umask(mask);
     close(root);

@@ -8,9 +8,18 @@
 
 #include <sys/types.h>
 
-/* Adds the files below `path` to `settings`, unsorted. Adds the names of dot files, symbolic links
- * and special files to `skipped`, sorted. */
-int tree_read(const char *path, struct settings *settings, struct settings *skipped);
+/* What to do with the entries of a tree that are not ordinary files or folders. */
+struct tree_choice {
+    bool takes_hidden; /* Read dot files, and follow symbolic links */
+    bool skips;        /* Leave out what is not read, instead of failing */
+};
+
+/* Adds the files below `path` to `settings`, unsorted. Adds the names of the entries that are left
+ * out to `skipped`, sorted. Only git's own files are left out without choice.skips. */
+int tree_read(const char *path, struct tree_choice choice, struct settings *settings,
+              struct settings *skipped);
+/* Whether a part of the relative path is one of git's own files, such as .git or .gitignore. */
+bool tree_belongs_to_git(const char *name);
 /* Returns the reason why `setting` cannot be a file, or NULL if it can. `settings` is the sorted
  * list that contains it. */
 const char *tree_name_fault(const struct settings *settings, const struct setting *setting);

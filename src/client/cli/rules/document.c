@@ -7,9 +7,9 @@
  * 2. Builds from them the file that `tierkv render` would write.
  * 3. Validates that file against the schema.
  *
- * A violation stops the import, and so does a stored field whose value the cluster has lost. If the
- * user may not read the stored fields, or they cannot be combined into a file, there is only a
- * warning.
+ * A violation stops the import, and so does a stored field whose value the cluster has lost. It also
+ * stops, unless --force is given, if the user may not read the stored fields, or if they cannot be
+ * combined into a file.
  */
 #include "client/cli/rules/document.h"
 
@@ -196,11 +196,16 @@ static int stored_add(struct cli *cli, struct future *future)
     return input_cursor_close(&cursor, code);
 }
 
-static int unchecked_tell(const json_t *rule, const char *cause)
+static int unchecked_refuse(const struct cli *cli, const json_t *rule, const char *cause)
 {
-    fprintf(stderr, "tierkv: warning: rule \"%s\" checks each setting, but not the whole: %s\n",
+    if (cli->force) {
+        return CLI_OK;
+    }
+    fprintf(stderr,
+            "tierkv: nothing was written: the whole schema of rule \"%s\" cannot be checked: %s\n"
+            "tierkv: with --force, the rule checks only each field alone\n",
             row_text(rule, "name"), cause);
-    return CLI_OK;
+    return CLI_REFUSED;
 }
 
 /* Validates the file that `tierkv render` would write after the import. `takes_all` means that the
@@ -219,7 +224,7 @@ static int check_rendered_file(struct cli *cli, const json_t *rule, const struct
     code = stored_add(cli, &future);
     settings_sort(&future.settings);
     if (code == CLI_REFUSED) {
-        code = unchecked_tell(rule, "that needs the right to read all of its prefix");
+        code = unchecked_refuse(cli, rule, "that needs the right to read all of its prefix");
         goto done;
     }
     if (code != CLI_OK) {
@@ -227,7 +232,7 @@ static int check_rendered_file(struct cli *cli, const json_t *rule, const struct
     }
     if (!format_write(format_named(form_syntax_name(form->syntax)), &future.settings, &text, &n,
                       &error)) {
-        code = unchecked_tell(rule, error.message);
+        code = unchecked_refuse(cli, rule, error.message);
         goto done;
     }
     code = text_check(rule, form, input, text, n,
@@ -279,7 +284,7 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct form_rul
     const bool is_its_file =
         key != NULL && is_for_files && rulebook_matches(rule, key, strlen(key));
     if (!is_its_file && is_for_files && key != NULL && names_any(form, input)) {
-        return unchecked_tell(rule, "the file's name lacks the rule's suffix");
+        return unchecked_refuse(cli, rule, "the file's name lacks the rule's suffix");
     }
     if (!is_its_file && (form->schema == NULL || is_for_files)) {
         return CLI_OK;
@@ -423,6 +428,12 @@ int document_check(struct cli *cli, const struct input *input)
     }
     const json_t *rules = rulebook_read(cli);
     int code = CLI_OK;
+    if (rules == NULL && !cli->force) {
+        fputs("tierkv: nothing was written: without the rules, no whole schema can be checked. Try "
+              "again, or add --force\n",
+              stderr);
+        code = CLI_UNAVAILABLE;
+    }
     for (size_t i = 0; i < json_array_size(rules) && code == CLI_OK; i++) {
         const json_t *rule = json_array_get(rules, i);
         struct form_rule form = {0};
