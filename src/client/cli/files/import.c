@@ -19,6 +19,7 @@
 #include "client/cli/import/revisions.h"
 #include "client/cli/intent.h"
 #include "client/cli/options.h"
+#include "client/cli/prefix.h"
 #include "client/cli/rollout/rollout.h"
 #include "client/cli/rows.h"
 #include "client/cli/rules/document.h"
@@ -196,6 +197,10 @@ static int input_check(const struct cli *cli, const char *path, const struct inp
 {
     if (cli->delete &&input->prefix_len == 0 && (input->prefix == NULL || !cli->force)) {
         return cli_usage_error("--delete needs --into PREFIX; for all keys, --into '' --force", "");
+    }
+    const int scope_code = cli->delete ? prefix_of_dump_check(cli, input->prefix) : CLI_OK;
+    if (scope_code != CLI_OK) {
+        return scope_code;
     }
     if (cli->delete &&input->doubt != NULL) {
         return cli_file_fail(path, "--delete is refused: %s", input->doubt);
