@@ -70,7 +70,7 @@ static size_t references_count(const char *value)
 
 /* Sets the bits in setting->shape that say how to write the setting back: whether its name keeps
  * its letter case, and whether its value has references. Puts a warning into setting->loss if a
- * shell would expand the value. The range from `written` to `end` is the value's source text, with
+ * shell would expand anything else. The range from `written` to `end` is the value's source text, with
  * any quotes. */
 static void shape_find(struct setting *setting, const char *written, const char *end)
 {
@@ -82,8 +82,6 @@ static void shape_find(struct setting *setting, const char *written, const char 
     }
     if (n_active > 0 && n_active == references_count(setting->value)) {
         setting->shape |= SETTING_REFERENCES;
-        setting->loss = "refers to a variable. A rendered .env keeps that; exec and other readers "
-                        "get the text, unexpanded";
     } else if (n_active > 0) {
         setting->loss = "has a $ or ` that a shell would expand, but stays plain text. If that is "
                         "right, use 'single quotes'";

@@ -122,22 +122,14 @@ TEST(nested_names_become_dotted_properties)
         "printf '%s\\n' 'server: {port: 1, \"[a.b]\": x, k.io/n: ~}' 'l: [a, {b: [1, null]}, []]' "
         "'q: \"[1]\"' 'e: {}' 'z: [0,1,2,3,4,5,6,7,8,9,10]' --- "
         "'spring: {config: {activate: {on-profile: p}}}' | t import - --format yaml --into j;"
-        "t export j --format properties --dotted",
+        "t export j --format properties",
         0,
         "server.port=1\nserver[a.b]=x\nserver.k.io/n=\nl[0]=a\nl[1].b[0]=1\nl[1].b[1]=\nl[2]=\n"
         "q=[1]\nz[0]=0\nz[1]=1\nz[2]=2\n");
     expect("printf 'l[0]=x\\nserver.port=2\\n' | t import - --format properties --into k;"
-           "t render j k --dotted --to j.properties; cat j.properties",
+           "t render j k --to j.properties; cat j.properties",
            0, "server.port=2\nserver[a.b]=x\nserver.k.io/n=\nl[0]=x\nq=[1]\n");
     expect("cat j.properties", 0, "z[10]=10\n#---\nspring.config.activate.on-profile=p\n");
-    expect("t export j --format properties >/dev/null", 0, "keep their slashes; --dotted");
-    expect("\"$0\" render j --to f.properties --follow --settle 1ms 2>said & trap \"kill $!\" EXIT;"
-           "has() { timeout 30 sh -c \"until grep -qs $1 f.properties; do sleep .02; done\"; };"
-           "has port=1; t put j/server/port 3; has port=3; echo warned $(grep -c slashes said)",
-           0, "warned 1\n");
-    expect("t put j/server.port 4; t render j --dotted --to j.properties", 1,
-           "both become server.port");
-    expect("t render j --dotted --to j.yaml", 2, "takes --dotted only with");
+    expect("t put j/server.port 4; t render j --to j.properties", 1, "both become server.port");
     expect("t render j --keep-case --to j.yaml", 2, "--keep-case only with the format env");
-    expect("t export j --dotted", 2, "takes --dotted only with");
 }

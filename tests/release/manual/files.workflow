@@ -113,7 +113,7 @@ output ["2",42]
 
 # Names with slashes, empty containers that get keys, quotes, comments that look like a separator, and hidden files.
 $ printf '%s\n' 'app.url[/a/b]=x' 'app/path=y' | tierkv import - --format properties --into slashes/ > /dev/null && \
-    tierkv export slashes/ --format properties --dotted && tierkv export slashes/ --format json | jq -c .
+    tierkv export slashes/ --format properties && tierkv export slashes/ --format json | jq -c .
 exit 0
 output app.url[/a/b]=x
 output app.path=y

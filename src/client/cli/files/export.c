@@ -5,7 +5,6 @@
 
 #include "base/file.h"
 #include "client/cli/files/tree.h"
-#include "client/cli/formats/dotted.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/formats/layers.h"
 #include "client/cli/options.h"
@@ -24,29 +23,21 @@ static int text_print(const struct format *format, const struct settings *settin
     struct settings_format_error error;
     char *text = NULL;
     size_t n = 0;
-    if (!format_write(format, settings, &text, &n, &error)) {
+    if (!format_export(format, settings, &text, &n, &error)) {
         fprintf(stderr, "tierkv: %s\n", error.message);
         return CLI_FAILED;
-    }
-    if (!format_keeps_all(format, settings, &error)) {
-        fprintf(stderr, "tierkv: warning: %s\n", error.message);
     }
     const int code = cli_print_bytes(text, n);
     free(text);
     return code;
 }
 
-static int properties_print(const struct cli *cli, const struct format *format,
-                            const struct settings *settings)
+static int properties_print(const struct format *format, const struct settings *settings)
 {
-    const bool is_dotted = cli_item(cli, "dotted") != NULL;
     struct settings properties = {0};
     struct settings_format_error error;
     int code = CLI_FAILED;
-    if (!is_dotted && dotted_is_advised(settings, &error)) {
-        fprintf(stderr, "tierkv: warning: %s\n", error.message);
-    }
-    if (layers_merge(settings, 1, format, is_dotted, &properties, &error)) {
+    if (layers_merge_as(settings, 1, format, &properties, &error)) {
         code = text_print(format, &properties);
     } else {
         fprintf(stderr, "tierkv: %s\n", error.message);
@@ -136,7 +127,7 @@ static int folder_export(struct cli *cli, const char *folder, struct settings *s
         return directory_write(cli->to, settings);
     }
     if (format == format_named("properties")) {
-        return properties_print(cli, format, settings);
+        return properties_print(format, settings);
     }
     return text_print(format, settings);
 }

@@ -54,7 +54,7 @@ static uint32_t classify_dollar_words(struct notes *notes, size_t i)
              "reference, change its value, or delete the key before the import");
         return rest | SETTING_LOOSE_WORDS;
     }
-    if (words != SETTING_LOOSE_WORDS) {
+    if (origin->loss != NULL) {
         input_warn(input->path, origin->line, input->rows[i].key + input->prefix_len, origin->loss,
                    &notes->n_warnings);
     }

@@ -71,12 +71,6 @@ void input_warn(const char *path, size_t line, const char *name, const char *los
     }
 }
 
-static bool stays_whole(const char *path)
-{
-    const char *ending = strrchr(path, '.');
-    return ending != NULL && (strcasecmp(ending, ".toml") == 0 || strcasecmp(ending, ".ini") == 0);
-}
-
 /* Takes over what the first pass has found in a dump. Returns an error message, or NULL. */
 static const char *dump_take(struct input *input)
 {
@@ -154,9 +148,12 @@ static int format_guess(const char *path, const char *bytes, size_t n,
     if (!format_decode(bytes, n, &text, &n, &error)) {
         return format_fail(path, &error);
     }
-    const char first = text[strspn(text, " \t\r\n")];
+    const char *first = text + strspn(text, " \t\r\n");
+    /* A word after [ begins a section of an INI file. */
+    const bool is_json = *first == '{' || (*first == '[' && strspn(first + 1 + (first[1] == '['),
+                                                                   SYNTAX_LETTERS) == 0);
     free(text);
-    if (first != '{' && first != '[') {
+    if (!is_json) {
         return cli_file_fail(path, "its format is not known. Give --format " FORMAT_NAMES
                                    ", or store it as one value: tierkv put KEY < FILE");
     }
@@ -225,7 +222,7 @@ static int file_parse(const char *path, const struct format *format, const char 
         return cli_file_fail(path, "is a snapshot of etcd. Restore it with etcdutl snapshot "
                                    "restore, start etcd, and run tierkv import --from-etcd URL");
     }
-    if (format == NULL && stays_whole(path)) {
+    if (format == NULL && format_stays_whole(path)) {
         fprintf(stderr, "tierkv: %s: a TOML or INI file is one value, under its own name\n", path);
         if (settings_add(settings, basename(path), strlen(basename(path)), bytes, n) == NULL) {
             return cli_no_memory();
@@ -299,7 +296,7 @@ static int path_read(const struct cli *cli, const char *path, struct settings *s
     }
     const struct format *format =
         cli->format != NULL ? format_named(cli->format) : format_of_path(path);
-    if (format != NULL || !stays_whole(path)) {
+    if (format != NULL || !format_stays_whole(path)) {
         code = dump_try(cli, path, format, input);
         if (code != CLI_OK || input->is_dump) {
             return code;
