@@ -417,6 +417,10 @@ bool document_has_files(struct cli *cli, const struct input *input)
 
 int document_check(struct cli *cli, const struct input *input)
 {
+    int code = rulebook_require(cli);
+    if (code != CLI_OK) {
+        return code;
+    }
     /* Build the key that the file would have as one value. Standard input has no file name, so
      * ".FORMAT" takes its place. */
     const bool has_name = strcmp(input->path, "-") != 0 || cli->format == NULL;
@@ -427,7 +431,6 @@ int document_check(struct cli *cli, const struct input *input)
         return cli_no_memory();
     }
     const json_t *rules = rulebook_read(cli);
-    int code = CLI_OK;
     if (rules == NULL && !cli->force) {
         fputs("tierkv: nothing was written: without the rules, no whole schema can be checked. Try "
               "again, or add --force\n",

@@ -20,17 +20,25 @@
 #define DOUBTS_MAX  20
 #define LISTED_MAX  256
 
+static int rules_ask(struct cli *cli)
+{
+    const struct call call = {
+        .method = "GET", .target = "/rules", .anywhere = cli->level == TIERKV_LEVEL_STALE};
+    cli->has_asked_rules = true;
+    return access_call(cli, &call, &cli->rules);
+}
+
+int rulebook_require(struct cli *cli)
+{
+    const int status = cli->rules == NULL ? rules_ask(cli) : 0;
+    return status != 0 ? cli_report(cli, status) : CLI_OK;
+}
+
 const json_t *rulebook_read(struct cli *cli)
 {
-    if (!cli->has_asked_rules) {
-        const struct call call = {
-            .method = "GET", .target = "/rules", .anywhere = cli->level == TIERKV_LEVEL_STALE};
-        const int status = access_call(cli, &call, &cli->rules);
-        cli->has_asked_rules = true;
-        if (status != 0) {
-            fprintf(stderr, "tierkv: warning: cannot read the rules: %s\n",
-                    tierkv_client_error_text(cli->client));
-        }
+    if (!cli->has_asked_rules && rules_ask(cli) != 0) {
+        fprintf(stderr, "tierkv: warning: cannot read the rules: %s\n",
+                tierkv_client_error_text(cli->client));
     }
     return json_object_get(cli->rules, "rules");
 }

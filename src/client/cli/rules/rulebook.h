@@ -16,6 +16,8 @@
 /* Returns the array of rules, which `cli` owns. Returns NULL if they cannot be read; the first call
  * then prints a warning. */
 const json_t *rulebook_read(struct cli *cli);
+/* Reads the rules for a command that must not go on without them. Returns an exit code. */
+int rulebook_require(struct cli *cli);
 /* Whether the key's values must not be printed, because a rule makes them secret or the rules
  * cannot be read. A key in a further document, such as app/---2/password, is hidden like
  * app/password. Always false with --show-secrets. */
