@@ -229,11 +229,10 @@ TEST(a_restored_key_ends_no_earlier_than_its_source)
                "t import u.yml --into u --keep-ttl; test $(t get u/k) = 1; test -n \"$(end u/k)\";"
                "t import u.yml --into u --include-transient; test -z \"$(end u/k)\"",
            0, "u/k keeps a TTL");
-    expect(
-        END
-        "t put u/k 1 --ttl 2h; t rollback --prefix u/k $(<good) --dry-run; test -n \"$(end u/k)\";"
-        "t rollback --prefix u/k $(<good); test -z \"$(end u/k)\"",
-        0, "~ u/k\tloses its TTL\n");
+    expect(END "t put u/k 1 --ttl 2h; t rollback -f --prefix u/k $(<good) --dry-run; test -n "
+               "\"$(end u/k)\";"
+               "t rollback -f --prefix u/k $(<good); test -z \"$(end u/k)\"",
+           0, "~ u/k\tloses its TTL\n");
     expect(END
            "t put same/k 1; t export same/ >same.dump; t put same/k 1 --ttl 2h; t diff same.dump;"
            "t import same.dump --delete; test -z \"$(end same/k)\"",
