@@ -71,9 +71,9 @@ output put	web/port	81
 output put	web/tls/mode	on
 output delete	web/port
 
-# A prefix is text, and no folder.
+# With --force, a prefix is text, and no folder.
 $ tierkv put shop/a 1 && tierkv put shopping/a 1 | revision > good && tierkv put shop/a 2 && tierkv put shopping/a 2 && \
-    tierkv rollback --prefix shop $(<good) && tierkv list shop
+    tierkv rollback --force --prefix shop $(<good) && tierkv list shop
 exit 0
 output revision N
 output revision N
@@ -81,7 +81,7 @@ output revision N
 output 2 keys, revision N
 output shop/a	1
 output shopping/a	1
-$ tierkv del --prefix shop && tierkv list shop
+$ tierkv del --force --prefix shop && tierkv list shop
 exit 0
 output revision N
 
@@ -142,12 +142,3 @@ exit 0
 output life/a=3 ttl,life/b=2 ttl
 output life/a=2 ttl,life/b=2 ttl
 output life/a=3 permanent
-
-# A script that has inherited a terminal is not asked about neighbouring folders.
-$ tierkv put pr1/a 1 && tierkv put pr2/a 1 | revision > good && for command in 'del --prefix pr' "rollback --prefix pr $(<good)" 'erase --prefix pr'; do \
-    at_terminal "$client" -t 60s $command; done
-exit 0
-output revision N
-output 0
-output 0
-output 0
