@@ -10,7 +10,6 @@
 #include "client/cli/formats/layers.h"
 #include "client/cli/formats/overlay.h"
 #include "client/cli/formats/shape.h"
-#include "client/cli/formats/warning.h"
 #include "client/cli/options.h"
 
 #include <ctype.h>
@@ -120,15 +119,17 @@ static bool references_rename(const struct settings *layer, const struct setting
     return true;
 }
 
-/* Adds each variable of `lower` that `variables` lacks. Both lists must be sorted. If `lower`
- * repeats a name, the first entry wins. */
-static int add_missing_variables(struct settings *variables, const struct settings *lower)
+/* Adds each variable of `lower` that `variables` lacks, and that the command of exec does not
+ * inherit. Both lists must be sorted. If `lower` repeats a name, the first entry wins. */
+static int add_missing_variables(const struct cli *cli, struct settings *variables,
+                                 const struct settings *lower)
 {
     const size_t n_sorted = variables->n;
     for (size_t i = 0; i < lower->n; i++) {
         const struct settings sorted = {.list = variables->list, .n = n_sorted};
         const struct setting *one = &lower->list[i];
-        if (settings_find(&sorted, one->name, one->name_len) == NULL &&
+        const bool is_inherited = cli->to == NULL && getenv(one->name) != NULL;
+        if (!is_inherited && settings_find(&sorted, one->name, one->name_len) == NULL &&
             (i == 0 || strcmp(one[-1].name, one->name) != 0) &&
             settings_copy(variables, one) == NULL) {
             return cli_no_memory();
@@ -140,7 +141,7 @@ static int add_missing_variables(struct settings *variables, const struct settin
 
 /* Adds an upper-case copy of each variable whose name has lower-case letters, unless a variable
  * with the upper-case name exists. */
-static int capitals_add(struct settings *variables)
+static int capitals_add(const struct cli *cli, struct settings *variables)
 {
     struct settings capitals = {0};
     int code;
@@ -155,7 +156,7 @@ static int capitals_add(struct settings *variables)
         }
     }
     settings_sort(&capitals);
-    code = add_missing_variables(variables, &capitals);
+    code = add_missing_variables(cli, variables, &capitals);
 done:
     settings_free(&capitals);
     return code;
@@ -199,40 +200,22 @@ static int layer_convert(const struct cli *cli, const struct settings *layer,
     return CLI_OK;
 }
 
-/* Warns about each upper-case copy that replaces a different value from an earlier prefix or from
- * the environment. `originals` holds the variables without those copies. */
-static void warn_of_replacements(const struct cli *cli, const struct settings *variables,
-                                 const struct settings *originals)
-{
-    for (size_t i = 0; i < variables->n; i++) {
-        const struct setting *variable = &variables->list[i];
-        const struct setting *original =
-            settings_find(originals, variable->name, variable->name_len);
-        const char *value = original != NULL  ? original->value
-                            : cli->to == NULL ? getenv(variable->name)
-                                              : NULL;
-        if (value != NULL && strcmp(value, variable->value) != 0) {
-            warning_print_once("%.300s of %s is replaced by a name with lower case, which also "
-                               "comes in capitals. --keep-case prevents that",
-                               variable->name,
-                               original != NULL ? "an earlier prefix" : "the environment");
-        }
-    }
-}
-
-/* Warns if the layer has further documents. Their folders become part of the variables' names. */
-static void warn_of_documents(const struct settings *layer)
+/* Refuses a layer with further documents. Their folders would become part of the variables' names,
+ * so the application would not find their values. */
+static int documents_check(const struct settings *layer)
 {
     for (size_t i = 0; i < layer->n; i++) {
         const struct setting *key = &layer->list[i];
         if (syntax_document_of(key) != 0) {
-            warning_print_once("\"%.300s\" is in a further document, so its variable begins with "
-                               "___%zu_ and overrides nothing; import each document into a prefix "
-                               "of its own, or render a YAML file",
-                               key->name, syntax_document_of(key));
-            return;
+            fprintf(stderr,
+                    "tierkv: \"%s\" is in a further document, and variables have no documents. "
+                    "Import each document into a prefix of its own, or use tierkv render PREFIX "
+                    "--to FILE.yaml\n",
+                    key->name);
+            return CLI_NO;
         }
     }
+    return CLI_OK;
 }
 
 /* Assigns the next output positions: first to the variables that `found` refers to, recursively,
@@ -278,24 +261,21 @@ static int references_order(struct settings *variables)
     return CLI_OK;
 }
 
-/* Lets `upper`, the variables of one prefix, override `variables`. Without --keep-case, first
- * records them in `originals`, and adds their upper-case copies. */
-static int layer_add(const struct cli *cli, struct settings *upper, struct settings *variables,
-                     struct settings *originals)
+/* Lets the variables of one prefix override `variables`. */
+static int layer_add(const struct cli *cli, const struct settings *layer,
+                     struct settings *variables)
 {
-    if (cli_item(cli, "keep-case") == NULL) {
-        if (!overlay_add(originals, upper, OVERLAY_FLAT)) {
-            return cli_no_memory();
-        }
-        const int code = capitals_add(upper);
-        if (code != CLI_OK) {
-            return code;
-        }
+    struct settings upper = {0};
+    int code = documents_check(layer);
+    if (code != CLI_OK) {
+        return code;
     }
-    if (!overlay_add(variables, upper, OVERLAY_FLAT)) {
-        return cli_no_memory();
+    code = layer_convert(cli, layer, &upper);
+    if (code == CLI_OK && !overlay_add(variables, &upper, OVERLAY_FLAT)) {
+        code = cli_no_memory();
     }
-    return CLI_OK;
+    settings_free(&upper);
+    return code;
 }
 
 int variables_make(const struct cli *cli, const struct snapshot *snapshot,
@@ -303,21 +283,13 @@ int variables_make(const struct cli *cli, const struct snapshot *snapshot,
 {
     int code = CLI_OK;
     size_t n_layers = 0;
-    struct settings originals = {0};
     for (size_t i = 0; i < SNAPSHOT_PREFIXES_MAX && code == CLI_OK; i++) {
-        struct settings upper = {0};
-        code = layer_convert(cli, &snapshot->layers[i], &upper);
-        if (code == CLI_OK) {
-            warn_of_documents(&snapshot->layers[i]);
-            code = layer_add(cli, &upper, variables, &originals);
-        }
-        n_layers += upper.n > 0;
-        settings_free(&upper);
+        code = layer_add(cli, &snapshot->layers[i], variables);
+        n_layers += snapshot->layers[i].n > 0;
     }
-    if (code == CLI_OK && originals.n > 0) {
-        warn_of_replacements(cli, variables, &originals);
+    if (code == CLI_OK && cli_item(cli, "keep-case") == NULL) {
+        code = capitals_add(cli, variables);
     }
-    settings_free(&originals);
     if (code != CLI_OK || n_layers <= 1) {
         return code;
     }
