@@ -2,6 +2,8 @@
  * whether it could draw the chart. One thread. */
 #include "tierbench/base/plot.h"
 
+#include "tierbench/base/text.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -60,6 +62,22 @@ static int start_gnuplot(int read_end, pid_t *ret_pid)
     return error;
 }
 
+/* Writes an expression of gnuplot whose value is exactly `text`. Only a newline and an apostrophe
+ * can end a string in apostrophes, so they get strings of their own. gnuplot misreads a doubled
+ * apostrophe at the start of a string, or after another one. */
+static void string_write(FILE *script, const char *text)
+{
+    fputc('\'', script);
+    for (; *text != '\0'; text++) {
+        if (*text == '\'' || *text == '\n') {
+            fprintf(script, "'.sprintf('%%c',%d).'", *text);
+        } else {
+            fputc(*text, script);
+        }
+    }
+    fputc('\'', script);
+}
+
 struct plot *plot_open(const char *path)
 {
     struct plot *plot;
@@ -89,8 +107,10 @@ struct plot *plot_open(const char *path)
     close(ends[0]);
     /* If gnuplot ends early, its exit status must report that, not a signal to this process. */
     signal(SIGPIPE, SIG_IGN);
-    fprintf(plot->script, "set terminal %s\nset output ", terminal_of(path));
-    plot_text(plot, path);
+    /* gnuplot would run a name that begins with "|" as a command. */
+    fprintf(plot->script, "set terminal %s\nset output %s", terminal_of(path),
+            *path == '/' ? "" : "'./'.");
+    string_write(plot->script, path);
     fputc('\n', plot->script);
     return plot;
 
@@ -120,14 +140,18 @@ FILE *plot_script(struct plot *plot)
 
 void plot_text(struct plot *plot, const char *text)
 {
-    fputc('\'', plot->script);
-    for (; *text != '\0'; text++) {
-        if (*text == '\'') {
-            fputc('\'', plot->script);
-        }
-        fputc(*text == '\n' ? ' ' : *text, plot->script);
+    /* SVG is XML, which allows neither control characters nor bytes that are not UTF-8. */
+    char *printable = text_utf8(text);
+
+    if (printable != NULL) {
+        text_make_printable(printable);
     }
-    fputc('\'', plot->script);
+    /* gnuplot copies "&#x" into SVG unescaped. */
+    for (char *at = printable; at != NULL && (at = strstr(at, "&#")) != NULL;) {
+        *at = '?';
+    }
+    string_write(plot->script, printable != NULL ? printable : "?");
+    free(printable);
 }
 
 int plot_close(struct plot *plot)

@@ -18,7 +18,7 @@ struct plot *plot_open(const char *path);
  * them. */
 FILE *plot_script(struct plot *plot);
 
-/* Writes a text as a quoted string of gnuplot, without markup. */
+/* Writes a text as a string expression of gnuplot. Characters that a chart cannot show become '?'. */
 void plot_text(struct plot *plot, const char *text);
 
 /* Waits until gnuplot has drawn the chart, and frees `plot`. Returns 0, or -1 after a message on

@@ -128,16 +128,39 @@ void text_group_digits(char *text, size_t size)
     }
 }
 
+size_t text_control_bytes(const char *text)
+{
+    const unsigned char *at = (const unsigned char *)text;
+
+    if (at[0] < ' ' || at[0] == 0x7f) {
+        return 1;
+    }
+    if (at[0] == 0xc2 && at[1] >= 0x80 && at[1] < 0xa0) {
+        return 2;
+    }
+    bool overrides = at[0] == 0xe2 && at[1] == 0x80 && at[2] >= 0xaa && at[2] <= 0xae;
+    bool isolates = at[0] == 0xe2 && at[1] == 0x81 && at[2] >= 0xa6 && at[2] <= 0xa9;
+    return overrides || isolates ? 3 : 0;
+}
+
 void text_make_printable(char *text)
 {
-    for (unsigned char *c = (unsigned char *)text; *c != '\0'; c++) {
-        if (c[0] == 0xc2 && c[1] >= 0x80 && c[1] < 0xa0) {
-            /* The C1 control characters, U+0080 to U+009F. */
-            c[0] = c[1] = '?';
-        } else if (*c < ' ' || *c == 0x7f) {
-            *c = '?';
-        }
+    for (; *text != '\0'; text++) {
+        memset(text, '?', text_control_bytes(text));
     }
+}
+
+void text_write_csv(FILE *out, const char *text)
+{
+    const char *quote = strpbrk(text, ",;\"\t\r\n") != NULL ? "\"" : "";
+    const char first = text[strspn(text, " \t\r\n")];
+    const bool is_formula = first != '\0' && strchr("=+-@", first) != NULL;
+
+    fprintf(out, "%s%s", quote, is_formula ? "'" : "");
+    for (; *text != '\0'; text++) {
+        fprintf(out, *text == '"' ? "\"%c" : "%c", *text);
+    }
+    fputs(quote, out);
 }
 
 void text_wrap(FILE *out, size_t indent, const char *text)

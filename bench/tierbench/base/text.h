@@ -26,13 +26,21 @@ struct text_count text_count(uint64_t n, const char *noun);
 /* Puts commas between the thousands of each number in the text, as far as `size` has room. */
 void text_group_digits(char *text, size_t size);
 
-/* Replaces each control character by '?', so that the text cannot send escape sequences to a
+/* Returns the length of the control character at the start of a text that is not empty, or 0 if
+ * there is none. Characters that change the direction of text, such as U+202E, count too. */
+size_t text_control_bytes(const char *text);
+
+/* Replaces each byte of a control character by '?', so that the text cannot send escape sequences to a
  * terminal. */
 void text_make_printable(char *text);
 
 /* Prints `text` wrapped at 80 columns, and a newline. The current line already has `indent`
  * columns, and further lines are indented as much. Breaks only at blanks, and not before a %. */
 void text_wrap(FILE *out, size_t indent, const char *text);
+
+/* Writes a field of CSV, quoted as in RFC 4180. A text that a spreadsheet would run as a formula gets
+ * an apostrophe in front. */
+void text_write_csv(FILE *out, const char *text);
 
 /* Writes a word for a POSIX shell, in quotes if it needs them. */
 void text_write_quoted(FILE *out, const char *word);

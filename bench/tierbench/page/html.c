@@ -2,6 +2,8 @@
  * but once when the page is complete. */
 #include "tierbench/page/html.h"
 
+#include "tierbench/base/text.h"
+
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,24 +16,10 @@ void *html_allocate(struct page *page, size_t n, size_t size)
     return memory;
 }
 
-/* Returns the length of the control character at the start of a text, or 0 if there is none. */
-static size_t control_bytes(const unsigned char *text)
-{
-    if ((text[0] < ' ' && text[0] != '\n' && text[0] != '\t') || text[0] == 0x7f) {
-        return 1;
-    }
-    if (text[0] == 0xc2 && text[1] >= 0x80 && text[1] < 0xa0) {
-        return 2;
-    }
-    bool overrides = text[0] == 0xe2 && text[1] == 0x80 && text[2] >= 0xaa && text[2] <= 0xae;
-    bool isolates = text[0] == 0xe2 && text[1] == 0x81 && text[2] >= 0xa6 && text[2] <= 0xa9;
-    return overrides || isolates ? 3 : 0;
-}
-
 void html_text(struct page *page, const char *text)
 {
     while (*text != '\0') {
-        size_t control = control_bytes((const unsigned char *)text);
+        size_t control = *text == '\n' || *text == '\t' ? 0 : text_control_bytes(text);
         if (control > 0) {
             fputs("\xef\xbf\xbd", page->out);
             text += control;

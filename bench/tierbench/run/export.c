@@ -8,6 +8,7 @@
 #include "tierbench/run/export.h"
 
 #include "tierbench/base/results.h"
+#include "tierbench/base/text.h"
 #include "tierbench/run/advice.h"
 #include "tierbench/run/findings.h"
 
@@ -125,7 +126,8 @@ static void csv_line(const struct run_outcome *outcome, FILE *out)
 {
     struct summary summary = summarize(outcome);
 
-    fprintf(out, "%s,%s", outcome->rounds[0]->policy, written_by(outcome->rounds[0]));
+    text_write_csv(out, outcome->rounds[0]->policy);
+    fprintf(out, ",%s", written_by(outcome->rounds[0]));
 #define X(name, value) fprintf(out, ",%.10g", summary.name);
     SUMMARY(X)
 #undef X
@@ -176,7 +178,7 @@ int run_report_series(const void *context, FILE *out)
         for (size_t i = 1; i < result->n_samples; i++) {
             struct run_rates rates;
             run_series_rates(&result->samples[i - 1], &result->samples[i], &rates);
-            fputs(result->policy, out);
+            text_write_csv(out, result->policy);
 #define X(name, value) fprintf(out, ",%.10g", value);
             SERIES(X)
 #undef X

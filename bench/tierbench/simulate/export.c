@@ -3,6 +3,7 @@
 #include "tierbench/simulate/export.h"
 
 #include "tierbench/base/results.h"
+#include "tierbench/base/text.h"
 #include "tierbench/simulate/findings.h"
 
 #include <inttypes.h>
@@ -15,10 +16,11 @@ static void write_row(const struct study *study, size_t c, size_t p, FILE *out)
     struct interval objects = study_miss_ratio(study, cell, STUDY_BY_OBJECTS);
     struct interval bytes = study_miss_ratio(study, cell, STUDY_BY_BYTES);
 
-    fprintf(out, "%s,%s,%" PRIu64 ",%.6f,%" PRIu64 ",%" PRIu64 ",%.6f,%" PRIu64 ",%" PRIu64 ",%.6f",
-            study->options->policies[p].name, study->unit, study->capacities[c].whole,
-            study->capacities[c].share, study_mean(study, cell->sum.accesses),
-            study_mean(study, cell->sum.misses), objects.mean, study_mean(study, cell->sum.bytes),
+    text_write_csv(out, study->options->policies[p].name);
+    fprintf(out, ",%s,%" PRIu64 ",%.6f,%" PRIu64 ",%" PRIu64 ",%.6f,%" PRIu64 ",%" PRIu64 ",%.6f",
+            study->unit, study->capacities[c].whole, study->capacities[c].share,
+            study_mean(study, cell->sum.accesses), study_mean(study, cell->sum.misses),
+            objects.mean, study_mean(study, cell->sum.bytes),
             study_mean(study, cell->sum.missed_bytes), bytes.mean);
     if (study->rounds > 1) {
         fprintf(out, ",%.6f,%.6f,%.6f,%.6f", objects.low, objects.high, bytes.low, bytes.high);

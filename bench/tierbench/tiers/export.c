@@ -8,6 +8,7 @@
 #include "tierbench/tiers/export.h"
 
 #include "tierbench/base/results.h"
+#include "tierbench/base/text.h"
 #include "tierbench/tiers/best.h"
 #include "tierbench/tiers/league.h"
 #include "tierbench/tiers/store_shape.h"
@@ -241,7 +242,7 @@ json_t *placement_json(const struct placement_result *result)
     return results;
 }
 
-/* Writes one CSV field, quoted as in RFC 4180. A missing or null value gives an empty field. */
+/* Writes one CSV field. A missing or null value gives an empty field. */
 static void write_field(const json_t *value, FILE *out)
 {
     const char *text = json_string_value(value);
@@ -250,14 +251,8 @@ static void write_field(const json_t *value, FILE *out)
         fprintf(out, "%" JSON_INTEGER_FORMAT, json_integer_value(value));
     } else if (json_is_real(value)) {
         fprintf(out, "%.9g", json_real_value(value));
-    } else if (text != NULL && strpbrk(text, ",\"\r\n") == NULL) {
-        fputs(text, out);
     } else if (text != NULL) {
-        fputc('"', out);
-        for (; *text != '\0'; text++) {
-            fprintf(out, *text == '"' ? "\"%c" : "%c", *text);
-        }
-        fputc('"', out);
+        text_write_csv(out, text);
     }
 }
 

@@ -3,10 +3,14 @@
 #include "tierbench/tiers/plot.h"
 
 #include "tierbench/base/plot.h"
+#include "tierbench/base/text.h"
 #include "tierbench/page/member.h"
 #include "tierbench/tiers/json_results.h"
 
-#define LABEL_PERCENT_MIN 5 /* A narrower part of a bar has no room for its label */
+#include <string.h>
+
+#define LABEL_PERCENT_MIN 5   /* A narrower part of a bar has no room for its label */
+#define NAME_BYTES        256 /* A longer name of a bar is cut */
 #define BARS_MAX          400
 #define PANELS_MAX        16
 #define PANEL_HEIGHT      380
@@ -38,7 +42,15 @@ static size_t write_bars(struct plot *plot, const json_t *results)
             plot_text(plot, placement_case_title(row, true).text);
             fprintf(script, " at 0,%zu noenhanced\n", lines++);
         }
-        fprintf(script, "print '%zu \"%s\" 0", lines, placement_row_name(row));
+        char name[NAME_BYTES];
+        text_format(name, sizeof(name), "%s", placement_row_name(row));
+        /* In a data line, a double quote would end the name, and a backslash begins an escape. */
+        for (char *at = name; (at = strpbrk(at, "\"\\")) != NULL;) {
+            *at = '?';
+        }
+        fprintf(script, "print '%zu \"'.", lines);
+        plot_text(plot, name);
+        fputs(".'\" 0", script);
         double sum = 0;
         for (size_t tier = 0; tier < TIERS; tier++) {
             sum += member_number(row, tiers[tier].member);

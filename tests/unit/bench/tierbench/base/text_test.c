@@ -109,3 +109,30 @@ TEST(only_one_has_the_singular)
     assert_string_equal(text_count(21, "whole round").text, "21 whole rounds");
     assert_string_equal(text_count(UINT64_MAX, "access").text, "18446744073709551615 accesses");
 }
+
+static void assert_field(const char *text, const char *expected)
+{
+    char field[64] = "";
+    FILE *out = fmemopen(field, sizeof(field), "w");
+
+    text_write_csv(out, text);
+    assert_int_equal(fclose(out), 0);
+    assert_string_equal(field, expected);
+}
+
+TEST(a_field_of_csv_is_no_formula)
+{
+    assert_field("web-1", "web-1");
+    assert_field("=1+2", "'=1+2");
+    assert_field(" @a", "' @a");
+    assert_field("-a,\"b\"", "\"'-a,\"\"b\"\"\"");
+    assert_field("a;=1", "\"a;=1\"");
+}
+
+TEST(a_printable_text_keeps_its_direction)
+{
+    char text[] = "a\xe2\x80\xae \xc2\x9b \x1b \xe2\x80\xa6";
+
+    text_make_printable(text);
+    assert_string_equal(text, "a??? ?? ? \xe2\x80\xa6");
+}
