@@ -66,6 +66,11 @@ static const char *objection_find(char *text)
             *at = ';';
         }
     }
+    /* After a wildcard, wordexp() accepts anything in the rest of the word. A "+" is valid wherever a
+     * wildcard is, also in ${NAME:?TEXT}. */
+    for (char *at = text; (at = strpbrk(at, "*?[")) != NULL;) {
+        *at = '+';
+    }
     wordexp_t words = {0};
     switch (wordexp(text, &words, WRDE_NOCMD)) {
     case 0:
