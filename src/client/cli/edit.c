@@ -104,6 +104,9 @@ static pid_t command_start(const char *name, const char *command, int output)
     const pid_t pid = fork();
     if (pid == 0) {
         dup2(output, STDOUT_FILENO);
+        /* An editor and its plug-ins may outlive this command, and need no credentials. */
+        unsetenv("TIERKV_TOKEN");
+        unsetenv("TIERKV_PASSWORD");
         descriptors_seal();
         if (plain_command_is_required()) {
             plain_command_execute(name, command);

@@ -9,6 +9,7 @@
 #include "client/cli/delivery/supervisor.h"
 
 #include "base/file.h"
+#include "base/text.h"
 #include "client/cli/descendants.h"
 #include "client/cli/descriptors.h"
 #include "client/cli/plain_command.h"
@@ -228,13 +229,21 @@ static pid_t child_fork(volatile sig_atomic_t *ret_pid, int death_signal)
     return pid;
 }
 
+static bool is_credential(const char *entry)
+{
+    return text_begins(entry, strlen(entry), "TIERKV_TOKEN=") ||
+           text_begins(entry, strlen(entry), "TIERKV_PASSWORD=");
+}
+
 /* Builds a child's environment: tierkv's own, plus `variables` and TIERKV_CANDIDATE. Both arguments
- * may be NULL. Returns one block that the caller frees, or NULL if out of memory.
+ * may be NULL. tierkv's credentials are left out by default, because applications show their
+ * environment in crash reports. Returns one block that the caller frees, or NULL if out of memory.
  *
  * Call this before fork(). In the child of a multithreaded process, a sanitizer's malloc() may be
  * locked.
  */
-static char **environment_make(const struct settings *variables, const char *candidate)
+static char **environment_make(const struct settings *variables, const char *candidate,
+                               bool keeps_credentials)
 {
     static const char lead[] = "TIERKV_CANDIDATE=";
     const struct settings own = variables != NULL ? *variables : (struct settings){0};
@@ -251,7 +260,7 @@ static char **environment_make(const struct settings *variables, const char *can
     }
     for (char **old = environ; *old != NULL; old++) {
         if (settings_find(&own, *old, strcspn(*old, "=")) == NULL &&
-            strncmp(*old, lead, strlen(lead)) != 0) {
+            strncmp(*old, lead, strlen(lead)) != 0 && (keeps_credentials || !is_credential(*old))) {
             *next++ = *old;
         }
     }
@@ -288,7 +297,8 @@ static _Noreturn void execute(char **arguments, char **environment)
 
 int supervisor_hook(const struct supervisor_hook *hook)
 {
-    char **environment = environment_make(hook->variables, hook->candidate);
+    char **environment =
+        environment_make(hook->variables, hook->candidate, hook->keeps_credentials);
     const pid_t pid = child_fork(&self.hook, SIGKILL);
     if (pid == 0) {
         char shell[] = "/bin/sh", option[] = "-c";
@@ -369,7 +379,7 @@ int supervisor_restart(char **arguments, const struct settings *variables, uint6
     self.was_signalled = false;
     self.death_code = -1;
     prctl(PR_SET_CHILD_SUBREAPER, 1);
-    char **environment = environment_make(variables, NULL);
+    char **environment = environment_make(variables, NULL, false);
     const pid_t pid = child_fork(&self.command, SIGTERM);
     if (pid == 0) {
         execute(arguments, environment);
@@ -392,7 +402,7 @@ void supervisor_signal(int number)
 
 void supervisor_become(char **arguments, const struct settings *variables)
 {
-    execute(arguments, environment_make(variables, NULL));
+    execute(arguments, environment_make(variables, NULL, false));
 }
 
 void supervisor_close(void)

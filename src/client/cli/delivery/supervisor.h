@@ -59,7 +59,8 @@ struct supervisor_hook {
     const struct settings *variables; /* Extra environment variables; may be NULL */
     uint64_t timeout_ms;              /* After this time the hook's process group is killed */
     const char *limit;                /* How error messages name the timeout */
-    bool is_quiet;                    /* Print no message if the hook fails */
+    bool keeps_credentials; /* It gets the token and the password of tierkv's environment */
+    bool is_quiet;          /* Print no message if the hook fails */
 };
 /* Runs the hook's command with the shell, or directly if the system has none. Returns CLI_NO if its exit code is not 0, and CLI_FAILED if it
  * could not start or had to be killed. Prints a message in both cases, unless `is_quiet` suppresses

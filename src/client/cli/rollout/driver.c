@@ -54,6 +54,7 @@ static uint64_t now_ms(void)
 bool driver_gate_passes(struct driver *driver)
 {
     const struct supervisor_hook gate = {.option = "--gate",
+                                         .keeps_credentials = true,
                                          .command = driver->options->gate,
                                          .timeout_ms = GATE_MS,
                                          .limit = "10 s"};
