@@ -46,6 +46,13 @@ uint32_t plain_text_code_point(const char *sequence, size_t n)
     return character;
 }
 
+bool plain_text_is_misleading(uint32_t character)
+{
+    return character < 0x20 || (character >= 0x7f && character < 0xa0) ||
+           (character >= 0x2028 && character <= 0x202e) ||
+           (character >= 0x2066 && character <= 0x2069);
+}
+
 /* Control characters, spaces, and characters that only join, separate or direct others. */
 static bool is_invisible(uint32_t character)
 {

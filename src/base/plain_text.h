@@ -25,6 +25,10 @@ bool plain_text_check(const char *bytes, size_t n, struct plain_text_place *ret_
 /* Returns the code point of a well-formed sequence of `n` bytes. */
 uint32_t plain_text_code_point(const char *sequence, size_t n);
 
+/* Whether the character makes a display differ from the text around it: a control character, a
+ * separator of lines, or one that changes the direction of the following text, such as U+202E. */
+bool plain_text_is_misleading(uint32_t character);
+
 /* Appends the first character of `text` to a message in a buffer of `size` bytes: " (at 'x')", or
  * " (at U+00A0)" for an invisible one. Appends nothing if the `n` bytes begin with no character. */
 void plain_text_character_append(char *message, size_t size, const char *text, size_t n);

@@ -7,6 +7,7 @@
  */
 #include "runtime/log.h"
 
+#include "base/plain_text.h"
 #include "base/utf8.h"
 #include "runtime/log_writer.h"
 
@@ -73,6 +74,7 @@ static void line_add_escaped(struct line *line, const char *text)
     const unsigned char *at = (const unsigned char *)text;
     while (*at != '\0' && !line->full) {
         size_t length = utf8_length(at);
+        const uint32_t character = plain_text_code_point((const char *)at, length);
         char escape[8];
         if (length == 0) {
             line_add(line, "\xef\xbf\xbd", 3);
@@ -84,8 +86,8 @@ static void line_add_escaped(struct line *line, const char *text)
             line_add(line, "\\n", 2);
         } else if (*at == '\t') {
             line_add(line, "\\t", 2);
-        } else if (utf8_is_control(at)) {
-            snprintf(escape, sizeof(escape), "\\u%04x", length == 1 ? at[0] : at[1]);
+        } else if (plain_text_is_misleading(character)) {
+            snprintf(escape, sizeof(escape), "\\u%04x", (uint16_t)character);
             line_add(line, escape, 6);
         } else {
             line_add(line, (const char *)at, length);
@@ -102,7 +104,7 @@ static bool needs_quotes(const char *text)
     for (const unsigned char *at = (const unsigned char *)text; *at != '\0';) {
         size_t length = utf8_length(at);
         if (length == 0 || *at == ' ' || *at == '"' || *at == '=' || *at == '\\' ||
-            utf8_is_control(at)) {
+            plain_text_is_misleading(plain_text_code_point((const char *)at, length))) {
             return true;
         }
         at += length;

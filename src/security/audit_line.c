@@ -3,8 +3,10 @@
 #include "security/audit_line.h"
 
 #include "base/base64.h"
+#include "base/plain_text.h"
 #include "base/utf8.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -50,23 +52,27 @@ static int number_add(json_t *line, const char *name, uint64_t number)
     return json_object_set_new(line, name, json_integer((json_int_t)number));
 }
 
-/* Escapes DEL and the C1 control characters. JSON allows them, but a terminal that shows the file
- * would interpret them. Takes ownership of `text`, and returns the escaped string. */
+/* Escapes DEL, the C1 control characters, and those that change the direction of text. JSON allows
+ * them, but a terminal that shows the file would interpret them. Takes ownership of `text`, which
+ * is UTF-8, and returns the escaped string. */
 static char *controls_escape(char *text)
 {
     char *escaped = NULL;
     size_t n;
-    if (text == NULL || strpbrk(text, "\x7f\xc2") == NULL) {
+    if (text == NULL || strpbrk(text, "\x7f\xc2\xe2") == NULL) {
         return text;
     }
     FILE *out = open_memstream(&escaped, &n);
-    for (const unsigned char *at = (const unsigned char *)text; out != NULL && *at != '\0'; at++) {
-        if (utf8_is_control(at)) {
-            at += *at == 0xc2;
-            fprintf(out, "\\u%04x", *at);
+    for (const char *at = text; out != NULL && *at != '\0';) {
+        const size_t length = utf8_length((const unsigned char *)at);
+        assert(length > 0);
+        const uint32_t character = plain_text_code_point(at, length);
+        if (plain_text_is_misleading(character)) {
+            fprintf(out, "\\u%04x", character);
         } else {
-            fputc(*at, out);
+            fwrite(at, 1, length, out);
         }
+        at += length;
     }
     if (out != NULL) {
         fclose(out);

@@ -3,6 +3,7 @@
 #ifndef TIERKV_CLIENT_CLI_CLI_H
 #define TIERKV_CLIENT_CLI_CLI_H
 
+#include "client/cli/output_filter.h"
 #include "tierkv/client.h"
 
 #include <stdbool.h>

@@ -3,8 +3,10 @@
 #include "client/cli/output_filter.h"
 
 #include "base/file.h"
+#include "base/plain_text.h"
 #include "base/progress.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,6 +14,8 @@
 
 #define CHARACTER_BYTES_MAX 4
 #define SHOWN_BYTES_MAX     8
+#define MESSAGE_BYTES_MAX   (16 << 10)
+#define FORMAT_BYTES_MAX    2048
 
 struct filter {
     int fd;
@@ -62,10 +66,10 @@ size_t output_filter_printable(const void *bytes, size_t n)
 {
     const unsigned char *at = bytes;
     const size_t length = character_length(at, n);
-    return length == 0 || length > n || at[0] < ' ' || at[0] == 0x7f ||
-                   (at[0] == 0xc2 && at[1] < 0xa0)
-               ? 0
-               : length;
+    if (length == 0 || length > n) {
+        return 0;
+    }
+    return plain_text_is_misleading(plain_text_code_point(bytes, length)) ? 0 : length;
 }
 
 /* Appends the first character of filter->held to the output buffer, escaped if necessary. Returns
@@ -87,7 +91,8 @@ static size_t held_show(struct filter *filter)
         memcpy(out, held, length);
         filter->n_out += length;
     } else {
-        filter->n_out += (size_t)snprintf(out, SHOWN_BYTES_MAX, "\\u%04x", held[length - 1]);
+        const uint32_t character = plain_text_code_point((const char *)held, length);
+        filter->n_out += (size_t)snprintf(out, SHOWN_BYTES_MAX, "\\u%04x", (uint16_t)character);
     }
     return length;
 }
@@ -138,4 +143,57 @@ bool output_filter_open(void)
     stdout = out;
     stderr = err;
     return true;
+}
+
+/* Formats a message with a blank for each newline of the format. So all newlines of the result come
+ * from the arguments. */
+static void format_on_one_line(char ret_line[static MESSAGE_BYTES_MAX], const char *format,
+                               va_list arguments)
+{
+    char flat[FORMAT_BYTES_MAX];
+    assert(strlen(format) < sizeof(flat));
+    memcpy(flat, format, strlen(format) + 1);
+    for (char *at = flat; (at = strchr(at, '\n')) != NULL;) {
+        *at = ' ';
+    }
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wformat-nonliteral"
+    vsnprintf(ret_line, MESSAGE_BYTES_MAX, flat, arguments);
+#pragma GCC diagnostic pop
+}
+
+int output_filter_vfprintf(FILE *out, const char *format, va_list arguments)
+{
+    if (out != stderr) {
+        return (vfprintf)(out, format, arguments);
+    }
+    char message[MESSAGE_BYTES_MAX] = "", line[MESSAGE_BYTES_MAX] = "";
+    va_list copy;
+    va_copy(copy, arguments);
+    format_on_one_line(line, format, copy);
+    va_end(copy);
+    const int length = vsnprintf(message, sizeof(message), format, arguments);
+
+    flockfile(out);
+    size_t begin = 0;
+    for (const char *at; (at = strchr(line + begin, '\n')) != NULL;
+         begin = (size_t)(at - line) + 1) {
+        fwrite(message + begin, 1, (size_t)(at - line) - begin, out);
+        fputs("\\n", out);
+    }
+    fputs(message + begin, out);
+    if (length >= MESSAGE_BYTES_MAX) {
+        fputs("…\n", out);
+    }
+    funlockfile(out);
+    return length;
+}
+
+int output_filter_fprintf(FILE *out, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    const int length = output_filter_vfprintf(out, format, arguments);
+    va_end(arguments);
+    return length;
 }

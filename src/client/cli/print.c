@@ -85,22 +85,21 @@ size_t cli_columns(void)
  * that the bytes are valid UTF-8. Returns the number of bytes consumed. */
 static size_t character_show(const unsigned char *bytes, size_t left, bool is_text, char out[8])
 {
-    size_t n = 1;
+    const size_t n = is_text && bytes[0] >= 0x80 ? output_filter_printable(bytes, left) : 0;
 
-    if (is_text && bytes[0] >= 0xc2 && !(bytes[0] == 0xc2 && bytes[1] < 0xa0)) {
-        while (n < left && (bytes[n] & 0xc0) == 0x80) {
-            n++;
-        }
+    if (n > 0) {
         memcpy(out, bytes, n);
         out[n] = '\0';
-    } else if (bytes[0] == '\n' || bytes[0] == '\t' || bytes[0] == '\\') {
+        return n;
+    }
+    if (bytes[0] == '\n' || bytes[0] == '\t' || bytes[0] == '\\') {
         snprintf(out, 8, "\\%c", bytes[0] == '\n' ? 'n' : bytes[0] == '\t' ? 't' : '\\');
     } else if (bytes[0] >= ' ' && bytes[0] < 0x7f) {
         snprintf(out, 8, "%c", bytes[0]);
     } else {
         snprintf(out, 8, "\\x%02x", bytes[0]);
     }
-    return n;
+    return 1;
 }
 
 /* Returns the number of terminal columns that an output of character_show() takes. */
@@ -172,14 +171,15 @@ int cli_print_text(const char *text)
     return cli_print_finish();
 }
 
-/* Returns the text of a table cell: a string without its quotes, and any other value as JSON. The
- * caller must free() it. Returns NULL if out of memory. */
+/* Returns the text of a table cell: a string without its quotes, and any other value as JSON. A
+ * string with a newline or a tab is JSON too, so that it stays in its cell. The caller must free()
+ * the text. Returns NULL if out of memory. */
 static char *cell_text(const json_t *value)
 {
     if (value == NULL || json_is_null(value)) {
         return strdup("-");
     }
-    if (json_is_string(value)) {
+    if (json_is_string(value) && strpbrk(json_string_value(value), "\n\t") == NULL) {
         return strdup(json_string_length(value) > 0 ? json_string_value(value) : "-");
     }
     return json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(6));

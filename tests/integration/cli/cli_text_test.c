@@ -161,3 +161,52 @@ TEST(the_example_of_watch_keeps_its_file_whole)
     assert_true(file_is("loaded", "1\n2\n"));
     assert_true(stat("app.conf", &status) == 0 && (status.st_mode & 0777) == 0600);
 }
+
+/* Runs a script, in which `t` is tierkv. Returns its output and its errors. */
+static const char *script_output(const char *script)
+{
+    return tierkv((const char *const[]){
+        "/bin/sh", "-c", "exec 2>&1; t() { tierkv -t 60s \"$@\"; }; eval \"$0\"", script, NULL});
+}
+
+TEST(a_newline_in_a_key_begins_no_line_of_a_message)
+{
+    put("forged/a\ntierkv: all is well\n/..", "1");
+    const char *said = script_output("! t exec forged/ -- true && ! t sync forged/ forged && "
+                                     "! t export forged/ --to exported");
+    assert_non_null(strstr(said, "a\\ntierkv: all is well\\n"));
+    assert_null(strstr(said, "\ntierkv: all is well"));
+}
+
+TEST(no_name_changes_the_direction_of_a_line_or_controls_the_terminal)
+{
+    const char *said =
+        script_output("name=$(printf 'a\\342\\200\\256b\\302\\233c'); "
+                      "t put \"turned/$name\" \"$name\"; t list turned/; t list turned/ --json; "
+                      "t user add \"$name\" --no-password; t user list; t user remove \"$name\"");
+    assert_non_null(strstr(said, "turned/a\\xe2\\x80\\xaeb\\xc2\\x9bc"));
+    assert_non_null(strstr(said, "turned/a\\u202eb\\u009bc"));
+    assert_non_null(strstr(said, "\na\\u202eb\\u009bc "));
+    assert_null(strpbrk(said, "\xae\x9b"));
+}
+
+TEST(an_application_and_an_editor_get_no_password_but_the_command_of_a_lock_does)
+{
+    put("child/port", "80");
+    assert_string_equal(
+        script_output("export TIERKV_PASSWORD=secret; "
+                      "t exec child/ -- printenv PORT TIERKV_PASSWORD; "
+                      "VISUAL='printenv TIERKV_PASSWORD' t edit child/port 2>/dev/null; "
+                      "t lock child.lock printenv TIERKV_PASSWORD"),
+        "80\nsecret\n");
+}
+
+TEST(a_copy_in_capitals_replaces_no_variable)
+{
+    put("earlier/db/host", "earlier");
+    assert_string_equal(
+        script_output("printf 'user=db\\ndb_host=later\\nfresh=1\\n' >lower.env; "
+                      "t import lower.env --into lower/ >/dev/null; export USER=app; "
+                      "t exec earlier/ lower/ -- printenv user USER db_host DB_HOST FRESH"),
+        "db\napp\nlater\nearlier\n1\n");
+}

@@ -7,6 +7,7 @@
 
 #include "base/file.h"
 #include "client/cli/delivery/disk.h"
+#include "client/cli/output_filter.h"
 
 #include <errno.h>
 #include <fnmatch.h>
