@@ -1,7 +1,7 @@
 /* Implements --wait: lists the *hosts* (processes of `tierkv sync`, `render` or `exec`) that follow
  * the changed keys, writes the change at once, and polls until these hosts have applied it. Nothing
- * is written if no host follows the keys. If a host fails or the timeout passes, the change stays
- * written, and the result is CLI_NO. */
+ * is written if no host follows the keys. A host with --health must also pass that check. If a host
+ * fails or the timeout passes, the change stays written, and the result is CLI_NO. */
 #include "base/progress.h"
 #include "client/cli/rollout/fleet.h"
 #include "client/cli/rollout/rollout.h"
@@ -18,7 +18,7 @@ enum progress { PROGRESS_DONE, PROGRESS_FAILED, PROGRESS_PENDING };
 
 /* Returns how far the host is with applying `revision`. A host whose own keys have not changed
  * applies nothing, so it is done once it has read that revision. */
-static enum progress progress_of(const struct fleet_host *host, uint64_t revision)
+static enum progress delivery_progress(const struct fleet_host *host, uint64_t revision)
 {
     if (host->notes.is_returning && host->failed <= host->applied) {
         return PROGRESS_PENDING;
@@ -36,12 +36,35 @@ static enum progress progress_of(const struct fleet_host *host, uint64_t revisio
     return host->applied == 0 ? PROGRESS_PENDING : PROGRESS_DONE;
 }
 
+static bool is_starting(const struct fleet_host *host)
+{
+    return strcmp(host->health, "starting") == 0;
+}
+
+static bool is_unhealthy(const struct fleet_host *host)
+{
+    return strcmp(host->health, "failing") == 0;
+}
+
+/* Returns how far a host is with the change, including its health check. */
+static enum progress progress_of(const struct fleet_host *host, uint64_t revision)
+{
+    if (!host->notes.has_applied) {
+        return delivery_progress(host, revision);
+    }
+    if (is_unhealthy(host)) {
+        return PROGRESS_FAILED;
+    }
+    return is_starting(host) ? PROGRESS_PENDING : PROGRESS_DONE;
+}
+
 /* Whether the change concerns this host. A process that was replaced by a restart is ignored in
- * favour of the new one. A host that has exited no longer needs the change. */
+ * favour of the new one. A host that has exited no longer needs the change, and will not pass a first health check. */
 static bool is_concerned(const struct fleet *fleet, const struct fleet_host *host)
 {
+    const bool has_result = host->notes.has_applied && !is_starting(host);
     return !host->notes.is_bystander && !fleet_host_is_replaced(fleet, host) &&
-           (!host->has_left || host->notes.has_applied);
+           (!host->has_left || has_result);
 }
 
 /* Returns whether the host counts in the result of --wait. A host that has not polled for changes
@@ -59,9 +82,9 @@ static size_t hosts_count(struct fleet *fleet, uint64_t revision, enum progress 
         struct fleet_host *host = &fleet->hosts[i];
         host->notes.is_followed = !host->notes.is_bystander;
         host->notes.was_heard |= !fleet_host_is_silent(host);
-        host->notes.has_applied |= progress_of(host, revision) == PROGRESS_DONE;
+        host->notes.has_applied |= delivery_progress(host, revision) == PROGRESS_DONE;
         n += is_concerned(fleet, host) && is_counted(host) &&
-             (host->notes.has_applied ? PROGRESS_DONE : progress_of(host, revision)) == progress;
+             progress_of(host, revision) == progress;
     }
     return n;
 }
@@ -69,9 +92,11 @@ static size_t hosts_count(struct fleet *fleet, uint64_t revision, enum progress 
 /* Returns a message that describes the host's problem, or NULL if there is none. */
 static const char *trouble_of(const struct fleet_host *host)
 {
+    if (host->notes.has_applied && is_unhealthy(host)) {
+        return "it has the change, but --health fails";
+    }
     if (host->notes.has_applied) {
-        return strcmp(host->health, "failing") == 0 ? "it has the change, but --health fails"
-                                                    : NULL;
+        return is_starting(host) ? "it has the change, but --health has not passed yet" : NULL;
     }
     return host->failed > host->applied ? host->failure
            : fleet_host_is_silent(host) ? "it is silent, or still reloading"
@@ -87,7 +112,7 @@ static size_t troubles_print(const struct fleet *fleet)
         const struct fleet_host *host = &fleet->hosts[i];
         const char *trouble = trouble_of(host);
         if (trouble != NULL && is_concerned(fleet, host)) {
-            const bool counts = is_counted(host) && !host->notes.has_applied;
+            const bool counts = is_counted(host);
             fputs(counts ? "tierkv: " : "tierkv: warning: ", stderr);
             fleet_host_print(stderr, host, trouble);
             n += counts;
