@@ -92,17 +92,17 @@ output port: 1
 output ---
 output port: 2
 
-# In an env file ${NAME} is a reference, and $NAME is text.
+# In an env file ${NAME} is a reference, and so is $NAME if the file defines it.
 $ printf 'HOST=db\nURL=pg://${HOST}/shop\nALIAS=$HOST\nPORT=${DB_PORT:-5432}\n' > refer.env && tierkv import refer.env --into refer/ && \
     tierkv render refer/ --to refer.out --format env && env -i sh -c '. ./refer.out; echo "$URL $ALIAS $PORT"' && variables refer/
 exit 0
 output 4 keys, revision N
 output revision N
 output pg://db/shop db 5432
-output ALIAS=$HOST
+output ALIAS=db
 output HOST=db
-output PORT=${DB_PORT:-5432}
-output URL=pg://${HOST}/shop
+output PORT=5432
+output URL=pg://db/shop
 
 # An import keeps the flags of an application.
 $ curl -sf -o /dev/null -X PUT "$node/key/flagged/a?flags=42" -d 1 && echo 'a: 2' > a.yaml && tierkv import a.yaml --into flagged/ && \
@@ -116,8 +116,8 @@ $ printf '%s\n' 'app.url[/a/b]=x' 'app/path=y' | tierkv import - --format proper
     tierkv export slashes/ --format properties && tierkv export slashes/ --format json | jq -c .
 exit 0
 output app.url[/a/b]=x
-output app.path=y
-output {"app.url[/a/b]":"x","app":{"path":"y"}}
+output app/path=y
+output {"app.url[/a/b]":"x","app/path":"y"}
 $ publish holes/ '{a: {}, b: [], c: null}' > /dev/null && for name in a b c; do tierkv put holes/$name/below 1 > /dev/null; done && tierkv export holes/ --format json | jq -c .
 exit 0
 output {"a":{"below":1},"b":{"below":1},"c":{"below":1}}

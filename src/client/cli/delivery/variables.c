@@ -9,6 +9,7 @@
 #include "client/cli/formats/formats.h"
 #include "client/cli/formats/layers.h"
 #include "client/cli/formats/overlay.h"
+#include "client/cli/formats/references.h"
 #include "client/cli/formats/shape.h"
 #include "client/cli/options.h"
 
@@ -38,6 +39,19 @@ static char letter_convert(char letter)
     return (char)(isalnum((unsigned char)letter) ? toupper((unsigned char)letter) : '_');
 }
 
+/* Returns NULL, or the reason why the variable cannot be set. */
+static const char *variable_check(const struct cli *cli, const struct setting *variable)
+{
+    if (strlen(variable->value) < variable->value_len) {
+        return "its value has a NUL";
+    }
+    if (variable->name_len + 1 + variable->value_len > VARIABLE_BYTES_MAX) {
+        return "it has 128 KiB or more";
+    }
+    return is_allowed(cli, variable) ? NULL
+                                     : "it decides which code runs; --allow NAME accepts that";
+}
+
 /* Converts a key's name in place to a variable name, and checks the variable. Returns NULL, or the
  * reason why the key cannot be a variable. */
 static const char *variable_convert(const struct cli *cli, struct setting *variable)
@@ -52,14 +66,7 @@ static const char *variable_convert(const struct cli *cli, struct setting *varia
     if (variable->name_len == 0 || isdigit((unsigned char)variable->name[0])) {
         return "its name is empty or begins with a digit";
     }
-    if (strlen(variable->value) < variable->value_len) {
-        return "its value has a NUL";
-    }
-    if (variable->name_len + 1 + variable->value_len > VARIABLE_BYTES_MAX) {
-        return "it has 128 KiB or more";
-    }
-    return is_allowed(cli, variable) ? NULL
-                                     : "it decides which code runs; --allow NAME accepts that";
+    return variable_check(cli, variable);
 }
 
 /* Writes the key's value to `out`. A reference to an earlier key of the same folder gets that key's
@@ -183,9 +190,6 @@ static int layer_convert(const struct cli *cli, const struct settings *layer,
         if ((key->shape & SETTING_VARIABLE) != 0 && strcasecmp(key->name, variable->name) == 0) {
             memcpy(variable->name, key->name, key->name_len);
         }
-        /* $NAME counts as a reference only in a rendered file (--to). exec passes the text
-         * literally. */
-        variable->shape = cli->to != NULL ? key->shape : 0;
         if (strchr(key->name, '/') != NULL && settings_format_has_references(variable) &&
             !references_rename(layer, key, variable)) {
             return cli_no_memory();
@@ -196,24 +200,6 @@ static int layer_convert(const struct cli *cli, const struct settings *layer,
         fprintf(stderr, "tierkv: \"%s\" and \"%s\" collide: both become %s\n",
                 layer->list[twin[-1].line].name, layer->list[twin->line].name, twin->name);
         return CLI_NO;
-    }
-    return CLI_OK;
-}
-
-/* Refuses a layer with further documents. Their folders would become part of the variables' names,
- * so the application would not find their values. */
-static int documents_check(const struct settings *layer)
-{
-    for (size_t i = 0; i < layer->n; i++) {
-        const struct setting *key = &layer->list[i];
-        if (syntax_document_of(key) != 0) {
-            fprintf(stderr,
-                    "tierkv: \"%s\" is in a further document, and variables have no documents. "
-                    "Import each document into a prefix of its own, or use tierkv render PREFIX "
-                    "--to FILE.yaml\n",
-                    key->name);
-            return CLI_NO;
-        }
     }
     return CLI_OK;
 }
@@ -266,11 +252,7 @@ static int layer_add(const struct cli *cli, const struct settings *layer,
                      struct settings *variables)
 {
     struct settings upper = {0};
-    int code = documents_check(layer);
-    if (code != CLI_OK) {
-        return code;
-    }
-    code = layer_convert(cli, layer, &upper);
+    int code = layer_convert(cli, layer, &upper);
     if (code == CLI_OK && !overlay_add(variables, &upper, OVERLAY_FLAT)) {
         code = cli_no_memory();
     }
@@ -278,9 +260,33 @@ static int layer_add(const struct cli *cli, const struct settings *layer,
     return code;
 }
 
+/* Expands the references, as no shell will do that for exec. Checks the variables again, because
+ * their new values may be unsafe or too long. */
+static int variables_expand(const struct cli *cli, struct settings *variables)
+{
+    struct settings_format_error error;
+    if (!references_expand(variables, VARIABLE_BYTES_MAX, &error)) {
+        fprintf(stderr, "tierkv: %s\n", error.message);
+        return CLI_NO;
+    }
+    for (size_t i = 0; i < variables->n; i++) {
+        const char *fault = variable_check(cli, &variables->list[i]);
+        if (fault != NULL) {
+            fprintf(stderr, "tierkv: %s cannot be set: %s\n", variables->list[i].name, fault);
+            return CLI_NO;
+        }
+    }
+    return CLI_OK;
+}
+
 int variables_make(const struct cli *cli, const struct snapshot *snapshot,
                    struct settings *variables)
 {
+    struct settings_format_error error;
+    if (!layers_check_for_variables(snapshot->layers, SNAPSHOT_PREFIXES_MAX, &error)) {
+        fprintf(stderr, "tierkv: %s\n", error.message);
+        return CLI_NO;
+    }
     int code = CLI_OK;
     size_t n_layers = 0;
     for (size_t i = 0; i < SNAPSHOT_PREFIXES_MAX && code == CLI_OK; i++) {
@@ -290,9 +296,11 @@ int variables_make(const struct cli *cli, const struct snapshot *snapshot,
     if (code == CLI_OK && cli_item(cli, "keep-case") == NULL) {
         code = capitals_add(cli, variables);
     }
-    if (code != CLI_OK || n_layers <= 1) {
+    if (code == CLI_OK && n_layers > 1) {
+        code = references_order(variables);
+    }
+    if (code != CLI_OK || cli->to != NULL) {
         return code;
     }
-    layers_warn_of_flat_merge(snapshot->layers, SNAPSHOT_PREFIXES_MAX);
-    return references_order(variables);
+    return variables_expand(cli, variables);
 }
