@@ -2,6 +2,7 @@
  * /etc/hosts. */
 #include "lib/expect.h"
 #include "lib/hosts.h"
+#include "lib/process.h"
 
 #include <netinet/in.h>
 #include <stdio.h>
@@ -54,6 +55,22 @@ TEST_WITH(a_look_up_holds_up_no_stop, NULL, cluster_teardown)
     WAIT_UNTIL(is_asked("own"));
     cluster_node_start(cluster, 1);
     WAIT_UNTIL(is_asked("kv0"));
+    cluster_stop(cluster);
+}
+
+/* The look-up takes longer than the harness waits. */
+TEST_WITH(a_look_up_does_not_outlast_the_time_limit_of_a_reload, NULL, cluster_teardown)
+{
+    names_set("timeout:30 attempts:5");
+    struct cluster *cluster = cluster_start(1, NULL);
+    eventually(NODE(cluster, 0), "PUT /key/shop/port 80", 200, "");
+    struct process_result result =
+        process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-e", cluster_endpoints(cluster), "sync",
+                         "shop/", textf("%s/files", cluster_folder(cluster)),
+                         "--reload-url=http://app.test/", "--command-timeout=1s", NULL);
+    assert_non_null(strstr(result.errors, "--reload-url"));
+    process_result_free(&result);
+    WAIT_UNTIL(is_asked("app"));
     cluster_stop(cluster);
 }
 

@@ -252,6 +252,10 @@ static bool request_set(struct fetch *fetch, const struct fetch_request *request
             return false;
         }
     }
+#if LIBCURL_VERSION_NUM >= 0x075700
+    /* Without this option, libcurl waits for a pending DNS lookup when the request is stopped. */
+    curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L);
+#endif
     return curl_easy_setopt(curl, CURLOPT_HTTPHEADER, fetch->headers) == CURLE_OK &&
            curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) == CURLE_OK &&
            curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L) == CURLE_OK &&
