@@ -25,12 +25,13 @@ static const struct need {
     {"import put", "hold", "hosts"},
     {"import put", "step-timeout", "rollout wait"},
 
-    {"import", "follow prefix skip overwrite source-gone no-raise keys-only replace-transient",
+    {"import",
+     "follow prefix skip overwrite source-gone no-raise allow-open keys-only replace-transient",
      SOURCES},
     {"import", "revisions etcd-user etcd-password-file", "from-etcd"},
-    {"import", "no-ephemeral", "from-consul"},
     {"export",
-     "follow prefix delete skip overwrite force dry-run source-gone etcd-user etcd-password-file",
+     "follow prefix delete skip overwrite force dry-run source-gone no-raise allow-open "
+     "etcd-user etcd-password-file",
      "to-etcd"},
     {"import export", "etcd-password-file", "etcd-user"},
     {"export", "only-permanent", "format to"},

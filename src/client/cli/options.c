@@ -135,7 +135,8 @@ static const struct cli_option options[] = {
     {"overwrite", 0, NULL, KIND_FLAG, OWN(copy, overwrite), "import export",
      "Also undo what others have changed in the target since the last copy."},
     {"skip", 0, NULL, KIND_FLAG, OWN(copy, skip), "import export",
-     "Leave out keys and values that the target cannot take. Without it they end the copy."},
+     "Leave out keys, users and services that the target cannot take. Without it they end the "
+     "copy."},
     {"revisions", 0, "keep|raise", KIND_TEXT, OWN(copy, revisions), "import",
      "keep: an empty cluster gets etcd's revisions, and refuses writers and watchers until the "
      "import ends. raise: keys get new ones. Default: keep for an unused cluster, without "
@@ -145,11 +146,10 @@ static const struct cli_option options[] = {
     {"source-gone", 0, NULL, KIND_FLAG, OWN(copy, source_gone), "import export",
      "Finish the migration even if the source does not answer, or clients still write to it. "
      "Names the revision after which changes may be missing."},
-    {"no-raise", 0, NULL, KIND_FLAG, OWN(copy, no_raise), "import",
+    {"no-raise", 0, NULL, KIND_FLAG, OWN(copy, no_raise), "import export",
      "Neither keep the source's revisions nor rise above them. Restart all clients of the source."},
-    {"no-ephemeral", 0, NULL, KIND_FLAG, OWN(copy, no_ephemeral), "import",
-     "Leave out Consul's keys that would end with their session. Default: they arrive unlocked, "
-     "and stay."},
+    {"allow-open", 0, NULL, KIND_FLAG, OWN(copy, no_ephemeral), "import export",
+     "Copy protected keys into a store that checks no rights."},
     {"keys-only", 0, NULL, KIND_FLAG, OWN(copy, keys_only), "import",
      "Copy neither etcd's users and roles nor Consul's catalog."},
     {"replace-transient", 0, NULL, KIND_FLAG, OWN(copy, replace_transient), "import",

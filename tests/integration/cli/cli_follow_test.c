@@ -153,7 +153,8 @@ TEST(an_import_takes_the_new_token_of_its_source)
     user_add("c1");
     run(0, "", "t put app/i/a one");
     const pid_t pid = start(
-        "log", "-e http://$TARGET import --from-consul https://$SOURCE --prefix app/i/ --follow");
+        "log", "-e http://$TARGET import --from-consul https://$SOURCE --prefix app/i/ --follow "
+               "--allow-open");
     const pid_t copy = start("copy.log", "-e http://$TARGET watch app/i/a --initial");
     WAIT_UNTIL(has("copy.log", "one"));
     run(0, "", "mv c1.token c0.token; t user remove c0; t put app/i/a two");

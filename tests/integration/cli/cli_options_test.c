@@ -63,7 +63,7 @@ TEST(an_option_that_needs_another_one_is_refused_without_it)
         {"import f --need-write", "--dry-run", "import takes --need-write only with --dry-run"},
         {"rollback k 1 --context=1", "--dry-run", "rollback takes --context only"},
         {"put k v --step-timeout=1s", "--wait", "only with --rollout or --wait;"},
-        {"import --no-ephemeral", "--from-consul=url", "import takes --no-ephemeral only"},
+        {"export --no-raise", "--to-etcd=url", "export takes --no-raise only with --to-etcd"},
         {"export --dry-run", "--to-etcd=url", "export takes --dry-run only with --to-etcd"},
         {"sync p d --settle=1s", "--follow", "sync takes --settle only with --follow"},
         {"render p --instance=a", "--follow", "render takes --instance only"},

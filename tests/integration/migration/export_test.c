@@ -320,7 +320,7 @@ TEST_WITH(copies_of_leases_are_renewed, set_up, tear_down)
 }
 
 /* A restore raises the revision beyond all that writes could reach. */
-TEST_WITH(a_wide_gap_of_revisions_is_named, set_up, tear_down)
+TEST_WITH(a_wide_gap_of_revisions_is_refused, set_up, tear_down)
 {
     char restore[sizeof(output) + 16], bump[80];
     if (!has_etcd) {
@@ -333,11 +333,13 @@ TEST_WITH(a_wide_gap_of_revisions_is_named, set_up, tear_down)
     cluster = cluster_start(1, (const char *const[]){restore, NULL});
     own = cluster_address(cluster, 0);
     WAIT_UNTIL(says(AT(own), "GET /key/a", 200, ""));
-    EXPORT(0, "1 key set", NULL);
     snprintf(bump, sizeof(bump), "--bump-revision %lld --mark-compacted",
              revision(own) + 2 - revision(etcd.address));
-    EXPORT(0, bump, NULL);
-    EXPORT(0, "Restart all clients", NULL);
+    EXPORT(CLI_REFUSED, bump, NULL);
+    EXPORT(CLI_REFUSED, "--no-raise", "--follow", NULL);
+    count_expect(etcd.address, 0);
+    EXPORT(0, "restart all clients", "--no-raise", NULL);
+    count_expect(etcd.address, 1);
 }
 
 TEST_WITH(an_import_copies_all_leases, set_up, tear_down)
@@ -352,7 +354,7 @@ TEST_WITH(an_import_copies_all_leases, set_up, tear_down)
     put(etcd.address, "a/leased", 50);
     IMPORT(0, "leases without copied keys", "--prefix", "a/", NULL);
     assert_int_equal(leases_count(own), 1);
-    IMPORT(0, "the cluster checks no rights", NULL);
+    IMPORT(0, "1 was equal", NULL);
     assert_int_equal(leases_count(own), 100);
     assert_in_range(seconds_left(own, 100), 900, 1100);
 }

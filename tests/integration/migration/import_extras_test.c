@@ -1,5 +1,6 @@
 /* What tierkv import copies beside the keys: the users and roles of a real etcd, and the catalog of Consul's API, which
  * another cluster of TierKV speaks. */
+#include "client/cli/cli.h"
 #include "lib/etcd.h"
 #include "lib/expect.h"
 #include "lib/process.h"
@@ -36,23 +37,24 @@ static int tear_down(void **state)
     return temp_folder_tear_down(state);
 }
 
-/* It must succeed. */
-#define IMPORT(...)                                                                                \
-    result_take(process_run_list(60000, TIERKV_PATH, "-e", cluster_endpoints(cluster), "import",   \
-                                 __VA_ARGS__, NULL))
+#define RUN(status, ...)                                                                           \
+    result_take((status), process_run_list(60000, TIERKV_PATH, "-e", cluster_endpoints(cluster),   \
+                                           "import", __VA_ARGS__, NULL))
+#define IMPORT(...)         RUN(CLI_OK, __VA_ARGS__)
+#define IMPORT_REFUSED(...) RUN(CLI_REFUSED, __VA_ARGS__)
 
-static void result_take(struct process_result next)
+static void result_take(int status, struct process_result next)
 {
     process_result_free(&result);
     result = next;
-    if (result.status != 0) {
+    if (result.status != status) {
         fail_msg("status %d: %s%s", result.status, result.output, result.errors);
     }
 }
 
 static void expect_told(const char *text)
 {
-    if (strstr(result.output, text) == NULL) {
+    if (strstr(result.output, text) == NULL && strstr(result.errors, text) == NULL) {
         fail_msg("%s%s lacks %s", result.output, result.errors, text);
     }
 }
@@ -99,6 +101,9 @@ TEST_WITH(users_and_roles_are_added_but_rbac_stays_off, set_up, tear_down)
     }
     source_fill();
     source_user_add("anonymous", "reader");
+    IMPORT_REFUSED("--from-etcd", etcd.address);
+    expect_told("users that differ in the cluster: anonymous");
+    source_change("user/delete {\"name\":\"anonymous\"}");
     IMPORT("--from-etcd", etcd.address, "--dry-run");
     expect_told("2 users and 2 roles would be added");
     IMPORT("--from-etcd", etcd.address, "--prefix", "a/");
@@ -108,7 +113,6 @@ TEST_WITH(users_and_roles_are_added_but_rbac_stays_off, set_up, tear_down)
     IMPORT("--from-etcd", etcd.address);
     expect_told(
         "passwords (ann, bob), administrators, since the first one switches RBAC on (root)");
-    expect_told("the cluster checks no rights");
     expect(OWN, "GET /auth", 200, "{'enabled':false}");
     expect(OWN, "GET /users", 200,
            "{'users':[{'name':'ann','roles':['team/a']},{'name':'bob','roles':['reader']}]}");
@@ -159,9 +163,14 @@ TEST_WITH(what_differs_stays_and_only_an_administrator_lists_users, set_up, tear
     expect(AT(cluster_address(cluster, 0), .headers = {"Authorization: Basic cm9vdDpuZXc="}),
            "PUT /auth {'enabled':false}", 200, "");
     setenv("ETCDCTL_PASSWORD", "secret", 1);
-    IMPORT("--from-etcd", etcd.address, "--etcd-user", "bob");
-    expect_told("users and roles (etcd lists them only for an --etcd-user with the role root)");
-    IMPORT("--from-etcd", etcd.address, "--etcd-user", "root");
+    IMPORT_REFUSED("--from-etcd", etcd.address, "--allow-open", "--etcd-user", "bob");
+    expect_told("etcd lists them only for an --etcd-user with the role root");
+    IMPORT_REFUSED("--from-etcd", etcd.address, "--allow-open", "--etcd-user", "root");
+    expect_told("roles that differ in the cluster: reader");
+    expect(OWN, "GET /key/a/k", 404, "");
+    expect(OWN, "GET /users/ops", 404, "");
+    IMPORT("--from-etcd", etcd.address, "--allow-open", "--etcd-user", "bob", "--keys-only");
+    IMPORT("--from-etcd", etcd.address, "--allow-open", "--etcd-user", "root", "--skip");
     expect_told("passwords (ops), roles that differ in the cluster (reader), users that differ in "
                 "the cluster (ann), users of roles that were not copied (bob)");
     expect(OWN, "GET /roles/reader", 200, "{'grants':[{'allow':['read','write']}]}");
@@ -193,16 +202,20 @@ TEST_WITH(a_catalog_is_copied_again_and_again_but_only_into_its_own_nodes, set_u
                     "'Check':{'CheckID':'serfHealth'}}",
            200, "");
     eventually(OWN, REGISTER "{'Node':'Taken','Address':'own'}", 200, "");
-    IMPORT("--from-consul", source, "--dry-run");
+    IMPORT_REFUSED("--from-consul", source);
+    expect_told("has already: taken");
+    expect(OWN, "GET /key/a", 404, "");
+    IMPORT("--from-consul", source, "--skip", "--dry-run");
     expect_told("would register nodes: 2, services: 3, checks: 2");
     IMPORT("--from-consul", source, "--prefix", "a");
     expect_told("the catalog (--prefix)");
     expect(OWN, "GET /v1/catalog/node/a", 200, "=null");
 
-    IMPORT("--from-consul", source);
+    IMPORT("--from-consul", source, "--skip");
     expect_told("has already (taken), nodes whose agents have failed (dead)");
-    expect_told("keep their status: 1");
+    expect_told("turn critical after 10m without a heartbeat: 2");
     expect(OWN, "PUT /v1/agent/check/fail/beat", 200, "");
+    expect(OWN, "PUT /v1/agent/check/warn/disk", 200, ""); /* Only a check with a TTL takes this */
     expect(OWN, "GET /v1/health/service/web", 200,
            "[{'Node':{'Node':'a','Meta':{'r':'1'}},'Service':{'Port':80,'Tags':['x']},'Checks':["
            "{'CheckID':'disk','Status':'warning'},{'CheckID':'beat','Status':'critical'}]}]");
@@ -211,11 +224,11 @@ TEST_WITH(a_catalog_is_copied_again_and_again_but_only_into_its_own_nodes, set_u
 
     expect(AT(source), "PUT /v1/catalog/deregister {'Node':'a'}", 200, "");
     expect(AT(source), "PUT /v1/catalog/deregister {'Node':'b','ServiceID':'old'}", 200, "");
-    IMPORT("--from-consul", source);
+    IMPORT("--from-consul", source, "--skip");
     expect_told("no longer has: 2 (--delete removes them)");
-    IMPORT("--from-consul", source, "--delete", "--dry-run");
+    IMPORT("--from-consul", source, "--skip", "--delete", "--dry-run");
     expect(OWN, "GET /v1/catalog/services", 200, "{'db':[],'old':[],'web':['x']}");
-    IMPORT("--from-consul", source, "--delete");
+    IMPORT("--from-consul", source, "--skip", "--delete");
     expect(OWN, "GET /v1/catalog/services?filter=ServiceName!=consul", 200, "={'db':[]}");
     expect(OWN, "GET /v1/catalog/node/taken", 200, "{'Node':{'Address':'own'}}");
     cluster_stop(consul);

@@ -320,7 +320,8 @@ TEST_WITH(the_cluster_follows_a_consul_but_not_into_emptiness, set_up, tear_down
     expect(AT(own), "POST /key {'c':2}", 200, "");
     IMPORT(CLI_REFUSED, "c was written", "--from-consul", source);
     setenv("CONSUL_HTTP_TOKEN", "secret", 1);
-    IMPORT(0, "switch RBAC on", "--from-consul", source, "--overwrite");
+    IMPORT(CLI_REFUSED, "Switch RBAC on", "--from-consul", source, "--overwrite");
+    IMPORT(0, "1 key set", "--from-consul", source, "--overwrite", "--allow-open");
     unsetenv("CONSUL_HTTP_TOKEN");
 
     pid_t import = BEGIN("--from-consul", source, "--follow");
@@ -433,12 +434,17 @@ TEST_WITH(a_copy_neither_revives_nor_ends_transient_keys, set_up, tear_down)
     session_acquire(source, "c/stays", "{}");
     expect(AT(own), "POST /lock/c/held {'ttl':'1h'}", 200, "");
     change("PUT", own, "/key/c/timed?ttl=1h");
-    IMPORT(0, "1 key set, 0 deleted, 0 were equal, 3 skipped", "--from-consul", source, "--delete",
-           "--no-ephemeral");
+    IMPORT(0, "1 key set, 0 deleted, 0 were equal, 3 skipped", "--from-consul", source, "--delete");
     assert_true(has("/key/c/stays") && has("/key/c/held") && has("/key/c/timed") &&
                 !has("/key/c/ends"));
-    IMPORT(0, "c/ends arrive free", "--from-consul", source);
-    assert_true(has("/key/c/ends"));
+    IMPORT(0, "c/stays arrive free", "--from-consul", source);
+    assert_false(has("/key/c/ends"));
+    /* An earlier copy goes when its key has become the lock of such a session. */
+    change("PUT", source, "/key/c/later");
+    IMPORT(0, "1 key set", "--from-consul", source);
+    session_acquire(source, "c/later", "{\"Behavior\":\"delete\"}");
+    follow_briefly("--from-consul", source);
+    assert_false(has("/key/c/later"));
     change("PUT", source, "/key/c/timed");
     IMPORT(0, "c/timed has the same value", "--from-consul", source);
     expect(AT(own), "GET /key/c/timed?meta", 200, "~expires_ms");

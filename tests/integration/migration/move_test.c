@@ -518,8 +518,8 @@ TEST_WITH(the_last_step_logs_in_again, set_up, tear_down)
     expect(AT(etcd.address), "POST /v3/auth/user/grant {'user':'root','role':'root'}", 200, "");
     expect(AT(etcd.address), "POST /v3/auth/enable {}", 200, "");
     setenv("ETCDCTL_PASSWORD", "pw", 1);
-    const pid_t pid =
-        FOLLOW(IMPORT, "--etcd-user", "root", "--prefix", "app/", "--revisions", "keep");
+    const pid_t pid = FOLLOW(IMPORT, "--etcd-user", "root", "--prefix", "app/", "--revisions",
+                             "keep", "--allow-open");
     unsetenv("ETCDCTL_PASSWORD");
     kill(pid, SIGSTOP);
     expect(AT(etcd.address), "POST /v3/auth/authenticate {'name':'root','password':'pw'}", 200, "");
@@ -588,11 +588,11 @@ static void busy_write(void)
 }
 
 /* A write comes before each request of the last step, however short that is. `option` is one more of the import. */
-static int end_under_writer(const char *prefix, const char *option)
+static int end_under_writer(const char *revisions, const char *prefix, const char *option)
 {
     struct relay *relay = relay_start(etcd.address);
-    const pid_t pid = FOLLOW("import", "--from-etcd", relay_address(relay), "--revisions", "keep",
-                             "--prefix", prefix, option);
+    const pid_t pid = FOLLOW("import", "--from-etcd", relay_address(relay), "--revisions",
+                             revisions, "--prefix", prefix, option);
     relay_precede(relay, busy_write);
     for (int i = 0; i < 100; i++) {
         busy_write();
@@ -609,12 +609,25 @@ TEST_WITH(a_forgotten_writer_keeps_the_cluster_closed, set_up, tear_down)
         skip();
     }
     put(etcd.address, "w/busy", 0);
-    assert_int_equal(end_under_writer("w/", "--keys-only"), CLI_REFUSED);
+    assert_int_equal(end_under_writer("keep", "w/", "--keys-only"), CLI_REFUSED);
     assert_true(is_told("the key w/busy has changed"));
     expect(AT(own), "PUT /key/early 1", 503, "~importing");
-    assert_int_equal(end_under_writer("w/", "--source-gone"), CLI_OK);
+    assert_int_equal(end_under_writer("keep", "w/", "--source-gone"), CLI_OK);
     assert_true(is_told("changes after revision"));
     expect(AT(own), "PUT /key/open 1", 200, "");
+}
+
+TEST_WITH(a_forgotten_writer_fails_a_move_into_an_open_cluster_too, set_up, tear_down)
+{
+    if (!has_etcd) {
+        skip();
+    }
+    put(etcd.address, "mode", 0);
+    put(etcd.address, "w/busy", 0);
+    assert_int_equal(end_under_writer("raise", "w/", "--keys-only"), CLI_REFUSED);
+    assert_true(is_told("the key w/busy has changed"));
+    assert_int_equal(end_under_writer("raise", "w/", "--source-gone"), CLI_OK);
+    assert_int_equal(end_under_writer("raise", "m", "--keys-only"), CLI_OK);
 }
 
 TEST_WITH(a_writer_of_other_keys_is_no_obstacle, set_up, tear_down)
@@ -623,7 +636,7 @@ TEST_WITH(a_writer_of_other_keys_is_no_obstacle, set_up, tear_down)
         skip();
     }
     put(etcd.address, "mode", 0);
-    assert_int_equal(end_under_writer("m", "--keys-only"), CLI_OK);
+    assert_int_equal(end_under_writer("keep", "m", "--keys-only"), CLI_OK);
 }
 
 TEST_WITH(the_last_step_mends_what_a_restored_etcd_has_changed, set_up, tear_down)
@@ -929,7 +942,7 @@ TEST_WITH(a_cluster_is_not_copied_into_itself, set_up, tear_down)
     put(own, "mode", 0);
 }
 
-TEST_WITH(a_user_without_admin_gets_the_keys_and_a_warning, set_up, tear_down)
+TEST_WITH(a_user_without_admin_must_give_up_the_revision, set_up, tear_down)
 {
     if (!has_etcd) {
         skip();
@@ -941,7 +954,41 @@ TEST_WITH(a_user_without_admin_gets_the_keys_and_a_warning, set_up, tear_down)
         rights_user(&rights, "writer", "{'grants':[{'prefix':'','allow':['read','write']}]}");
     setenv("TIERKV_TOKEN", token, 1);
     RUN(CLI_REFUSED, "lacks the right admin", IMPORT, "--revisions", "keep");
-    RUN(CLI_OK, "restart all clients", IMPORT);
+    RUN(CLI_REFUSED, "--no-raise", IMPORT, "--keys-only");
+    RUN(CLI_REFUSED, "--no-raise", IMPORT, "--keys-only", "--follow");
+    RUN(CLI_REFUSED, "--no-raise", IMPORT, "--keys-only", "--dry-run");
+    expect(AT(own, .token = token), "GET /key/mode", 404, "");
+    RUN(CLI_OK, "neither kept nor raised", IMPORT, "--no-raise");
     unsetenv("TIERKV_TOKEN");
     expect(AT(own, .token = token), "GET /key/mode", 200, "{'mode':'v'}");
+}
+
+TEST_WITH(protected_keys_reach_an_open_store_only_on_request, set_up, tear_down)
+{
+    if (!has_etcd) {
+        skip();
+    }
+    static struct rights rights;
+    put(etcd.address, "secret", 0);
+    put(own, "mine", 0);
+    rights_open(&rights, own);
+    setenv("TIERKV_TOKEN", rights.root, 1);
+    const uint64_t before = revision_of(etcd.address);
+    RUN(CLI_REFUSED, "etcdctl auth enable", "export", "--to-etcd", etcd.address);
+    assert_int_equal(revision_of(etcd.address), before);
+    RUN(CLI_OK, "1 key set", "export", "--to-etcd", etcd.address, "--allow-open");
+
+    expect(AT(etcd.address), "POST /v3/auth/user/add {'name':'root','password':'pw'}", 200, "");
+    expect(AT(etcd.address), "POST /v3/auth/user/grant {'user':'root','role':'root'}", 200, "");
+    expect(AT(etcd.address), "POST /v3/auth/enable {}", 200, "");
+    setenv("ETCDCTL_PASSWORD", "pw", 1);
+    rights_do(&rights, "PUT", "/auth", "{'enabled':false}");
+    RUN(CLI_REFUSED, "tierkv user add root", IMPORT, "--etcd-user", "root");
+    RUN(CLI_REFUSED, "tierkv user add root", IMPORT, "--etcd-user", "root", "--follow");
+    expect(AT(own), "GET /key/secret", 404, "");
+    rights_do(&rights, "PUT", "/auth", "{'enabled':true}");
+    RUN(CLI_OK, "1 key set", IMPORT, "--etcd-user", "root");
+    RUN(CLI_OK, "2 were equal", "export", "--to-etcd", etcd.address, "--etcd-user", "root");
+    unsetenv("ETCDCTL_PASSWORD");
+    unsetenv("TIERKV_TOKEN");
 }

@@ -5,8 +5,8 @@
  * all keys again. So every change is reported as SOURCE_ANEW (scan again), and the next scan reads
  * the response of the blocking query.
  *
- * Sessions are not copied, so locked keys are imported unlocked. --no-ephemeral skips a key that
- * Consul would delete with its session.
+ * Sessions are not copied, so a locked key is treated as Consul would treat it when its session
+ * ends: it is imported unlocked, or skipped if Consul would delete it.
  */
 #include "client/cli/import/retry.h"
 #include "client/cli/import/source.h"
@@ -37,7 +37,8 @@ struct consul {
     /* A JSON object that maps each Consul session id to what happens to its locked keys when it
      * ends: "release" or "delete". NULL until the current scan needs it. */
     json_t *behaviors;
-    bool omits_ephemeral, has_told_of_locks;
+    bool hides_sessions; /* The token may not list all sessions */
+    bool has_told_of_locks;
     uint64_t timeout_ms;
     char *target; /* The path and query that list the keys */
     char token[4096];
@@ -149,8 +150,7 @@ static enum source_status check_response_headers(struct consul *consul, uint64_t
 
 /* ---- Handling keys that a Consul session has locked ---- */
 
-/* Lists Consul's sessions into consul->behaviors. If the list lacks a session, the import skips the
- * keys that this session has locked. Returns SOURCE_ANEW if Consul does not respond. */
+/* Lists Consul's sessions into consul->behaviors. Returns SOURCE_ANEW if Consul does not respond. */
 static enum source_status behaviors_read(struct consul *consul)
 {
     const struct fetch_request request = {
@@ -177,29 +177,37 @@ static enum source_status behaviors_read(struct consul *consul)
         source_unreachable(&consul->source, consul->side);
         return SOURCE_ANEW;
     }
+    const char *filtered = fetch_header(consul->side, "X-Consul-Results-Filtered-By-ACLs");
+    consul->hides_sessions =
+        fetch_status(consul->side) == 403 || (filtered != NULL && strcmp(filtered, "true") == 0);
     return SOURCE_OK;
 }
 
-/* Handles a key that `session` has locked. Sets the row's `holder` if the import must skip the key.
- * Otherwise notes, once in a run, that locks are imported unlocked. */
+/* Handles a key that `session` has locked. Sets the row's `holder` if the key would end with the
+ * session. Otherwise notes, once in a run, that locks are imported unlocked. Returns SOURCE_ANEW if
+ * the session has ended since the scan began, because the key may be gone. */
 static enum source_status handle_locked_key(struct consul *consul, const char *session)
 {
-    enum source_status status = SOURCE_OK;
-    if (consul->omits_ephemeral && consul->behaviors == NULL) {
-        status = behaviors_read(consul);
+    if (consul->behaviors == NULL) {
+        const enum source_status status = behaviors_read(consul);
+        if (status != SOURCE_OK) {
+            return status;
+        }
     }
-    consul->row.holder =
-        consul->omits_ephemeral && !row_says(consul->behaviors, session, "release");
+    if (json_object_get(consul->behaviors, session) == NULL) {
+        return source_fail(&consul->source, consul->hides_sessions ? SOURCE_REFUSED : SOURCE_ANEW,
+                           "Consul does not show the session of a locked key, so it is unknown "
+                           "whether the key ends with it. Set CONSUL_HTTP_TOKEN to a token that "
+                           "may read all sessions, and repeat this command");
+    }
+    consul->row.holder = row_says(consul->behaviors, session, "delete");
     if (consul->row.holder == 0 && !consul->has_told_of_locks) {
         consul->has_told_of_locks = true;
         fputs("tierkv: note: sessions are not copied, so locks such as ", stderr);
         cli_write_line(stderr, consul->row.key, consul->row.key_len, 200);
-        fprintf(stderr, " arrive free. Stop their holders before clients move%s\n",
-                consul->omits_ephemeral
-                    ? ""
-                    : ". --no-ephemeral leaves out keys that would end with their session");
+        fputs(" arrive free. Stop their holders before clients move\n", stderr);
     }
-    return status;
+    return SOURCE_OK;
 }
 
 /* ---- Scanning all keys ---- */
@@ -389,7 +397,7 @@ static int token_read(struct consul *consul)
                  (int)strcspn(token, "\r\n"), token) >= (int)sizeof(consul->token)) {
         code = source_open_fail("--from-consul", "needs a shorter token");
     }
-    consul->source.has_credentials = token != NULL;
+    consul->source.has_credentials |= token != NULL;
     free(text);
     return code;
 }
@@ -434,8 +442,8 @@ int source_consul_open(const struct cli *cli, struct source **ret_source)
         .prefix = prefix,
         .prefix_len = strlen(prefix),
         .id = source_hash(cli_copy_options.from_consul, strlen(cli_copy_options.from_consul))};
+    consul->source.has_credentials = options.certificate != NULL;
     consul->timeout_ms = cli->timeout_ms;
-    consul->omits_ephemeral = cli_copy_options.no_ephemeral;
     const int code = prepare_requests(consul, &options);
     if (code != CLI_OK) {
         consul_close(&consul->source);

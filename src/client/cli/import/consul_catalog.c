@@ -3,9 +3,10 @@
  * Each copied node is tagged with the source's id in its metadata. A repeated import overwrites
  * only nodes with this tag. Likewise, --delete removes stale entries only from such nodes.
  *
- * No Consul agent updates the copied checks. A TTL check accepts heartbeats. Consul does not report
- * its TTL, so it gets a long one. Other checks keep their status: if they turned critical, all
- * services would vanish at once.
+ * No Consul agent updates the copied checks, so a dead service would pass for ever. Each check that
+ * an agent ran therefore becomes a TTL check. Its TTL is long, which leaves time to register the
+ * service again or to send a heartbeat. A check without a type, which no agent ran, and maintenance
+ * keep their status.
  *
  * In this file, `there` is Consul's data, and `here` is the cluster's.
  */
@@ -27,7 +28,7 @@ struct copy {
     struct extras *extras;
     char mark[17];
     bool has_failed;
-    size_t n_nodes, n_services, n_checks, n_frozen, n_stale;
+    size_t n_nodes, n_services, n_checks, n_timed, n_stale;
     /* JSON arrays with the names of skipped items, one for each reason. */
     json_t *foreign, *failed, *mesh, *refused;
 };
@@ -89,7 +90,7 @@ static bool item_register(struct copy *copy, json_t *body, const json_t *entry, 
                           const char *name)
 {
     json_t *all = json_object_get(entry, "Checks"), *checks = json_array();
-    size_t n = 0, n_frozen = 0;
+    size_t n = 0, n_timed = 0;
     bool good = json_object_set_new(body, "Checks", checks) == 0;
     EACH(at, all)
     {
@@ -97,11 +98,12 @@ static bool item_register(struct copy *copy, json_t *body, const json_t *entry, 
         if (!good || !row_says(check, "ServiceID", service)) {
             continue;
         }
-        const bool has_ttl = row_says(check, "Type", "ttl");
-        good = json_array_append(checks, check) == 0 &&
-               (!has_ttl || json_object_set_new(check, "HeartbeatTTL", json_string(TTL)) == 0);
-        n_frozen +=
-            !has_ttl && !row_says(check, "Type", "") && !row_says(check, "Type", "maintenance");
+        good = json_array_append(checks, check) == 0;
+        if (good && !row_says(check, "Type", "") && !row_says(check, "Type", "maintenance")) {
+            good = json_object_set_new(check, "Type", json_string("ttl")) == 0 &&
+                   json_object_set_new(check, "HeartbeatTTL", json_string(TTL)) == 0;
+            n_timed++;
+        }
         n++;
     }
     if (!good) {
@@ -111,7 +113,7 @@ static bool item_register(struct copy *copy, json_t *body, const json_t *entry, 
         return false;
     }
     copy->n_checks += n;
-    copy->n_frozen += n_frozen;
+    copy->n_timed += n_timed;
     return true;
 }
 
@@ -240,9 +242,9 @@ static void counts_tell(const struct copy *copy)
                      cli->dry_run ? "would register" : "registered", copy->n_nodes,
                      copy->n_services, copy->n_checks);
     }
-    if (copy->n_frozen > 0) {
-        summary_note("checks that no agent runs any more, and that keep their status: %zu",
-                     copy->n_frozen);
+    if (copy->n_timed > 0) {
+        summary_note("checks that turn critical after " TTL " without a heartbeat: %zu",
+                     copy->n_timed);
     }
     if (copy->n_stale > 0) {
         summary_note("copied nodes, services and checks that Consul no longer has: %zu (%s)",
@@ -270,11 +272,13 @@ static bool copy_and_report(struct extras *extras, json_t *there)
                         .refused = json_array()};
     snprintf(copy.mark, sizeof(copy.mark), "%" PRIx64, extras->source->id);
     all_copy(&copy, there, here);
-    counts_tell(&copy);
-    extras_omit(extras, "nodes whose names the cluster has already", copy.foreign);
+    if (extras->stage == EXTRAS_LAST) {
+        counts_tell(&copy);
+    }
+    extras_refuse(extras, "nodes whose names the cluster has already", copy.foreign);
     extras_omit(extras, "nodes whose agents have failed", copy.failed);
-    extras_omit(extras, "services of Connect", copy.mesh);
-    extras_omit(extras, "nodes and services that the cluster refuses", copy.refused);
+    extras_refuse(extras, "services of Connect", copy.mesh);
+    extras_refuse(extras, "nodes and services that the cluster refuses", copy.refused);
     json_decref(here);
     return !copy.has_failed;
 }

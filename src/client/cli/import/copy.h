@@ -71,7 +71,8 @@ static inline bool copy_source_again(struct copy *copy, enum source_status statu
 /* Runs a comparison, which makes the target equal to the source's current state. Returns early with
  * CLI_OK after SIGINT or SIGTERM. */
 int copy_compare(struct copy *copy);
-/* Calls the target's begin() callback, unless that has already succeeded. */
+/* Runs the last checks before the first write, and calls the target's begin() callback. Does
+ * nothing if that has already succeeded. */
 int copy_begin(struct copy *copy);
 /* Runs one iteration of --follow: polls the source for changes, renews leases, and reports
  * progress. Changes that arrive in quick succession are written in one batch. */
@@ -91,10 +92,6 @@ int copy_finish(struct copy *copy);
  * runs the final steps for the keys that an earlier run has copied. Otherwise returns
  * CLI_UNAVAILABLE. */
 int copy_finish_earlier(struct copy *copy);
-/* Warns if the source is read with credentials, but the cluster has role-based access control
- * (RBAC) turned off. If `is_last` is set, also adds the state of RBAC to the summary that is
- * printed at the end. */
-void copy_finish_rights_tell(const struct copy *copy, bool is_last);
 
 /* Handles one key of a comparison: writes, deletes or skips it as needed. `there` is the source's
  * row, and `here` is the target's. A row is NULL if that store lacks the key. */

@@ -385,7 +385,8 @@ int source_etcd_open(const struct cli *cli, struct source **ret_source)
         return cli_no_memory();
     }
     etcd->source = (struct source){.type = &type, .prefix = prefix, .prefix_len = strlen(prefix)};
-    etcd->source.has_credentials = cli_copy_options.etcd_user != NULL;
+    etcd->source.has_credentials =
+        cli_copy_options.etcd_user != NULL || source_variable("ETCDCTL_CERT") != NULL;
     etcd->timeout_ms = cli->timeout_ms;
     etcd->endpoints = options.endpoints;
     int code = password_read(etcd);

@@ -7,7 +7,7 @@
  * - It writes a dummy key (the *tick* key) until etcd's revision is above the cluster's.
  * - It then compacts etcd, which cancels all such watches with an error.
  *
- * If etcd is too far behind, the export only tells the user to raise the revision with etcdutl.
+ * If etcd is too far behind, the export is refused. --no-raise skips both steps.
  *
  * Each key is copied before etcd's revision passes the revision that the key had in the cluster. A
  * client that waits for a lock looks for keys created before its own revision in the cluster, and
@@ -78,11 +78,39 @@ static uint64_t gap_to(const struct etcd_target *own, uint64_t revision)
     return revision > own->revision ? revision - own->revision : 0;
 }
 
+/* Returns the revision that etcd must reach. An up-to-date watcher resumes at the cluster's latest
+ * revision + 1. A compaction cancels only the watches below its revision, so that takes one more. */
+static uint64_t revision_wanted(const struct source *source)
+{
+    return (source->head > source->revision ? source->head : source->revision) + 2;
+}
+
+/* Refuses the export if etcd is too far behind. `state` says what it has written. */
+static int gap_check(const struct etcd_target *own, const char *state)
+{
+    const uint64_t gap = gap_to(own, revision_wanted(own->target.source));
+    if (gap <= GAP_MAX + 2 || cli_copy_options.no_raise) {
+        return CLI_OK;
+    }
+    fprintf(stderr,
+            "tierkv: etcd's revision is too far below the cluster's to be raised, so watchers that "
+            "return would miss changes without an error. %s. Repeat this command with --no-raise "
+            "and restart all clients. Or first restore a snapshot of etcd (3.5.10 or later):\n"
+            "  etcdutl snapshot restore FILE --bump-revision %" PRIu64 " --mark-compacted\n",
+            state, gap);
+    return CLI_REFUSED;
+}
+
+int etcd_advance_begin(struct target *target)
+{
+    return gap_check((struct etcd_target *)target, "Nothing was written");
+}
+
 int etcd_advance_idle(struct target *target, bool *ret_more)
 {
     struct etcd_target *own = (struct etcd_target *)target;
     const uint64_t gap = gap_to(own, target->source->revision);
-    *ret_more = gap > GAP_LEFT && gap <= GAP_MAX;
+    *ret_more = gap > GAP_LEFT && gap <= GAP_MAX && !cli_copy_options.no_raise;
     if (!*ret_more) {
         return CLI_OK;
     }
@@ -122,29 +150,24 @@ static int compact_etcd(struct etcd_target *own, uint64_t revision)
 int etcd_advance_end(struct target *target)
 {
     struct etcd_target *own = (struct etcd_target *)target;
-    const struct source *source = target->source;
-    /* An up-to-date watcher resumes at the cluster's latest revision + 1. A compaction cancels only
-     * the watches below its revision, so etcd must reach the latest revision + 2. */
-    const uint64_t wanted = (source->head > source->revision ? source->head : source->revision) + 2;
+    const uint64_t wanted = revision_wanted(target->source);
+    summary_omit("earlier versions, users and roles, rules, Consul's services and sessions");
+    if (cli_copy_options.no_raise) {
+        summary_note("etcd's revision is not raised, so restart all clients");
+        return CLI_OK;
+    }
+    summary_note("keys have new revisions, so restart clients that compare an earlier one, such as "
+                 "leaders of elections");
     int code = CLI_OK;
     if (!target->cli->dry_run) {
         code = ticks_write(own, 0);
     }
-    summary_omit("earlier versions, users and roles, rules, Consul's services and sessions");
-    summary_note("keys have new revisions, so restart clients that compare an earlier one, such as "
-                 "leaders of elections");
-    summary_note(own->etcd->user != NULL ? "etcd checks rights" : "etcd checks no rights");
-    if (code == CLI_OK && gap_to(own, wanted) > GAP_MAX + 2) {
-        fprintf(stderr,
-                "tierkv: warning: etcd's revision stays below the cluster's, so watchers that "
-                "return would miss changes without an error. Restart all clients, unless you first "
-                "restore etcd with --bump-revision (etcd 3.5.10 or later)\n");
-        summary_note(
-            "etcd's revision is too low for clients of the cluster: before they return, restore a "
-            "snapshot of etcd with etcdutl snapshot restore --bump-revision %" PRIu64
-            " --mark-compacted (etcd 3.5.10 or later)",
-            gap_to(own, wanted));
-        return CLI_OK;
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = gap_check(own, "The keys are copied");
+    if (code != CLI_OK) {
+        return code;
     }
     while (code == CLI_OK && gap_to(own, wanted) > 0 && !target->cli->dry_run) {
         progress_show(0, 0, "export: etcd's revision is %" PRIu64 " behind", gap_to(own, wanted));

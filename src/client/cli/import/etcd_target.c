@@ -420,6 +420,7 @@ static void own_close(struct target *target)
 
 static const struct target_type type = {.name = "etcd",
                                         .copies_expiry = true,
+                                        .begin = etcd_advance_begin,
                                         .idle = etcd_advance_idle,
                                         .end = etcd_advance_end,
                                         .scan = keys_scan,

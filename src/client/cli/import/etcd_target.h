@@ -40,10 +40,11 @@ enum source_status etcd_target_ask(struct etcd_target *own, const char *path, co
  * must be compared again. Prints etcd's error if the failure ends the export. */
 int etcd_target_report(struct etcd_target *own, enum source_status status);
 
-/* Both functions raise etcd's revision towards that of the TierKV cluster. etcd_advance_idle() is
- * called during --follow while no change is waiting. etcd_advance_end() is called when the export
- * ends, and also compacts etcd's history if that is safe. They are callbacks of struct target_type.
- */
+/* These callbacks of struct target_type raise etcd's revision towards that of the TierKV cluster.
+ * etcd_advance_begin() refuses the export if etcd is too far behind. etcd_advance_idle() is called
+ * during --follow while no change is waiting. etcd_advance_end() is called when the export ends, and
+ * also compacts etcd's history if that is safe. */
+int etcd_advance_begin(struct target *target);
 int etcd_advance_idle(struct target *target, bool *ret_more);
 int etcd_advance_end(struct target *target);
 

@@ -394,17 +394,17 @@ bool extras_etcd_users_copy(struct extras *extras)
     const bool good =
         names != NULL && (json_array_size(role_list) + json_array_size(user_list) == 0 ||
                           all_copy(&users, role_list, user_list));
-    if (extras->is_last && users.n_users + users.n_roles > 0) {
+    if (extras->stage == EXTRAS_LAST && users.n_users + users.n_roles > 0) {
         summary_note("%zu %s and %zu %s %s", users.n_users, users.n_users == 1 ? "user" : "users",
                      users.n_roles, users.n_roles == 1 ? "role" : "roles",
                      extras->cli->dry_run ? "would be added" : "added");
     }
     extras_omit(extras, "passwords", users.passwords);
     extras_omit(extras, "administrators, since the first one switches RBAC on", users.admins);
-    extras_omit(extras, "roles that differ in the cluster", users.other_roles);
-    extras_omit(extras, "users that differ in the cluster", users.other_users);
-    extras_omit(extras, "users of roles that were not copied", users.orphans);
-    extras_omit(extras, "users and roles that the cluster refuses", users.refused);
+    extras_refuse(extras, "roles that differ in the cluster", users.other_roles);
+    extras_refuse(extras, "users that differ in the cluster", users.other_users);
+    extras_refuse(extras, "users of roles that were not copied", users.orphans);
+    extras_refuse(extras, "users and roles that the cluster refuses", users.refused);
     json_decref(users.equal_roles);
     json_decref(users.roles_here);
     json_decref(users.users_here);

@@ -67,7 +67,7 @@ enum extras_result extras_put(struct extras *extras, const char *path, const cha
                               .header = header,
                               .write = true};
     int error = 0;
-    if (!extras->cli->dry_run) {
+    if (!extras->cli->dry_run && extras->stage != EXTRAS_TRIAL) {
         error = call_run(client, &call, &answer);
     }
     free(text);
@@ -88,6 +88,15 @@ enum extras_result extras_put(struct extras *extras, const char *path, const cha
 
 /* ---- Reporting skipped items ---- */
 
+static void names_tell(const char *verdict, const char *what, const json_t *names)
+{
+    fprintf(stderr, "tierkv: %s: %s", verdict, what);
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        text_tell(i > 0 ? ", " : ": ", json_string_value(json_array_get(names, i)));
+    }
+    fputc('\n', stderr);
+}
+
 void extras_omit(const struct extras *extras, const char *what, json_t *names)
 {
     char list[NAMES_BYTES_MAX] = "";
@@ -97,16 +106,24 @@ void extras_omit(const struct extras *extras, const char *what, json_t *names)
         used += (size_t)snprintf(list + used, sizeof(list) - used, "%s%s", i > 0 ? ", " : "",
                                  json_string_value(json_array_get(names, i)));
     }
-    if (n > 0 && (used >= sizeof(list) || !extras->is_last)) {
-        fprintf(stderr, "tierkv: note: not copied: %s", what);
-        for (size_t i = 0; i < n; i++) {
-            text_tell(i > 0 ? ", " : ": ", json_string_value(json_array_get(names, i)));
-        }
-        fputc('\n', stderr);
+    const bool is_last = extras->stage == EXTRAS_LAST;
+    if (n > 0 && (extras->stage == EXTRAS_EARLY || (is_last && used >= sizeof(list)))) {
+        names_tell("note: not copied", what, names);
         snprintf(list, sizeof(list), "%zu, listed above", n);
     }
-    if (n > 0 && extras->is_last) {
+    if (n > 0 && is_last) {
         summary_omit("%s (%s)", what, list);
     }
+    json_decref(names);
+}
+
+void extras_refuse(struct extras *extras, const char *what, json_t *names)
+{
+    if (cli_copy_options.skip || json_array_size(names) == 0) {
+        extras_omit(extras, what, names);
+        return;
+    }
+    names_tell("cannot be copied", what, names);
+    extras->has_refused = true;
     json_decref(names);
 }

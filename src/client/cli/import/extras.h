@@ -1,8 +1,8 @@
 /* Imports the *extras*, which is the data other than keys: etcd's users and roles (etcd_users.c),
  * and Consul's catalog (consul_catalog.c).
  *
- * A failure here does not fail the import, because the keys are already copied. The import's final
- * summary says what was skipped, and why. A dry run writes nothing.
+ * An item that cannot be copied fails the import, unless the user has passed --skip. A dry run
+ * writes nothing.
  */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_EXTRAS_H
 #define TIERKV_CLIENT_CLI_IMPORT_EXTRAS_H
@@ -11,22 +11,30 @@
 
 #include <jansson.h>
 
-/* Copies the extras. Call it with `is_last` set after the keys are copied. With --follow, there is
- * also an earlier call with `is_last` false. That call copies the users, so that their passwords
- * can be set before clients switch to the cluster.
+/* An import passes over the extras up to three times. */
+enum extras_stage {
+    EXTRAS_TRIAL, /* Before the first write. Writes nothing, and reports only obstacles */
+    /* When --follow has copied the keys. Copies only the users, so that their passwords can be set
+     * before clients switch to the cluster. Reports omissions to standard error. */
+    EXTRAS_EARLY,
+    EXTRAS_LAST /* At the end. Reports omissions in the summary */
+};
+
+/* Runs one stage. Returns an exit code, and prints its errors.
  *
  * This function is defined in finish.c, so that extras.c does not depend on the files that use its
  * helpers.
  */
-void extras_copy(struct cli *cli, struct source *source, bool is_last);
+int extras_copy(struct cli *cli, struct source *source, enum extras_stage stage);
 
 /* ---- Interface for etcd_users.c and consul_catalog.c ---- */
 
 struct extras {
     struct cli *cli;
     struct source *source;
-    bool is_last; /* If set, skipped items go into the final summary; otherwise to standard error */
-    char why[200]; /* The message of the last failure */
+    enum extras_stage stage;
+    bool has_refused; /* extras_refuse() has found an item, and the import must fail */
+    char why[200];    /* The message of the last failure */
 };
 
 /* Each of these functions copies one kind of extras. If it stops early, it returns false, with the
@@ -55,5 +63,7 @@ enum extras_result extras_put(struct extras *extras, const char *path, const cha
 /* Reports the items in `names`, a JSON array of strings, as not copied: "WHAT (a, b)". Reports
  * nothing if the array is empty. Releases `names`. */
 void extras_omit(const struct extras *extras, const char *what, json_t *names);
+/* Like extras_omit(), but makes the import fail unless the user has passed --skip. */
+void extras_refuse(struct extras *extras, const char *what, json_t *names);
 
 #endif

@@ -21,35 +21,10 @@
 #include "client/cli/import/summary.h"
 #include "client/cli/rows.h"
 
-#include "client/library/call.h"
-
 #include <inttypes.h>
+#include <string.h>
 
 /* ---- Finishing the target and printing the summary ---- */
-
-void copy_finish_rights_tell(const struct copy *copy, bool is_last)
-{
-    json_t *auth = NULL;
-    const char *note = NULL;
-    if (call_write(copy->cli->client, &(struct call){.method = "GET", .target = "/auth"}, &auth) ==
-        0) {
-        const bool checks = json_is_true(json_object_get(auth, "enabled"));
-        note = checks ? "the cluster checks rights" : "the cluster checks no rights";
-        if (!checks && copy->source->has_credentials) {
-            fprintf(stderr,
-                    "tierkv: warning: %s is read with credentials, but the cluster checks no "
-                    "rights. Set the passwords and switch RBAC on before clients move\n",
-                    copy->source->type->name);
-        }
-    } else if (tierkv_client_status(copy->cli->client) == 401 ||
-               tierkv_client_status(copy->cli->client) == 403) {
-        note = "the cluster checks rights";
-    }
-    if (is_last && note != NULL) {
-        summary_note("%s", note);
-    }
-    json_decref(auth);
-}
 
 /* Stores in the cluster the revisions that the copy has reached, and lets the target store finish
  * (its end() callback). Then copies etcd's users or Consul's service catalog, and adds the last
@@ -88,14 +63,13 @@ static int complete_target(struct copy *copy)
     if (!target->keeps_revisions) {
         lock_contenders_tell(&copy->contenders, target->type->name);
     }
-    if (!exports) {
-        extras_copy(copy->cli, copy->source, true);
-        if (cli_copy_options.from_etcd != NULL) {
-            summary_omit("earlier versions");
-        }
-        copy_finish_rights_tell(copy, true);
+    if (cli_copy_options.from_etcd != NULL) {
+        summary_omit("earlier versions");
     }
-    return CLI_OK;
+    if (exports) {
+        return CLI_OK;
+    }
+    return extras_copy(copy->cli, copy->source, EXTRAS_LAST);
 }
 
 static int target_end(struct copy *copy)
@@ -368,10 +342,10 @@ static int change_find(struct copy *copy, uint64_t after, const struct tierkv_ro
     return source_report(source, status == SOURCE_ANEW ? SOURCE_REFUSED : status);
 }
 
-/* Returns CLI_REFUSED if a copied key has changed in the source after revision `asked`, at which
- * the user stopped the import. While an import preserves the source's revisions, the cluster
- * refuses all other writers, and after CLI_REFUSED it keeps doing so. If it accepted other writers,
- * the missing changes could no longer be imported with their original revisions. */
+/* Returns CLI_REFUSED if a copied key has changed in the source after revision `asked`, because the
+ * clients that move would lose that change. A cluster that preserves the source's revisions then
+ * goes on refusing other writers. If it accepted them, the missing changes could no longer be
+ * imported with their original revisions. */
 static int writers_refuse(struct copy *copy, uint64_t asked)
 {
     const struct source *source = copy->source;
@@ -381,7 +355,10 @@ static int writers_refuse(struct copy *copy, uint64_t asked)
         return code;
     }
     code = change_find(copy, asked, &row);
-    if (code != CLI_OK || source->head <= asked || (row == NULL && source->prefix_len > 0)) {
+    /* The source's revision also rises for keys outside the prefix, and in the cluster for changes
+     * that are not keys. */
+    const bool may_be_other = source->prefix_len > 0 || !copy->target->keeps_revisions;
+    if (code != CLI_OK || source->head <= asked || (row == NULL && may_be_other)) {
         return code;
     }
     fprintf(stderr, "tierkv: clients still write to %s", source->type->name);
@@ -465,10 +442,10 @@ static int catch_up_and_verify(struct copy *copy)
     if (code != CLI_OK) {
         return code;
     }
-    if (copy->target->keeps_revisions && !cli_copy_options.source_gone) {
-        return writers_refuse(copy, asked);
+    if (copy->source->type->head_read == NULL || cli_copy_options.source_gone) {
+        return warn_of_later_changes(copy);
     }
-    return warn_of_later_changes(copy);
+    return writers_refuse(copy, copy->target->keeps_revisions ? asked : copy->source->revision);
 }
 
 int copy_finish_follow(struct copy *copy)
@@ -484,28 +461,51 @@ int copy_finish_follow(struct copy *copy)
     return finish_after_checks(copy, code);
 }
 
-void extras_copy(struct cli *cli, struct source *source, bool is_last)
+/* ---- Copying etcd's users, or Consul's catalog ---- */
+
+/* Returns the option that leaves the extras out, or NULL if they must be copied. */
+static const char *extras_excluded_by(const struct source *source)
 {
-    static bool has_users; /* An earlier call has copied the users and roles */
-    struct extras extras = {.cli = cli, .source = source, .is_last = is_last};
-    const bool is_whole =
-        source->prefix_len == 0 && !cli_copy_options.keys_only && !source->is_gone;
-    if (!is_whole) {
-        extras_fail(&extras, "%s",
-                    source->prefix_len > 0       ? "--prefix"
-                    : cli_copy_options.keys_only ? "--keys-only"
-                                                 : "--source-gone");
+    if (source->prefix_len > 0) {
+        return "--prefix";
     }
-    if (cli_copy_options.from_etcd != NULL && (is_whole || is_last)) {
-        const char *what = has_users ? "recent changes of users and roles" : "users and roles";
-        has_users = is_whole && extras_etcd_users_copy(&extras);
-        if (!has_users) {
-            extras_omit(&extras, what, json_pack("[s]", extras.why));
-        }
-    } else if (cli_copy_options.from_consul != NULL && is_last) {
+    if (cli_copy_options.keys_only) {
+        return "--keys-only";
+    }
+    return source->is_gone ? "--source-gone" : NULL;
+}
+
+int extras_copy(struct cli *cli, struct source *source, enum extras_stage stage)
+{
+    struct extras extras = {.cli = cli, .source = source, .stage = stage};
+    const bool is_etcd = cli_copy_options.from_etcd != NULL;
+    const char *what = is_etcd ? "users and roles" : "the catalog";
+    const char *option = extras_excluded_by(source);
+    if (stage == EXTRAS_LAST && !is_etcd) {
         summary_omit("ACL tokens and policies, sessions, prepared queries, intentions");
-        if (!is_whole || !extras_consul_catalog_copy(&extras)) {
-            extras_omit(&extras, "the catalog", json_pack("[s]", extras.why));
-        }
     }
+    if (stage == EXTRAS_LAST && option != NULL) {
+        summary_omit("%s (%s)", what, option);
+    }
+    if (option != NULL || (stage == EXTRAS_EARLY && !is_etcd)) {
+        return CLI_OK;
+    }
+    bool good;
+    if (is_etcd) {
+        good = extras_etcd_users_copy(&extras);
+    } else {
+        good = extras_consul_catalog_copy(&extras);
+    }
+    if (good && !extras.has_refused) {
+        return CLI_OK;
+    }
+    if (!good) {
+        fprintf(stderr, "tierkv: %s cannot be copied: ", what);
+        cli_write_line(stderr, extras.why, strlen(extras.why), SIZE_MAX);
+        fputc('\n', stderr);
+    }
+    fprintf(stderr, "tierkv: %s. Correct this and repeat the command, or add %s\n",
+            stage == EXTRAS_TRIAL || cli->dry_run ? "nothing was written" : "the keys are copied",
+            good ? "--skip to leave these out" : "--keys-only");
+    return CLI_REFUSED;
 }

@@ -22,6 +22,7 @@
 
 #include "base/array.h"
 #include "client/cli/import/copy.h"
+#include "client/cli/import/exposure.h"
 #include "client/cli/import/extras.h"
 #include "client/cli/import/origin.h"
 #include "client/cli/import/revisions.h"
@@ -169,16 +170,30 @@ static int survey_take(struct copy *copy, struct comparison *comparison)
     return code == CLI_OK && !is_empty ? TARGET_ANEW : code;
 }
 
+/* Refuses a copy that would expose protected keys, or leave users or services behind. */
+static int obstacles_check(struct copy *copy)
+{
+    if (copy->source->is_gone) {
+        return CLI_OK;
+    }
+    const int code = exposure_check(copy->target, copy->baselines.other);
+    if (code != CLI_OK || cli_copy_options.to_etcd != NULL) {
+        return code;
+    }
+    return extras_copy(copy->cli, copy->source, EXTRAS_TRIAL);
+}
+
 int copy_begin(struct copy *copy)
 {
     struct target *target = copy->target;
     if (copy->has_begun || import_is_ended()) {
         return CLI_OK;
     }
-    int code = CLI_OK;
-    if (target->type->begin != NULL) {
-        code = target->type->begin(target);
+    int code = obstacles_check(copy);
+    if (code != CLI_OK) {
+        return code;
     }
+    code = target->type->begin(target);
     copy->has_begun = code == CLI_OK;
     if (target->keeps_revisions) {
         /* Also delete the target's keys that the source lacks. That is safe here, because every key
@@ -563,7 +578,7 @@ static int copy_run(struct copy *copy, bool follows)
     if (follows || (revisions_may_be_kept(cli) && !cli->dry_run)) {
         import_end_on_signals();
     }
-    const int code = copy_compare(copy);
+    int code = copy_compare(copy);
     const long foreign = cli->client->foreign_status;
     if (code == CLI_UNAVAILABLE && cli_copy_options.to_etcd == NULL && !copy->target->retry.met &&
         (foreign == 404 || foreign == 405)) {
@@ -585,9 +600,11 @@ static int copy_run(struct copy *copy, bool follows)
         }
         return copy_finish(copy);
     }
-    extras_copy(cli, copy->source, false);
-    if (copy->source->has_credentials) {
-        copy_finish_rights_tell(copy, false);
+    if (cli_copy_options.to_etcd == NULL && !import_is_ended()) {
+        code = extras_copy(cli, copy->source, EXTRAS_EARLY);
+        if (code != CLI_OK) {
+            return code;
+        }
     }
     return follow(copy);
 }

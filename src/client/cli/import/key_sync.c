@@ -126,7 +126,7 @@ static int check_put(struct copy *copy, const struct tierkv_row *there,
 {
     *ret_may = there->holder == 0;
     if (!*ret_may) {
-        return target_leave(copy->target, there, "is the lock of a session, and may end with it");
+        return target_leave(copy->target, there, "is the lock of a session, and ends with it");
     }
     if (here != NULL && transient_kind(here) != NULL &&
         (here->lease != there->lease || here->holder != 0 || here->expires_ms != 0)) {
@@ -196,6 +196,10 @@ int copy_mend_key(struct copy *copy, const struct tierkv_row *there, const struc
     if (!has_it) {
         bool may = true;
         const int code = check_put(copy, there, here, &may);
+        if (code == CLI_OK && there->holder != 0 && here != NULL && copy->deletes) {
+            /* The key was copied before it became a lock. That copy must not outlive the lock. */
+            return key_delete(copy, here);
+        }
         if (code != CLI_OK || !may) {
             return code;
         }

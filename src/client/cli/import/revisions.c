@@ -117,14 +117,16 @@ static const char *obstacle_find(const struct tierkv_client *client)
     return status == 401 || status == 403 ? "the user lacks the right admin" : NULL;
 }
 
-static int revisions_lose(struct revisions *revisions, const struct target *target, const char *why)
+/* Fails an import that may not raise the cluster's revision. `state` says what it has written. */
+static int raising_refuse(const struct target *target, const char *why, const char *state)
 {
-    revisions->are_lost = true;
-    fprintf(stderr,
-            "tierkv: warning: the revision cannot be raised above that of %s: %s. A running "
-            "watcher may then miss changes without an error, so restart all clients\n",
-            target->source->type->name, why);
-    return CLI_OK;
+    fprintf(
+        stderr,
+        "tierkv: the revision cannot be raised above that of %s: %s. A watcher that moves would "
+        "miss changes without an error. %s. Repeat this command as an administrator, or add "
+        "--no-raise and restart all clients\n",
+        target->source->type->name, why, state);
+    return CLI_REFUSED;
 }
 
 /* Writes the name that identifies this import: the source's type and id, then the hash of the
@@ -202,7 +204,7 @@ static int keeping_begin(struct revisions *revisions, struct target *target, boo
             return TARGET_ANEW;
         }
         if (obstacle != NULL) {
-            return revisions_lose(revisions, target, obstacle);
+            return raising_refuse(target, obstacle, "Nothing was written");
         }
         if (!must && strcmp(cli->client->code, "not_empty") == 0) {
             return CLI_OK;
@@ -222,9 +224,8 @@ static int keeping_begin(struct revisions *revisions, struct target *target, boo
 }
 
 /* Checks at the start of the import whether it will be allowed to raise the cluster's revision at
- * its end. If not, the user is warned before moving clients to the cluster. The probe is an empty
- * request to POST /import, which changes nothing. */
-static int raising_begin(struct revisions *revisions, struct target *target)
+ * its end. The probe is an empty request to POST /import, which changes nothing. */
+static int raising_begin(struct target *target)
 {
     const struct cli *cli = target->cli;
     if (cli_copy_options.no_raise) {
@@ -233,7 +234,7 @@ static int raising_begin(struct revisions *revisions, struct target *target)
     (void)step_send(cli->client, &target->retry, json_object(), NULL);
     const char *obstacle = obstacle_find(cli->client);
     if (obstacle != NULL) {
-        return revisions_lose(revisions, target, obstacle);
+        return raising_refuse(target, obstacle, "Nothing was written");
     }
     if (cli->follow && cli_copy_options.from_etcd != NULL && cli_copy_options.revisions == NULL) {
         fputs("tierkv: keys get new revisions, and the cluster stays open. An empty one can keep "
@@ -309,17 +310,16 @@ int revisions_begin(struct revisions *revisions, struct target *target)
         return CLI_REFUSED;
     }
     if (cli->dry_run) {
-        const int code = raising_begin(revisions, target);
-        summary_note(revisions->are_lost || cli_copy_options.no_raise
-                         ? "revisions would not be raised"
-                     : keeps ? "revisions would be kept"
-                             : "keys would get new revisions");
+        const int code = raising_begin(target);
+        summary_note(cli_copy_options.no_raise ? "revisions would not be raised"
+                     : keeps                   ? "revisions would be kept"
+                                               : "keys would get new revisions");
         return code;
     }
     if (keeps) {
         return keeping_begin(revisions, target, must);
     }
-    return raising_begin(revisions, target);
+    return raising_begin(target);
 }
 
 /* ---- Writing keys with their original revisions ---- */
@@ -459,23 +459,21 @@ int revisions_end(struct revisions *revisions, struct target *target)
          * revision would cancel the watches of clients that have already moved. */
         return CLI_OK;
     }
-    if (!revisions->are_lost && !cli_copy_options.no_raise) {
-        const int status = step_send(
-            cli->client, &target->retry,
-            json_pack("{ss sI}", "step", "raise", "revision", (json_int_t)head), &revision);
-        if (status != 0) {
-            const char *obstacle = obstacle_find(cli->client);
-            if (obstacle == NULL) {
-                return cli_report(cli, status);
-            }
-            (void)revisions_lose(revisions, target, obstacle);
-        }
-    }
-    if (revisions->are_lost || cli_copy_options.no_raise) {
+    if (cli_copy_options.no_raise) {
         summary_note("revisions are neither kept nor raised");
-    } else {
-        summary_note("keys have new revisions, and the cluster is at %" PRIu64, revision);
+        return CLI_OK;
     }
+    const int status =
+        step_send(cli->client, &target->retry,
+                  json_pack("{ss sI}", "step", "raise", "revision", (json_int_t)head), &revision);
+    if (status != 0) {
+        const char *obstacle = obstacle_find(cli->client);
+        if (obstacle != NULL) {
+            return raising_refuse(target, obstacle, "The keys are copied");
+        }
+        return cli_report(cli, status);
+    }
+    summary_note("keys have new revisions, and the cluster is at %" PRIu64, revision);
     return CLI_OK;
 }
 

@@ -5,8 +5,8 @@
  *   the cluster is *closed*: it refuses other writers and watchers.
  * - *Raised*: the keys get new revisions. At the end, the cluster's revision is raised above the
  *   source's.
- * - *Lost*: neither happens, because the cluster is too old, or the user is not an administrator or
- *   has passed --no-raise.
+ * - *Lost*: neither happens, because the user has passed --no-raise. The other two need the right
+ *   admin.
  *
  * Unless noted otherwise, functions return an exit code, and print their errors.
  */
@@ -19,7 +19,7 @@
 
 /* The state of one import's handling of revisions. Initialize it to zeros. */
 struct revisions {
-    bool are_lost, has_ended;
+    bool has_ended;
     /* An earlier import of this source is unfinished (`was_running`), or was aborted with no write
      * since then (`was_aborted`). */
     bool was_running, was_aborted;
@@ -72,7 +72,7 @@ void revisions_close(struct revisions *revisions, struct target *target);
 int revisions_ask(struct target *target, const char *path, json_t **ret_answer);
 /* Stores a record under `name` in the cluster, which says that an import or export has caught up
  * with its source. That happened at the cluster's `revision` and at `other_revision` of etcd or
- * Consul. If the cluster's release is too old or the user lacks the right, returns CLI_OK with the
+ * Consul. If the user lacks the right, returns CLI_OK with the
  * reason in *ret_obstacle, which is NULL otherwise. */
 int revisions_note(struct target *target, const char *name, uint64_t revision,
                    uint64_t other_revision, const char **ret_obstacle);

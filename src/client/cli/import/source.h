@@ -51,8 +51,9 @@ struct source {
     /* The source is unreachable, and the user has passed --source-gone. No more requests are sent,
      * and later changes may be missing. */
     bool is_gone;
-    bool has_credentials; /* The source is etcd or Consul, and is read with a user or a token */
-    char error[1024];     /* The message of the last failure */
+    /* The source is etcd or Consul, and is read with a user, a token or a client certificate. */
+    bool has_credentials;
+    char error[1024]; /* The message of the last failure */
 };
 
 /* Each of these functions creates a source from the command line's options. They return an exit

@@ -35,7 +35,7 @@ struct target_type {
      * whose own keys have no TTL. */
     bool copies_expiry;
     /* Called once before the first write, even in a dry run. The source's `id` and `revision` are
-     * known by then. May be NULL. */
+     * known by then. */
     int (*begin)(struct target *target);
     /* Does one step of background work during --follow, when no change is waiting. Sets *ret_more
      * if more work may remain. May be NULL. */
