@@ -212,7 +212,7 @@ TEST_WITH(no_watcher_that_returns_is_silent, set_up, tear_down)
     /* The history of other keys stays. */
     put(etcd.address, "foreign", 0);
     EXPORT(0, "run etcdctl compact", NULL);
-    EXPORT(0, "run etcdctl compact", "--prefix", "a", "--delete", NULL);
+    EXPORT(0, "run etcdctl compact", "--prefix", "a", "--force", "--delete", NULL);
     expect(AT(etcd.address), "POST /v3/kv/range {'key':'AA==','revision':2}", 200, "");
     drop(etcd.address, "foreign");
 
