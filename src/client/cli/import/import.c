@@ -28,6 +28,7 @@
 #include "client/cli/import/revisions.h"
 #include "client/cli/import/summary.h"
 #include "client/cli/options.h"
+#include "client/cli/prefix.h"
 #include "client/cli/rows.h"
 #include "client/library/call.h"
 
@@ -563,6 +564,9 @@ static int options_check(const struct cli *cli)
     }
     if (cli_copy_options.source_gone && cli->dry_run) {
         return cli_usage_error("--source-gone has no dry run", "");
+    }
+    if (cli->delete &&cli_copy_options.only != NULL) {
+        return prefix_check(cli, cli_copy_options.only);
     }
     return CLI_OK;
 }
