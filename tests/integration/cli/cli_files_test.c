@@ -368,7 +368,7 @@ TEST(fields_that_stay_move_into_no_other_document)
 
 TEST(a_file_takes_no_option_of_a_move)
 {
-    expect("echo A=1 >move.env; for o in source-gone no-raise no-ephemeral keys-only "
+    expect("echo A=1 >move.env; for o in source-gone no-raise allow-open keys-only "
            "replace-transient; do "
            "t import move.env --into move --$o && exit 9; test $? = 2; done; test -z \"$(t list "
            "move/)\"",
