@@ -215,8 +215,7 @@ static const char rollback_details[] =
     "\n"
     "A key keeps its lease or lock. It loses a TTL that it did not have, and a permanent key "
     "stays\n"
-    "permanent. A key that has ended comes back only by name, as a permanent one. --prefix "
-    "changes\n"
+    "permanent. A key that has ended comes back only by name, and with --force. --prefix changes\n"
     "no key that has or had a lease or a lock, and deletes none with a TTL. It names the keys "
     "that\n"
     "it leaves out.\n" PREFIX_DETAILS;
@@ -224,9 +223,8 @@ static const char rollback_details[] =
 static const char import_details[] =
     "FILE is .env, .properties, JSON or YAML; - reads standard input. Nested names are joined by "
     "/.\n"
-    "In a directory each file is one value; dot files and links are skipped. What differs is "
-    "written\n"
-    "in one transaction. Other keys stay, unless you add --delete.\n"
+    "In a directory each file is one value; dot files and links need --include-hidden or --skip.\n"
+    "What differs is written in one transaction. Other keys stay, unless you add --delete.\n"
     "\n"
     "  tierkv import config/ --into shop/ --delete --dry-run\n"
     "\n"
@@ -234,8 +232,8 @@ static const char import_details[] =
     "Revisions are not restored: for that see tierkv backup. For a file of tierkv export, --into\n"
     "replaces its prefix. Without options all its keys are written, in steps.\n"
     "\n"
-    "Keys with a lease or a lock, in the file or in the cluster, are left out and named. A key\n"
-    "with a TTL is not deleted, and loses a TTL that the file lacks. A permanent key stays so.\n"
+    "A dump's keys with a lease or a lock are left out and named. Replacing a key with a lease, a\n"
+    "lock or a TTL needs --include-transient, or --skip to leave it. None of them is deleted.\n"
     "\n"
     "Keys of a running etcd or Consul are copied as they are at one moment. With --follow each\n"
     "later change is copied, too. You can interrupt the import and repeat it at any time: it\n"
@@ -284,7 +282,7 @@ static const char diff_details[] =
     "--revision. Lines with - belong to the first, lines with + to the second. You need the right\n"
     "read on the whole of both. The exit code is 2 if one of them has no keys.\n"
     "\n"
-    "  tierkv diff staging/shop/ prod/shop/ --context 3\n";
+    "  tierkv diff staging/shop/ prod/shop/\n";
 
 static const char backup_details[] =
     "The file has all keys at one revision: all writes that were acknowledged before the\n"
