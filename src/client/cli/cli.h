@@ -95,7 +95,7 @@ extern struct cli_lock_options {
 } cli_lock_options;
 extern struct cli_backup_options {
     uint64_t keep;
-    bool check, history, skip_damaged;
+    bool check, history, no_history, skip_damaged;
 } cli_backup_options;
 extern struct cli_node_options { /* Options of tiers, top and defragment */
     const char *node;
