@@ -189,7 +189,7 @@ TEST_WITH(a_replaced_leader_answers_before_its_copy_has_ended, NULL, teardown)
     WAIT_UNTIL(TIERKV("health") >= 0 &&
                strstr(last.output, "history of n0: from revision 1") != NULL);
     WAIT_UNTIL(TIERKV("health", "--json") >= 0 && strstr(last.output, "\"copying\":true") != NULL);
-    WAIT_UNTIL(TIERKV("members", "replace", "n2", "-t", "2s") == 0 &&
+    WAIT_UNTIL(TIERKV("members", "replace", "n2", "-t", "2s") == 1 &&
                strstr(last.errors, "n2 is a member, but still copies the history") != NULL);
 
     cluster_node_kill(cluster, 0);

@@ -330,9 +330,8 @@ static void request_run(void *context)
 }
 
 /* Waits until the new node has copied the history, because replacing the next member might
- * otherwise remove the last copy. A timeout only prints a warning: this replacement has already
- * succeeded. */
-static void history_watch(struct replacement *job)
+ * otherwise remove the last copy. Returns an exit code. */
+static int history_watch(struct replacement *job)
 {
     uint64_t copied_bytes = 0;
     job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
@@ -340,7 +339,7 @@ static void history_watch(struct replacement *job)
         const json_t *history = json_object_get(job->seen.status, "history");
         copies = job->seen.error == 0 ? json_is_true(json_object_get(history, "copying")) : copies;
         if (!copies) {
-            return;
+            return CLI_OK;
         }
         if (row_number(history, "copied_bytes") > copied_bytes) {
             copied_bytes = row_number(history, "copied_bytes");
@@ -351,7 +350,7 @@ static void history_watch(struct replacement *job)
                     "tierkv: %s is a member, but still copies the history. Replace no other member "
                     "until tierkv health no longer says so\n",
                     job->node.name);
-            return;
+            return CLI_NO;
         }
         progress_show(0, 0, "replace: copying the history, %" PRIu64 " MiB", copied_bytes >> 20);
         poll(NULL, 0, LOOK_EVERY_MS);
@@ -394,7 +393,10 @@ static int change_watch(struct replacement *job)
         }
         node_watch(job);
     }
-    history_watch(job);
+    const int code = history_watch(job);
+    if (code != CLI_OK) {
+        return code;
+    }
     if (job->cli->json) {
         printf("{\"id\":\"%s\",\"replaced\":\"%s\"}\n", job->node.name, job->old);
     }
