@@ -75,3 +75,14 @@ TEST(keys_that_a_proxy_might_clean_keep_their_names)
            "  t list $key --keys | grep -Fx $key; t del $key; t erase $key\n"
            "done");
 }
+
+TEST(imports_and_exports_do_not_delete_by_half_a_name)
+{
+    expect("t put web/a 1; t export web >half.json; t export web/ >whole.json; t put webmail/a 1\n"
+           "refused import half.json --delete | grep 'tierkv export web/'\n"
+           "refused import --from-etcd http://$TIERKV_ENDPOINTS --prefix web --delete\n"
+           "refused import --from-consul http://$TIERKV_ENDPOINTS --prefix web --delete\n"
+           "refused export web --to-etcd http://$TIERKV_ENDPOINTS --delete\n"
+           "t import half.json; t import whole.json --delete; t get webmail/a\n"
+           "t import half.json --delete --force; test -z \"$(t list webmail/)\"");
+}
