@@ -6,6 +6,7 @@
 #include "client/cli/files/export.h"
 #include "client/cli/import/import.h"
 #include "client/cli/options.h"
+#include "client/cli/own_rights.h"
 #include "client/cli/rows.h"
 
 #include "base/progress.h"
@@ -180,14 +181,41 @@ int cli_run_list(struct cli *cli, char **arguments, int n)
     return list_print(cli, arguments, n, false);
 }
 
+static bool is_for_files(const struct cli *cli)
+{
+    return cli->format != NULL || cli->to != NULL;
+}
+
+/* Checks the user's rights again at the end, because they filter each page at its own moment. */
+static int whole_export(struct cli *cli, char *prefix)
+{
+    int code = own_rights_read_check(cli, prefix);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (is_for_files(cli)) {
+        code = damage_advise(cli, export_files(cli, prefix));
+    } else {
+        cli->json = true;
+        code = list_print(cli, &prefix, 1, true);
+    }
+    if (code != CLI_OK) {
+        return code;
+    }
+    return own_rights_read_check(cli, prefix);
+}
+
 int cli_run_export(struct cli *cli, char **arguments, int n)
 {
     if (cli_copy_options.to_etcd != NULL) {
         return import_export_copy(cli, arguments, n);
     }
-    if (cli->format != NULL || cli->to != NULL) {
-        return damage_advise(cli, export_files(cli, n > 0 ? arguments[0] : ""));
+    const char *argument = n > 0 ? arguments[0] : "";
+    char *prefix = is_for_files(cli) ? cli_folder(argument) : strdup(argument);
+    if (prefix == NULL) {
+        return cli_no_memory();
     }
-    cli->json = true;
-    return list_print(cli, arguments, n, true);
+    const int code = whole_export(cli, prefix);
+    free(prefix);
+    return code;
 }

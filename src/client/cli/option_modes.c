@@ -61,7 +61,6 @@ static const struct exclusion {
      "into format in-steps allow-empty keep-ttl include-transient need-write context show-secrets "
      "rollout hosts wait"},
     {"export", "to-etcd", "format to revision level stale"},
-    {"render exec", "require-keys", "no-overlay-guard"},
 };
 
 /* Only `actions` of the verb use `options`. */

@@ -102,9 +102,10 @@ bool own_rights_may_list(struct cli *cli, const void *prefix, size_t prefix_len)
     return false;
 }
 
-bool own_rights_cover(struct cli *cli, const void *prefix, size_t prefix_len)
+/* Whether one grant gives both `read` and the right `other` on the whole prefix. */
+static bool is_covered(const json_t *self, const char *other, const void *prefix, size_t prefix_len)
 {
-    const json_t *self = self_read(cli, true), *grants = json_object_get(self, "grants");
+    const json_t *grants = json_object_get(self, "grants");
     if (json_is_false(json_object_get(self, "checked")) ||
         has_word(json_object_get(self, "allow"), "admin")) {
         return true;
@@ -112,10 +113,54 @@ bool own_rights_cover(struct cli *cli, const void *prefix, size_t prefix_len)
     for (size_t i = 0; i < json_array_size(grants); i++) {
         const json_t *grant = json_array_get(grants, i), *allowed = json_object_get(grant, "allow");
         const enum place folder = place_of(grant, "prefix", prefix, prefix_len);
-        if (has_word(allowed, "read") && has_word(allowed, "write") &&
+        if (has_word(allowed, "read") && has_word(allowed, other) &&
             (folder == PLACE_ABOVE || folder == PLACE_EQUAL)) {
             return true;
         }
     }
     return false;
+}
+
+bool own_rights_cover(struct cli *cli, const void *prefix, size_t prefix_len)
+{
+    return is_covered(self_read(cli, true), "write", prefix, prefix_len);
+}
+
+int own_rights_demand_read(struct cli *cli, const json_t *self, const char *prefix)
+{
+    if (is_covered(self, "read", prefix, strlen(prefix))) {
+        return 0;
+    }
+    /* This request needs exactly that right, and reads no value. */
+    char *target = endpoint_key_target("/tiers/usage?prefix=", prefix, strlen(prefix), "");
+    if (target == NULL) {
+        return TIERKV_NO_MEMORY;
+    }
+    json_t *usage = NULL;
+    const struct call call = {.method = "GET", .target = target, .anywhere = true};
+    const int status = call_write(cli->client, &call, &usage);
+    free(target);
+    json_decref(usage);
+    return status;
+}
+
+void own_rights_read_advise(const struct cli *cli, const char *prefix)
+{
+    if (strcmp(tierkv_client_error_code(cli->client), "forbidden") == 0) {
+        fprintf(stderr,
+                "tierkv: without the right read on all keys below \"%s\", keys could be missing. "
+                "Name a narrower prefix, or ask for: tierkv role grant ROLE read --prefix '%s'\n",
+                prefix, prefix);
+    }
+}
+
+int own_rights_read_check(struct cli *cli, const char *prefix)
+{
+    const int status = own_rights_demand_read(cli, NULL, prefix);
+    if (status == 0) {
+        return CLI_OK;
+    }
+    const int code = cli_report(cli, status);
+    own_rights_read_advise(cli, prefix);
+    return code;
 }

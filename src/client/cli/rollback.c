@@ -3,7 +3,6 @@
  * lease or a lock meanwhile is not overwritten unseen. */
 #include "client/cli/change_set.h"
 #include "client/cli/dry_run.h"
-#include "client/cli/intent.h"
 #include "client/cli/options.h"
 #include "client/cli/prefix.h"
 #include "client/cli/revision_diff.h"
@@ -77,7 +76,6 @@ static int prefix_rollback(struct cli *cli, const char *prefix, uint64_t revisio
     if (code != CLI_OK) {
         goto done;
     }
-    intent_mark(cli, &change_set);
     code = rivals_overrule(&rivals, &change_set);
 done:
     rivals_free(&rivals);

@@ -115,9 +115,9 @@ TEST(sync_switches_only_if_the_result_differs)
     expect("mine/file", "kept\n");
     put("s/../../out", "x");
     run(1, "cannot be a file", TIERKV "sync s s");
-    run(1, "--allow-empty", TIERKV "del --prefix s/; " TIERKV "sync s s");
+    run(1, "--optional 's/'", TIERKV "del --prefix s/; " TIERKV "sync s s");
     expect("s/db/host", "one");
-    run(0, "", TIERKV "sync s s --allow-empty; test ! -e s/db");
+    run(0, "", TIERKV "sync s s --optional s; test ! -e s/db");
 }
 
 TEST(sync_and_the_cache_remove_only_their_own_files)
@@ -145,18 +145,6 @@ TEST(sync_and_the_cache_remove_only_their_own_files)
     run(0, "is no cache",
         "echo '{\"cluster_id\":\"1\",\"mine\":1}' >ids; " TIERKV
         "exec o --cache ids -- grep mine ids");
-}
-
-TEST(a_file_that_everybody_may_read_is_named)
-{
-    put("w/a", "1");
-    run(0, "w.env keeps the mode 0644",
-        "install -m 644 /dev/null w.env; " TIERKV "render w --to w.env");
-    run(0, "w keeps the mode 0644", TIERKV "sync w w --mode 644; " TIERKV "sync w w");
-    run(0, "",
-        TIERKV "render w --to w.env --mode 644 2>said; chmod 640 w.env w/a\n" TIERKV
-               "render w --to w.env 2>>said; " TIERKV "sync w w 2>>said");
-    expect("said", "");
 }
 
 static void round_put(unsigned round)
@@ -252,7 +240,7 @@ TEST(a_follower_outlasts_bad_states_and_hooks)
     WAIT_UNTIL(has("log", "no key below"));
     expect("f", "good");
     put("f/a", "good again");
-    WAIT_UNTIL(has("loaded", "good again"));
+    WAIT_UNTIL(has("loaded", "good again") && has(".tierkv-stamp.f~", "done"));
     stop(pid, SIGTERM, 0);
     run(6, "--check was killed",
         TIERKV "render f --to f --format env --command-timeout 50ms --check 'sleep 600; :'");
@@ -270,7 +258,7 @@ TEST(exec_sets_variables_and_refuses_unfit_ones)
     run(127, "No such file", TIERKV "exec base --follow -- ./absent");
     run(2, "-- COMMAND", TIERKV "exec base true");
     run(1, "no key below \"typo/\"", TIERKV "exec typo base --follow -- true");
-    run(0, "overrides nothing", TIERKV "exec base typo --follow -- true");
+    run(0, "", TIERKV "exec base typo --optional typo --follow -- true");
     run(1, "collide", TIERKV "put top/db.host x; " TIERKV "exec top -- true");
     run(1, "NUL", "printf 'a\\0b' | " TIERKV "put nul/a; " TIERKV "exec nul -- true");
     put("shell/bash.env", "$(touch marker)");
@@ -323,8 +311,9 @@ TEST(no_helper_file_reads_as_configuration)
                "r --check 'sh -e check'; rmdir scratch; test -f etc/far; cd etc/rules\n"
                "test -f sub/near; test $(grep -vc '^#' .tierkv-*) = 0\n"
                "cat y.yml; stat -c %a y.yml .tierkv-*");
-    run(0, "", TIERKV "render y --to y1.yml --candidate-beside --check 'test -f .*new.y1.yml'");
-    run(0, "lies beside", "TMPDIR=absent " TIERKV "render y --to y2.yml --check true");
+    run(0, "", TIERKV "render y --to y1.yml --candidate-beside --check 'cat .*new.y1.yml'");
+    run(0, "lies beside",
+        "TMPDIR=absent " TIERKV "render y --to y2.yml --check 'cat $TIERKV_CANDIDATE'");
 }
 
 TEST(only_a_check_that_cannot_see_the_candidate_runs_again)
@@ -352,7 +341,6 @@ TEST(a_check_that_the_mirror_may_mislead_gets_a_warning)
     run(0, "has written report into",
         TIERKV
         "render told --to told2.yml --check 'cp $TIERKV_CANDIDATE ${TIERKV_CANDIDATE%/*}/report'");
-    run(0, "has passed without opening", TIERKV "render told --to told3.yml --check true");
     run(0, "",
         TIERKV
         "render told --to told4.yml --check 'grep -q a: $TIERKV_CANDIDATE' 2>said; test ! -s said");
@@ -368,34 +356,6 @@ TEST(the_files_of_an_older_release_are_taken_over)
         "flock .tierkv-stamp.y.yml " TIERKV "render y --to y.yml");
     run(0, "", TIERKV "render y --to old/y.yml --reload 'find old -name \\*.yml >found'");
     expect("found", "old/y.yml\n");
-}
-
-TEST(a_vanished_overlay_keeps_the_old_state)
-{
-    put("vb/a", "default");
-    put("vo/a", "own");
-    put("vo/b", "own");
-    run(0, "own", TIERKV "exec vb vo --cache v.cache -- printenv A");
-    const pid_t pid = start("render vb vo --to v.env");
-    WAIT_UNTIL(has("v.env", "A=own"));
-    run(0, "", TIERKV "del --prefix vo/");
-    WAIT_UNTIL(has("log", "the old state stays") || has("v.env", "default"));
-    stop(pid, SIGTERM, 0);
-    run(0, "which had 2", TIERKV "render vb vo --to v.env");
-    run(0, "from the cache", TIERKV "render vb vo --to v.env --cache v.cache");
-    run(1, "--require-keys", TIERKV "render vb vo --to v3.env --cache v.cache --require-keys");
-    assert_true(has("v.env", "A=own"));
-    run(0, "own", TIERKV "exec vb vo --cache v.cache -- printenv A");
-    run(0, "A=own", TIERKV "render vb vo --cache v.cache --to v2.env; cat v2.env");
-    run(0, "A=default", TIERKV "render vb other --to v2.env; cat v2.env");
-    run(0, "A=default", TIERKV "render vb vo --to v.env --allow-empty; cat v.env");
-    run(1, "--require-keys", TIERKV "render vb vo --to v.env --require-keys");
-    run(0, "A=default",
-        WITH_T "t put vo/a 1; t put vo/b 1; t render vb vo --to v.env\n"
-               "t del vo/a; t del vo/b; t render vb vo --to v.env; cat v.env");
-    run(0, "which had 3",
-        WITH_T "for k in a b1 b2; do t put vo/$k 1; done; t render vb vo --to v.env\n"
-               "t del -f --prefix vo/b; t del vo/a; t render vb vo --to v.env");
 }
 
 TEST(another_spelling_wins_in_spring_and_is_refused_elsewhere)
@@ -500,7 +460,8 @@ TEST(passing_trouble_of_check_or_cache_holds_nothing_up)
     put("p/a", "1");
     run(0, "A=1", TIERKV "render p --to p.env --cache none/cache; cat p.env");
     put("p/a", "2");
-    const pid_t pid = start("render p --to p.env --check 'test -e tried || ! touch tried'");
+    const pid_t pid =
+        start("render p --to p.env --check 'test -e tried <$TIERKV_CANDIDATE || ! touch tried'");
     WAIT_UNTIL(has("p.env", "A=2"));
     stop(pid, SIGTERM, 0);
 }

@@ -179,7 +179,7 @@ TEST(commands_inherit_only_the_descriptors_of_the_caller)
                                   "exit 0\n");
     run(0, "", "t put app/d/a 1; sh list 7>expected");
     static const char *const scripts[] = {
-        "t render app/d --to d1.env --check 'sh list'",
+        "t render app/d --to d1.env --check 'sh list <$TIERKV_CANDIDATE'",
         "t render app/d --to d2.env --reload 'sh list'",
         "t exec app/d -- sh list",
         "t exec app/d --follow -- sh list",

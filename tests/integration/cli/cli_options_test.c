@@ -90,7 +90,6 @@ TEST(an_option_is_refused_in_a_mode_that_ignores_it)
     error_expect("import --abort --delete", "import --abort takes no --delete");
     error_expect("import --from-etcd=url --into=a", "import --from-etcd takes no --into");
     error_expect("export --to-etcd=url --stale", "export --to-etcd takes no --stale");
-    error_expect("render a b --require-keys --no-overlay-guard", "takes no --no-overlay-guard");
 }
 
 TEST(an_option_is_refused_by_an_action_that_ignores_it)

@@ -13,14 +13,14 @@
 #include <string.h>
 #include <unistd.h>
 
-/* `hosts VALUE` runs each kind of host once, and demands that all deliver this value. `begin` gives
- * the overlay two keys in one revision, and sets $before. */
+/* `hosts VALUE` runs each kind of host once, with an optional overlay, and demands that all deliver
+ * this value. `begin` gives the overlay two keys in one revision, and sets $before. */
 #define PRELUDE                                                                                    \
     "t() { \"$0\" -t 60s \"$@\"; }\n"                                                              \
-    "hosts() {\n"                                                                                  \
-    "  t render web/base web/own --to plain.env; grep -x A=$1 plain.env\n"                         \
-    "  t render web/base web/own --to cached.env --cache render.cache; grep -x A=$1 cached.env\n"  \
-    "  test $(t exec web/base web/own --cache exec.cache -- printenv A) = $1; }\n"                 \
+    "hosts() { both='web/base web/own --optional web/own/'\n"                                      \
+    "  t render $both --to plain.env; grep -x A=$1 plain.env\n"                                    \
+    "  t render $both --to cached.env --cache render.cache; grep -x A=$1 cached.env\n"             \
+    "  test $(t exec $both --cache exec.cache -- printenv A) = $1; }\n"                            \
     "begin() {\n"                                                                                  \
     "  before=$(t put web/base/a base | cut -d' ' -f2)\n"                                          \
     "  printf 'a: own\\nb: own\\n' >own.yaml; t import own.yaml --into web/own/; hosts own; }\n"   \
@@ -55,11 +55,11 @@ static void node_start(const char *flag)
     setenv("TIERKV_ENDPOINTS", cluster_endpoints(cluster), 1);
 }
 
-static pid_t follower_start(void)
+static pid_t follower_start(const char *option)
 {
     return process_start((const char *[]){TIERKV_PATH, "render", "web/base", "web/own", "--to",
                                           "live.env", "--follow", "--settle=0", "--rollout",
-                                          "--cache=live.cache", "--instance=live", NULL},
+                                          "--cache=live.cache", "--instance=live", option, NULL},
                          "log");
 }
 
@@ -82,89 +82,52 @@ static int tear_down(void **state)
     return 0;
 }
 
-TEST_WITH(a_lease_or_a_ttl_ends_an_overlay_even_without_a_history, set_up, tear_down)
+TEST_WITH(an_optional_overlay_leaves_however_its_keys_go, set_up, tear_down)
 {
-    node_start("--history-bytes=0");
-    run("", "t put web/base/a base; t lease grant 1h >lease; leased $(cat lease); hosts own");
-    const pid_t pid = follower_start();
+    static const char *const ends[] = {
+        "t del --prefix web/own/", "t import empty.env --into web/own/ --delete --allow-empty",
+        "lease=$(t lease grant 1h); leased $lease; t lease end $lease",
+        "t rollback --prefix web/own/ $(cat before)"};
+    node_start(NULL);
+    run("", "t put web/base/a base; hosts base");
+    const pid_t pid = follower_start("--optional=web/own");
+    for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+        run("", "begin; echo $before >before");
+        WAIT_UNTIL(has("live.env", "A=own"));
+        run("", ends[i]);
+        WAIT_UNTIL(has("live.env", "A=base"));
+        run("", "hosts base");
+    }
+    follower_stop(pid);
+    cluster_kill(cluster);
+    run("base\n", "t -t 100ms exec web/base web/own --optional web/own --cache exec.cache -- "
+                  "printenv A | grep -x base");
+}
+
+TEST_WITH(any_other_empty_prefix_is_refused_or_counts_as_an_outage, set_up, tear_down)
+{
+    node_start(NULL);
+    run("add --optional 'web/onw/'",
+        "begin; t render web/base web/onw --to new.env || test $? = 1; test ! -e new.env");
+    run("must repeat one of", "t exec web/base --optional web/own -- true || test $? = 2");
+    const pid_t pid = follower_start(NULL);
     WAIT_UNTIL(has("live.env", "A=own"));
-    run("", "t lease end $(cat lease); hosts base; hosts base");
-    WAIT_UNTIL(has("live.env", "A=base"));
+    run("live: a prefix has no keys",
+        "until t put web/base/c 1 --wait; do :; done\n"
+        "t import empty.env --into web/own/ --delete --allow-empty --wait || test $? = 1");
     follower_stop(pid);
-    run("", "for k in a b; do t put web/own/$k own --ttl 1h; done; hosts own\n"
-            "for k in a b; do t put web/own/$k own --ttl 100ms; done\n"
-            "while t list web/own/ | grep own; do :; done; hosts base");
-    run("The history does not show why", "begin; t del --prefix web/own/; hosts own");
-}
-
-TEST_WITH(a_host_that_was_away_learns_of_a_lease_from_the_history, set_up, tear_down)
-{
-    node_start(NULL);
-    run("", "begin; lease=$(t lease grant 1h); leased $lease; t lease end $lease; hosts base");
-    run("", "begin; lease=$(t lease grant 1h); leased $lease; t put web/own/c own; hosts own\n"
-            "t del web/own/c; t lease end $lease; hosts base");
-    run("", "begin; leased $(t lease grant 1h); hosts own; t del --prefix web/own/; hosts base");
-    run("Several were deleted at once",
-        "begin; leased $(t lease grant 1h); t put web/own/c own; hosts own\n"
-        "t del --prefix web/own/; hosts own");
-}
-
-TEST_WITH(a_rollback_and_an_import_end_an_overlay_each_time, set_up, tear_down)
-{
-    node_start(NULL);
-    run("", "for i in 1 2; do begin; t rollback --prefix web/ $before; hosts base; done");
-    run("bad commit [intended]", "begin; t rollback --prefix web/ $before --note 'bad commit'\n"
-                                 "hosts base; t history --prefix web/own/ --json");
-    run("", "begin; t rollback --prefix web/ $before --note $(printf %0200d 0); hosts base");
-    run("", "begin; t import empty.env --into web/own/ --delete --allow-empty; hosts base");
-    run("", "begin; t rollback --prefix web/ $before; t rollback --prefix web/ $((before + 1))\n"
-            "hosts own");
-}
-
-TEST_WITH(an_import_of_the_parent_ends_an_overlay, set_up, tear_down)
-{
-    node_start(NULL);
-    run("", "t put web/base/a base; t export web/ >dump.json; echo 'base: {a: base}' >all.yaml\n"
-            "mkdir -p tree/base; printf base >tree/base/a\n"
-            "for source in 'all.yaml --into web/' 'tree --into web/' dump.json; do\n"
-            "  begin; t import $source --delete; hosts base; done");
-    run("", "begin; for k in own/c own/d one/x two/x; do t put web/$k 1; done\n"
-            "echo 'own: {a: own}' >>all.yaml\n"
-            "t import all.yaml --into web/ --delete --allow-empty --note tidy\n"
-            "t history --prefix web/one/ --json | grep '\"tidy\"'");
-}
-
-TEST_WITH(a_rollout_of_the_parent_ends_an_overlay, set_up, tear_down)
-{
-    node_start(NULL);
-    run("", "begin; echo 'base: {a: base, b: new}' >all.yaml");
-    const pid_t pid =
-        process_start((const char *[]){TIERKV_PATH, "render", "web", "--to=all.env", "--follow",
-                                       "--rollout", "--instance=all", NULL},
-                      "log");
-    run("", "until t import all.yaml --into web/ --delete --hosts all; do :; done\n"
-            "t rollout promote web/ --force; hosts base");
-    follower_stop(pid);
-}
-
-TEST_WITH(an_unmarked_loss_stays_away_until_it_is_confirmed, set_up, tear_down)
-{
-    node_start(NULL);
-    run("which had 2", "begin; t rollback --prefix web/ $before; begin\n"
-                       "t del --prefix web/own/; hosts own; hosts own");
-    run("", "t put web/own/x 1; t del web/own/x; hosts base");
-    run("", "begin; t del --prefix web/own/ --note '[intended]'; hosts base");
-    run("A=base", "begin; t del --prefix web/own/\n"
-                  "t render web/base web/own --to plain.env --no-overlay-guard; cat plain.env");
-    run("exit 1", "begin; t del --prefix web/base/\n"
-                  "t render web/base web/own --to plain.env --no-overlay-guard || echo exit $?");
+    assert_true(has("live.env", "A=own"));
+    run("exit 1", "t render web/base web/own --to live.env || echo exit $?");
+    run("from the cache", "t exec web/base web/own --cache live.cache -- printenv A | grep -x own");
+    run("exit 1", "t del --prefix web/base/\n"
+                  "t render web/base web/own --optional web/own --to new.env || echo exit $?");
 }
 
 TEST_WITH(a_rollout_begins_and_ends_an_overlay, set_up, tear_down)
 {
     node_start(NULL);
     run("", "t put web/base/a base; printf 'a: own\\nb: own\\n' >own.yaml");
-    const pid_t pid = follower_start();
+    const pid_t pid = follower_start("--optional=web/own");
     run("", "until t import own.yaml --into web/own/ --hosts live; do :; done");
     WAIT_UNTIL(has("live.env", "A=own"));
     run("", "t rollout abort web/own/");

@@ -129,7 +129,7 @@ TEST(a_stale_state_never_leads_back)
 TEST(a_prefix_that_the_node_lacks_is_an_outage)
 {
     expect("pod render web/late --to late.env --allow-stale", 3, "stale revision has no key below");
-    assert_null(strstr(last.output, "--allow-empty"));
+    assert_null(strstr(last.output, "--optional"));
 }
 
 TEST(a_follower_goes_on_when_the_quorum_returns)

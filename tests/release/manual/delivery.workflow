@@ -92,7 +92,7 @@ output SECRET=pa$word
 output http_port=80
 
 # Only the first prefix needs keys.
-$ publish base/ '{port: 80, db: {host: a, pool: 5}, zones: [x, z], version: "1.10"}' && tierkv render base/ none/ --to app.yaml && cat app.yaml && variables base/ none/
+$ publish base/ '{port: 80, db: {host: a, pool: 5}, zones: [x, z], version: "1.10"}' && tierkv render base/ none/ --optional none/ --to app.yaml && cat app.yaml && variables base/ none/ --optional none/
 exit 0
 output 5 keys, revision N
 output revision N
@@ -108,7 +108,7 @@ output PORT=80
 output VERSION=1.10
 output ZONES=["x","z"]
 $ tierkv render none/ base/ --to first.yaml; echo $?; tierkv exec none/ base/ -- true; echo $?; tierkv sync none/ tree; echo $?; \
-    tierkv render none/ base/ --to first.yaml --allow-empty && cmp app.yaml first.yaml
+    tierkv render none/ base/ --to first.yaml --optional none/ && cmp app.yaml first.yaml
 exit 0
 output 1
 output 1

@@ -13,9 +13,10 @@ $ "$client" -t 1s -e $nobody render web/ own/ --to cached.yaml --cache host/web.
 exit 0
 output port: 80
 
-# The stamp and the cache each tell that the overlay had several keys. Without them, the host takes the defaults.
+# The stored file and the stored cache outlast the loss of an overlay. With --optional, the host takes the defaults.
 $ rm -r host cached.yaml && unpack 0.7.0/events/overlay && mv overlay/host host && serve overlay --node-id n0 && tierkv -e $other del --prefix own/ > /dev/null && \
-    for options in '--to host/web.yaml' '--to cached.yaml --cache host/web.cache' '--to new.yaml'; do tierkv -e $other render web/ own/ $options > /dev/null || exit; done; \
+    ! tierkv -e $other render web/ own/ --to host/web.yaml && \
+    for options in '--to cached.yaml --cache host/web.cache' '--to new.yaml --optional own/'; do tierkv -e $other render web/ own/ $options > /dev/null || exit; done; \
     grep port host/web.yaml cached.yaml new.yaml
 exit 0
 output host/web.yaml:port: 81

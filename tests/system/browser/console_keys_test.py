@@ -143,7 +143,7 @@ class KeysTest(KeysCase):
                          [(CHECKOUT.decode(), None), ("false", None), ("old", 2**64 - 1), ("up", None)])
         self.assertEqual(["expires_ms" in rows[2], "lock" in rows[3]], [True, True])
 
-    def test_a_restore_marks_its_deletes_as_intended(self) -> None:
+    def test_a_restore_keeps_its_note_as_typed(self) -> None:
         self.put("site/port", b"80")
         self.api("POST", "/key", {"site/port": "81", "site/prod/a": "1", "site/prod/b": "1"})
         self.open("keys/site/port")
@@ -152,7 +152,7 @@ class KeysTest(KeysCase):
         self.see("deletes 2", "dialog")
         self.click("Create drafts")
         self.publish("Undo")
-        self.assertEqual(self.revisions("site/")[0]["note"], "Undo [intended]")
+        self.assertEqual(self.revisions("site/")[0]["note"], "Undo")
 
     def test_a_restored_key_loses_a_ttl_that_it_did_not_have(self) -> None:
         self.api("POST", "/key", {"trial/a": "good", "trial/same": "good"})

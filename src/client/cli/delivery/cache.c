@@ -6,9 +6,32 @@
 
 #include "base/file.h"
 #include "client/cli/delivery/supervisor.h"
+#include "client/cli/options.h"
 
 #include <inttypes.h>
+#include <string.h>
 #include <unistd.h>
+
+#define MIN_UPTIME_MS 5000
+
+int cache_open(struct cache *cache, const struct cli *cli, const struct snapshot_prefixes *prefixes,
+               const char *output)
+{
+    const char *path = cli_delivery_options.cache, *uptime = cli_item(cli, "min-uptime");
+    if (path != NULL && output != NULL && strcmp(path, output) == 0) {
+        return cli_usage_error("--cache needs a file of its own, not ", path);
+    }
+    const bool has_trial = cli->follow && output == NULL && path != NULL;
+    *cache = (struct cache){
+        .path = path, .prefixes = prefixes, .trial_ms = has_trial ? MIN_UPTIME_MS : 0};
+    if (uptime != NULL && strcmp(uptime, "0") == 0) {
+        cache->trial_ms = 0;
+    } else if (uptime != NULL && !cli_time_read(uptime, CLI_DAY_MS, &cache->trial_ms)) {
+        return cli_usage_error("--min-uptime must be 0 or a time such as 30s, at most a day, not ",
+                               uptime);
+    }
+    return CLI_OK;
+}
 
 bool cache_load(struct cache *cache, struct snapshot *snapshot)
 {
@@ -36,6 +59,15 @@ static void save(struct cache *cache, const struct snapshot *snapshot)
     if (!cache->is_filled) {
         fputs("tierkv: warning: this state is not cached\n", stderr);
         /* Delete the outdated file. A later start from it would bring old values back. */
+        cache_drop(cache);
+    }
+}
+
+void cache_put_back(struct cache *cache, const struct snapshot *earlier)
+{
+    if (earlier->is_cached) {
+        save(cache, earlier);
+    } else {
         cache_drop(cache);
     }
 }

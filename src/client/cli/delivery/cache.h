@@ -14,7 +14,6 @@
 
 #include "client/cli/delivery/snapshot.h"
 
-/* The caller sets the first three fields, and zeroes the others. */
 struct cache {
     const char *path; /* The cache file, or NULL without --cache */
     const struct snapshot_prefixes *prefixes;
@@ -25,6 +24,10 @@ struct cache {
     struct snapshot pending; /* The snapshot on trial; its revision is 0 if there is none */
 };
 
+/* Sets up the cache from --cache and --min-uptime, and returns an exit code. `output` is the path
+ * of the delivered file or folder, or NULL for exec. */
+int cache_open(struct cache *cache, const struct cli *cli, const struct snapshot_prefixes *prefixes,
+               const char *output);
 /* Reads the cache file into `snapshot`. Returns false if there is no usable cache. */
 bool cache_load(struct cache *cache, struct snapshot *snapshot);
 /* Deletes the cache file. A file that is not a valid cache of these prefixes is left alone. */
@@ -44,5 +47,7 @@ void cache_trial_judge(struct cache *cache);
 /* Settles a running trial at exit: the snapshot is saved if the command succeeded, and discarded if
  * the command failed. */
 void cache_close(struct cache *cache);
+/* Returns the cache to an earlier snapshot of cache_load(). An empty one drops the cache. */
+void cache_put_back(struct cache *cache, const struct snapshot *earlier);
 
 #endif

@@ -12,6 +12,7 @@
  */
 #include "client/cli/delivery/canary.h"
 
+#include "base/file.h"
 #include "client/cli/delivery/disk.h"
 #include "client/cli/delivery/hook.h"
 #include "client/cli/delivery/supervisor.h"
@@ -25,6 +26,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define HEALTH_INTERVAL_MS 5000
 #define HEALTH_START_MS    30000
@@ -63,6 +65,18 @@ static int health_options_read(struct canary *canary)
     return CLI_OK;
 }
 
+/* Puts the memo beside a file, unless `beside` is NULL. Renames a memo that still has its name from
+ * release 0.6 or earlier. */
+static void memo_locate(struct canary *canary, const char *beside)
+{
+    char former[PATH_MAX];
+    if (beside == NULL || !disk_name_beside(beside, "rejected", canary->memo)) {
+        *canary->memo = '\0';
+    } else if (disk_name_alike(beside, "rejected", former) && access(former, F_OK) == 0) {
+        (void)file_rename(AT_FDCWD, former, canary->memo);
+    }
+}
+
 int canary_open(struct canary *canary, const struct delivery_output *output)
 {
     canary->is_on = canary->host_status->in_rollouts = cli_item(canary->cli, "rollout") != NULL;
@@ -79,10 +93,12 @@ int canary_open(struct canary *canary, const struct delivery_output *output)
             return cli_no_memory();
         }
     }
-    const char *beside =
-        cli_delivery_options.cache != NULL ? cli_delivery_options.cache : output->path;
-    if (beside == NULL || !disk_name_beside(beside, "rejected", canary->memo)) {
-        *canary->memo = '\0';
+    memo_locate(canary,
+                cli_delivery_options.cache != NULL ? cli_delivery_options.cache : output->path);
+    if (canary->is_on && output->path != NULL && cli_delivery_options.cache == NULL) {
+        fputs("tierkv: warning: without --cache, a host that crashes during a rollout keeps the "
+              "candidate until the cluster answers\n",
+              stderr);
     }
     return health_options_read(canary);
 }
@@ -258,7 +274,7 @@ static bool snapshot_merge(const struct canary *canary, size_t layer, uint32_t o
                               &merged->layers[i]);
     }
     merged->position = is_good ? base->position : merged->position;
-    memcpy(merged->is_transient, base->is_transient, sizeof(merged->is_transient));
+    merged->secret_rules = json_incref(base->secret_rules);
     merged->is_cached = base->is_cached;
     return is_good;
 }

@@ -7,7 +7,8 @@
  * 3. Write the cache and the stamp, a file that records the delivered revision (stamp.h). Both come
  *    before the switch, so after kill -9 neither is older than the output. Only `exec --follow`
  *    delays the cache, until the command has run with the keys for a while (the "trial").
- * 4. Switch to the new output, and run --reload.
+ * 4. Switch to the new output, and run --reload. If that fails, put back the last output that the
+ *    application has taken, with its cache and its stamp.
  *
  * With --follow, watch threads then wait for a change, which starts the next round. --settle counts
  * from the first change, so later changes cannot postpone a switch.
@@ -21,7 +22,6 @@
  */
 #include "client/cli/delivery/delivery.h"
 
-#include "base/file.h"
 #include "base/number.h"
 #include "client/cli/delivery/cache.h"
 #include "client/cli/delivery/canary.h"
@@ -34,6 +34,7 @@
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/delivery/watch_thread.h"
 #include "client/cli/options.h"
+#include "client/cli/own_rights.h"
 #include "client/library/call.h"
 
 #include <errno.h>
@@ -44,12 +45,12 @@
 #include <unistd.h>
 
 #define COMMAND_TIMEOUT_MS    30000
-#define MIN_UPTIME_MS         5000
 #define RETRY_MS_MIN          500
 #define RETRY_MS_MAX          60000
 #define STARTING_RETRY_MS_MAX 2000
 #define OUTAGE_RETRY_MS       1000
 #define SHRINK_PAUSE_MS       1000
+#define KEY_COLUMNS           200
 
 struct delivery {
     struct cli *cli;
@@ -70,14 +71,18 @@ struct delivery {
     int stamp;                         /* Descriptor of the stamp file, or -1 */
     struct snapshot_position position; /* Cluster and revision of the last accepted snapshot */
     bool owes_reload;
+    bool is_put_back; /* As in struct stamp */
+    /* The position and the cache of the output that output->keep() has remembered. The revision is 0
+     * if there is none. */
+    struct snapshot_position taken;
+    struct snapshot taken_cache;
     const char *reload_url;       /* The value of --reload-url, or NULL */
     bool has_reached_application; /* A connection to that URL was made since the start */
     /* The last reload found no application, which is probably still starting. That is no failure,
      * but the reload is still owed. */
     bool awaits_application;
     bool has_changed; /* The output has changed since this run's first delivery */
-    /* The last --check failed, or the history did not answer. The round is retried, because its
-     * result depends on more than the keys. */
+    /* The last --check failed. The round is retried, because its result depends on more than the keys. */
     bool is_rejected;
     uint64_t revision_read;  /* Revision of the last read; 0 if that read failed */
     uint64_t revision_tried; /* The revision of the change that tierkv last tried to deliver */
@@ -116,8 +121,8 @@ static int progress_load(struct delivery *delivery)
     }
     delivery->position = stamp.position;
     delivery->owes_reload = stamp.owes_reload;
+    delivery->is_put_back = stamp.is_put_back;
     if (stamp.prefixes_sum == prefixes_sum(&delivery->prefixes)) {
-        delivery->empty_prefixes.position = stamp.position;
         memcpy(delivery->empty_prefixes.n_keys, stamp.n_keys, sizeof(stamp.n_keys));
     }
     return CLI_OK;
@@ -127,6 +132,7 @@ static int progress_save(const struct delivery *delivery)
 {
     struct stamp stamp = {.position = delivery->position,
                           .owes_reload = delivery->owes_reload,
+                          .is_put_back = delivery->is_put_back,
                           .prefixes_sum = prefixes_sum(&delivery->prefixes)};
     memcpy(stamp.n_keys, delivery->empty_prefixes.n_keys, sizeof(stamp.n_keys));
     if (delivery->stamp >= 0 && !stamp_write(delivery->stamp, &stamp)) {
@@ -135,31 +141,16 @@ static int progress_save(const struct delivery *delivery)
     return CLI_OK;
 }
 
-/* A small file beside the cache or the output stores the ID of a rollout that this host has
- * rejected. This function renames that file if it still has its name from release 0.6 or earlier,
- * which had the same extension as the cache or output. */
-static void migrate_rejection_file(const struct delivery *delivery)
-{
-    const char *beside =
-        delivery->cache.path != NULL ? delivery->cache.path : delivery->output->path;
-    char former[PATH_MAX];
-    if (beside != NULL && disk_name_alike(beside, "rejected", former) &&
-        access(former, F_OK) == 0) {
-        (void)file_rename(AT_FDCWD, former, delivery->canary.memo);
-    }
-}
-
 /* ---- Delivering one snapshot ---- */
 
-void delivery_mode_warn(struct delivery_output *output, mode_t mode)
+int delivery_secret_refuse(const struct delivery_output *output, const char *prefix,
+                           const struct setting *setting, mode_t mode)
 {
-    if (cli_delivery_options.mode == NULL && (mode & S_IROTH) != 0 && !output->has_warned) {
-        fprintf(stderr,
-                "tierkv: warning: %s keeps the mode %04o, so everybody may read it. Give "
-                "--mode 0600 to end that, or --mode %04o to confirm it\n",
-                output->path, mode & ACCESSPERMS, mode & ACCESSPERMS);
-        output->has_warned = true;
-    }
+    fprintf(stderr, "tierkv: everybody could read secret keys in %s, such as %s", output->path,
+            prefix);
+    cli_write_line(stderr, setting->name, setting->name_len, KEY_COLUMNS);
+    fprintf(stderr, ". Add --mode 0600, or --mode %04o to allow that\n", mode & ACCESSPERMS);
+    return CLI_NO;
 }
 
 /* Reads a snapshot from the cluster, and returns an exit code. Refuses a snapshot that is older
@@ -180,6 +171,9 @@ static int keys_read(struct delivery *delivery, struct snapshot *snapshot)
         fputs("tierkv: the cluster serves again\n", stderr);
     } else if (status != delivery->failure_told && status != TIERKV_CANCELLED) {
         cli_report(delivery->cli, status);
+        if (snapshot->unreadable != NULL) {
+            own_rights_read_advise(delivery->cli, snapshot->unreadable);
+        }
     }
     const long refusal = status == TIERKV_REFUSED ? tierkv_client_status(delivery->cli->client) : 0;
     if (refusal == 403 && delivery->canary.refused != NULL) {
@@ -217,7 +211,7 @@ static int record_output_failure(struct delivery *delivery, int code)
     return code;
 }
 
-static int check_run(const struct delivery_output *output, struct hook_failure *ret_failure)
+static int check_call(const struct delivery_output *output, struct hook_failure *ret_failure)
 {
     /* --check gets an absolute path, because some programs, such as nginx, do not resolve a
      * relative path from the working directory. */
@@ -232,20 +226,37 @@ static int check_run(const struct delivery_output *output, struct hook_failure *
     return hook_call(&check, ret_failure);
 }
 
+/* Runs --check. It admits the candidate only if it has opened it. */
+static int check_run(struct delivery_output *output, struct hook_failure *ret_failure)
+{
+    int verdict;
+    enum delivery_review review;
+    do {
+        verdict = check_call(output, ret_failure);
+        review = DELIVERY_REVIEW_STANDS;
+        if (verdict != CLI_FAILED && output->review_check != NULL) {
+            review = output->review_check(output, verdict == CLI_OK);
+        }
+    } while (review == DELIVERY_REVIEW_AGAIN);
+    if (review == DELIVERY_REVIEW_STANDS) {
+        return verdict;
+    }
+    *ret_failure = (struct hook_failure){
+        .message = "--check has not opened $TIERKV_CANDIDATE",
+        .detail =
+            "it must test the new state, not the present one. Pass \"$TIERKV_CANDIDATE\" to it"};
+    hook_failure_print(ret_failure);
+    return CLI_NO;
+}
+
 /* Prepares the new output without switching to it, and runs --check if it differs from the present
  * output. */
 static int candidate_make(struct delivery *delivery, const struct snapshot *snapshot,
-                          bool is_candidate, bool *ret_differs)
+                          bool *ret_differs)
 {
     struct delivery_output *output = delivery->output;
-    struct empty_prefixes empty_prefixes = delivery->empty_prefixes;
-    if (is_candidate) { /* A rollout that empties its overlay does so on purpose. */
-        empty_prefixes.n_keys[delivery->canary.offered.layer] = 0;
-    }
-    const enum empty_prefixes_verdict admission =
-        empty_prefixes_decide(&empty_prefixes, snapshot, delivery->n_watch_threads == 0);
-    delivery->is_rejected = admission == EMPTY_PREFIXES_UNDECIDED;
-    if (admission != EMPTY_PREFIXES_ADMITTED) {
+    delivery->is_rejected = false;
+    if (!empty_prefixes_admit(&delivery->empty_prefixes, snapshot)) {
         host_status_fail(&delivery->host_status, delivery->revision_tried,
                          "a prefix has no keys; the host's log says which, and what to do");
         return CLI_NO;
@@ -256,11 +267,7 @@ static int candidate_make(struct delivery *delivery, const struct snapshot *snap
         return code;
     }
     struct hook_failure failure;
-    int verdict = check_run(output, &failure);
-    if (verdict != CLI_FAILED && output->review_check != NULL &&
-        output->review_check(output, verdict == CLI_OK)) {
-        verdict = check_run(output, &failure);
-    }
+    const int verdict = check_run(output, &failure);
     if (verdict != CLI_OK) {
         host_status_fail(&delivery->host_status, delivery->revision_tried, "%s", failure.message);
     }
@@ -280,7 +287,7 @@ static bool may_be_starting(const struct delivery *delivery)
            (!delivery->has_changed && strcmp(delivery->host_status.health, "passing") != 0);
 }
 
-static int reload_run(struct delivery *delivery)
+static int reload_call(const struct delivery *delivery, struct hook_failure *ret_failure)
 {
     const struct supervisor_hook reload = {.option = "--reload",
                                            .command = cli_delivery_options.reload,
@@ -289,11 +296,17 @@ static int reload_run(struct delivery *delivery)
                                            .is_quiet = delivery->awaits_application,
                                            .timeout_ms = delivery->output->command_timeout_ms,
                                            .limit = "--command-timeout"};
+    return hook_call(&reload, ret_failure);
+}
+
+static int reload_run(struct delivery *delivery)
+{
     if (!delivery->owes_reload || !has_reload(delivery)) {
         return CLI_OK;
     }
+    const bool was_quiet = delivery->awaits_application;
     struct hook_failure failure;
-    delivery->owes_reload = hook_call(&reload, &failure) != CLI_OK;
+    delivery->owes_reload = reload_call(delivery, &failure) != CLI_OK;
     delivery->has_reached_application |= !failure.is_unreached;
     delivery->awaits_application = may_be_starting(delivery);
     if (!delivery->owes_reload) {
@@ -302,12 +315,47 @@ static int reload_run(struct delivery *delivery)
     if (!delivery->awaits_application) {
         host_status_fail(&delivery->host_status, delivery->revision_tried, "%s", failure.message);
     }
-    if (delivery->awaits_application && !reload.is_quiet) {
+    if (delivery->awaits_application && !was_quiet) {
         fputs("tierkv: waiting for the application to start\n", stderr);
-    } else if (!delivery->awaits_application && reload.is_quiet) {
+    } else if (!delivery->awaits_application && was_quiet) {
         hook_failure_print(&failure);
     }
     return CLI_FAILED;
+}
+
+/* Remembers the present output before a switch, if the application has taken it. A rollout's
+ * candidate does not count, and neither does a file that tierkv has not written. */
+static void taken_keep(struct delivery *delivery)
+{
+    if (delivery->output->keep == NULL || !has_reload(delivery) || delivery->has_candidate ||
+        (delivery->owes_reload && !delivery->is_put_back) || !delivery->output->has_state) {
+        return;
+    }
+    delivery->output->keep(delivery->output);
+    delivery->taken = delivery->position;
+    snapshot_free(&delivery->taken_cache);
+    (void)cache_load(&delivery->cache, &delivery->taken_cache);
+}
+
+/* After a failed reload, returns to the remembered output, so that the application can restart. Then
+ * reloads that one, since the failure may have stopped the application. Returns whether the output
+ * was put back. */
+static bool taken_put_back(struct delivery *delivery)
+{
+    struct delivery_output *output = delivery->output;
+    if (delivery->taken.revision == 0 || !delivery->owes_reload || delivery->awaits_application ||
+        !output->put_back(output)) {
+        return false;
+    }
+    fprintf(stderr, "tierkv: revision %" PRIu64 " is not delivered; %s is put back\n",
+            delivery->revision_tried, output->path);
+    cache_put_back(&delivery->cache, &delivery->taken_cache);
+    delivery->position = delivery->taken;
+    delivery->is_put_back = true;
+    struct hook_failure failure;
+    delivery->owes_reload = supervisor_end() >= 0 || reload_call(delivery, &failure) != CLI_OK;
+    (void)progress_save(delivery);
+    return true;
 }
 
 /* Returns the revision that the host's status report names for this delivery. Normally that is the
@@ -367,9 +415,13 @@ static int output_update(struct delivery *delivery, struct snapshot *snapshot, b
 {
     const struct delivery_output *output = delivery->output;
     bool differs = false;
-    int code = candidate_make(delivery, snapshot, is_candidate, &differs);
+    int code = candidate_make(delivery, snapshot, &differs);
     if (code != CLI_OK) {
         return code;
+    }
+    if (differs) {
+        taken_keep(delivery);
+        delivery->is_put_back = false;
     }
     /* Decide whether the snapshot may be cached. With --signal, a running command is not restarted,
      * and keeps its old environment. It never runs with a later snapshot, so that snapshot is not
@@ -424,6 +476,9 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot, bool is
     }
     output->has_state = true;
     code = reload_run(delivery);
+    if (code != CLI_OK && !is_candidate && taken_put_back(delivery)) {
+        goto done;
+    }
     if (differs && output->path != NULL) {
         cli_print_revision(snapshot->position.revision, cli->json);
     }
@@ -469,7 +524,7 @@ static int live_deliver(struct delivery *delivery, struct snapshot *live)
     if (is_offered) {
         canary_base_keep(canary, CANARY_BASE_NEWEST, live);
         if ((delivery->cache.trial_ms == 0 || !delivery->cache.is_filled) &&
-            !empty_prefixes_misses_overlay(&delivery->empty_prefixes, live)) {
+            empty_prefixes_lacking(&delivery->empty_prefixes, live) == NULL) {
             cache_prepare(&delivery->cache, live, false);
         }
         cache_trial_end(&delivery->cache);
@@ -557,7 +612,7 @@ static bool stale_deliver(struct delivery *delivery, bool is_start, int *ret_cod
     const enum tierkv_level level = cli->level;
     struct snapshot stale = {0};
     bool has_switched = false;
-    cli->level = TIERKV_LEVEL_STALE; /* Also for the history, which judges an empty overlay */
+    cli->level = TIERKV_LEVEL_STALE;
     const bool needs_newer = !is_start || delivery->awaits_quorum;
     const struct snapshot_position known =
         needs_newer && delivery->lacking.revision > delivery->position.revision
@@ -607,25 +662,21 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
      * yet. Otherwise one bad value would keep the user's service from starting. */
     const bool lacks_start =
         code == CLI_NO && delivery->cli->follow && !delivery->output->has_state;
-    /* A prefix after the first (an overlay) may suddenly have lost all its keys. Without --follow
-     * and --require-keys, fall back to the cache or the old output instead of failing, because a
-     * service's start may depend on this command's success. */
-    const bool lacks_overlay = code == CLI_NO && !delivery->cli->follow && live.layers[0].n > 0 &&
-                               cli_item(delivery->cli, "require-keys") == NULL &&
-                               empty_prefixes_misses_overlay(&delivery->empty_prefixes, &live);
+    /* A prefix that has lost its keys counts like an outage, if the cache still has them. */
+    const bool lacks_keys = code == CLI_NO && has_cache &&
+                            empty_prefixes_lacking(&delivery->empty_prefixes, &live) != NULL &&
+                            empty_prefixes_lacking(&delivery->empty_prefixes, &cached) == NULL;
     if (!is_unserved) {
         delivery->awaits_quorum = false;
         delivery->lacking = (struct snapshot_position){0};
     } else if (stale_deliver(delivery, may_use_cache, &code)) {
         has_cache = false;
     }
-    if (has_cache && (is_unserved || lacks_start || lacks_overlay)) {
+    if (has_cache && (is_unserved || lacks_start || lacks_keys)) {
         delivery->revision_read = 0; /* Makes follow() read the keys again */
         fprintf(stderr, "tierkv: warning: using revision %" PRIu64 " from the cache %s\n",
                 cached.position.revision, cache);
         code = deliver(delivery, &cached, false);
-    } else if (lacks_overlay && delivery->output->has_state) {
-        code = reload_run(delivery);
     }
     snapshot_free(&live);
     snapshot_free(&cached);
@@ -797,36 +848,11 @@ static int options_read(struct delivery_output *output)
     if (mode[strspn(mode, "01234567")] != '\0' || bits < 0400 || bits > 0777) {
         return cli_usage_error("--mode must be octal, from 0400 to 0777, not ", mode);
     }
-    const char *cache = cli_delivery_options.cache;
-    if (cache != NULL && output->path != NULL && strcmp(cache, output->path) == 0) {
-        return cli_usage_error("--cache needs a file of its own, not ", cache);
-    }
-    if (output->cli->allow_empty && cli_item(output->cli, "require-keys") != NULL) {
-        return cli_usage_error("--require-keys contradicts --allow-empty", "");
-    }
     output->mode = (mode_t)bits;
     output->command_timeout_ms = COMMAND_TIMEOUT_MS;
     if (timeout != NULL && !cli_time_read(timeout, CLI_DAY_MS, &output->command_timeout_ms)) {
         return cli_usage_error("--command-timeout must be a time such as 30s, at most a day, not ",
                                timeout);
-    }
-    return CLI_OK;
-}
-
-static int cache_options_read(struct delivery *delivery)
-{
-    const struct cli *cli = delivery->cli;
-    const char *uptime = cli_item(cli, "min-uptime");
-    const bool has_trial =
-        cli->follow && delivery->output->path == NULL && cli_delivery_options.cache != NULL;
-    delivery->cache = (struct cache){.path = cli_delivery_options.cache,
-                                     .prefixes = &delivery->prefixes,
-                                     .trial_ms = has_trial ? MIN_UPTIME_MS : 0};
-    if (uptime != NULL && strcmp(uptime, "0") == 0) {
-        delivery->cache.trial_ms = 0;
-    } else if (uptime != NULL && !cli_time_read(uptime, CLI_DAY_MS, &delivery->cache.trial_ms)) {
-        return cli_usage_error("--min-uptime must be 0 or a time such as 30s, at most a day, not ",
-                               uptime);
     }
     return CLI_OK;
 }
@@ -903,22 +929,34 @@ static int supervised_run(struct delivery *delivery)
     return code;
 }
 
-/* Checks the number of prefixes, and reads the options of the output and of the cache. */
+/* Checks the number of prefixes, and reads them and the options. */
 static int arguments_read(struct delivery *delivery, char **prefixes, size_t n)
 {
     if (n > SNAPSHOT_PREFIXES_MAX) {
         return cli_usage_error("too many prefixes, from this one on: ",
                                prefixes[SNAPSHOT_PREFIXES_MAX]);
     }
+    for (size_t i = 0; i < n; i++) {
+        delivery->prefixes.texts[delivery->prefixes.n++] = cli_folder(prefixes[i]);
+        if (delivery->prefixes.texts[i] == NULL) {
+            return cli_no_memory();
+        }
+    }
+    delivery->prefixes.needs_secret_rules =
+        delivery->output->path != NULL && cli_delivery_options.mode == NULL;
+    delivery->output->prefixes = &delivery->prefixes;
     delivery->reload_url = cli_item(delivery->cli, "reload-url");
     int code = options_read(delivery->output);
     if (code == CLI_OK) {
         code = hook_options_check(delivery->cli);
     }
+    if (code == CLI_OK) {
+        code = empty_prefixes_open(&delivery->empty_prefixes, delivery->cli, &delivery->prefixes);
+    }
     if (code != CLI_OK) {
         return code;
     }
-    return cache_options_read(delivery);
+    return cache_open(&delivery->cache, delivery->cli, &delivery->prefixes, delivery->output->path);
 }
 
 int delivery_run(struct delivery_output *output, char **prefixes, size_t n)
@@ -929,14 +967,6 @@ int delivery_run(struct delivery_output *output, char **prefixes, size_t n)
     if (code == CLI_OK) {
         code = named;
     }
-    for (size_t i = 0; code == CLI_OK && i < n; i++) {
-        delivery.prefixes.texts[delivery.prefixes.n++] = cli_folder(prefixes[i]);
-        if (delivery.prefixes.texts[i] == NULL) {
-            code = cli_no_memory();
-        }
-    }
-    delivery.empty_prefixes =
-        (struct empty_prefixes){.cli = output->cli, .prefixes = &delivery.prefixes};
     spread_apply(output->cli, output->cli->client);
     /* A host may start before its ID token is replaced. That must not cost it the cache. */
     session_be_patient(output->cli->client->session);
@@ -955,12 +985,6 @@ int delivery_run(struct delivery_output *output, char **prefixes, size_t n)
             goto done;
         }
     }
-    if (output->path != NULL && delivery.canary.is_on && delivery.cache.path == NULL) {
-        fputs("tierkv: warning: without --cache, a host that crashes during a rollout keeps the "
-              "candidate until the cluster answers\n",
-              stderr);
-    }
-    migrate_rejection_file(&delivery);
     code = supervised_run(&delivery);
 done:
     if (delivery.stamp >= 0) {
@@ -969,6 +993,7 @@ done:
     for (size_t i = 0; i < delivery.prefixes.n; i++) {
         free(delivery.prefixes.texts[i]);
     }
+    snapshot_free(&delivery.taken_cache);
     canary_close(&delivery.canary);
     host_status_close(&delivery.host_status);
     return code;

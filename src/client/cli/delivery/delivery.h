@@ -10,6 +10,13 @@
 #include <limits.h>
 #include <sys/types.h>
 
+/* What an output has seen of a run of --check. */
+enum delivery_review {
+    DELIVERY_REVIEW_STANDS, /* The check's result counts */
+    DELIVERY_REVIEW_AGAIN,  /* It could not see the candidate, which now has another path */
+    DELIVERY_REVIEW_BLIND,  /* It has passed without opening the candidate */
+};
+
 /* The interface that sync, render and exec implement. Each embeds it as the first field of its own
  * struct. The "candidate" is the new output that is prepared, but not yet in use. */
 struct delivery_output {
@@ -21,11 +28,14 @@ struct delivery_output {
      * does not fit the output. */
     bool (*is_same)(struct delivery_output *output, const struct snapshot *a,
                     const struct snapshot *b);
-    /* Learns the result of --check. Returns true if the check could not see the candidate, and
-     * should run again at the new path in `candidate`. May be NULL. */
-    bool (*review_check)(struct delivery_output *output, bool has_passed);
+    /* Learns the result of --check. May be NULL. */
+    enum delivery_review (*review_check)(struct delivery_output *output, bool has_passed);
     /* Replaces the present output with the candidate that prepare() has built. */
     int (*commit)(struct delivery_output *output);
+    /* keep() remembers the present output. put_back() returns to it, and says whether that has
+     * changed the output. Both are NULL for exec. */
+    void (*keep)(struct delivery_output *output);
+    bool (*put_back)(struct delivery_output *output);
     /* Cleans up after each attempt, whether or not the candidate was committed. */
     void (*clean)(struct delivery_output *output);
     /* Rereads local input, such as a template, after SIGHUP. May be NULL. */
@@ -39,13 +49,15 @@ struct delivery_output {
     /* Path of the prepared file or folder. The --check command gets it as $TIERKV_CANDIDATE. */
     char candidate[PATH_MAX];
     const struct settings *variables; /* Environment variables for --check; may be NULL */
-    mode_t mode; /* The value of --mode. delivery_run() sets this field and the next */
+    mode_t mode; /* The value of --mode. delivery_run() sets the fields from here on */
     uint64_t command_timeout_ms;
-    bool has_warned; /* delivery_mode_warn() has printed its warning */
+    const struct snapshot_prefixes *prefixes;
 };
 
-/* Warns once if an existing file keeps a world-readable `mode` because --mode was not given. */
-void delivery_mode_warn(struct delivery_output *output, mode_t mode);
+/* Prints why the secret key `setting` below `prefix` is not written to a file that everybody may
+ * read. Returns CLI_NO. */
+int delivery_secret_refuse(const struct delivery_output *output, const char *prefix,
+                           const struct setting *setting, mode_t mode);
 
 /* Reads the keys below the `n` prefixes, and updates `output` from them. With --follow, updates it
  * again after each change, until the process is stopped. */

@@ -2,7 +2,8 @@
  * template. The "candidate" is the new file before it replaces the target. For --check it is
  * normally written to a "mirror": a temporary copy of the target's folders, made of symbolic links,
  * where the application does not see it. A check that fails there without having opened the
- * candidate, as in a container with its own /tmp, runs again with the candidate beside the target. */
+ * candidate, as in a container with its own /tmp, runs again with the candidate beside the target.
+ * A check that passes without having opened it counts as failed. */
 #include "base/file.h"
 #include "client/cli/delivery/delivery.h"
 #include "client/cli/delivery/disk.h"
@@ -22,6 +23,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define BESIDE_ADVICE "tierkv: if --check cannot see $TMPDIR or /tmp, add --candidate-beside\n"
+
 struct render {
     struct delivery_output output;
     const struct format *format; /* The output format, or NULL if a template is used */
@@ -36,9 +39,11 @@ struct render {
     char alike[PATH_MAX];
     bool is_mirrored;      /* The candidate is in a mirror, not beside the target */
     struct stat unchecked; /* The mirrored candidate's status before --check ran */
-    int observer;          /* Tells what --check does in the mirror; or -1 */
+    int observer;          /* Tells what --check does with the candidate; or -1 */
     /* A --check of this process has opened a mirrored candidate, so it can see the mirror. */
     bool is_mirror_visible;
+    char *kept; /* The text that render_keep() has read, or NULL */
+    size_t kept_len;
     bool has_advised_beside;
     bool has_advised_dots;
 };
@@ -123,7 +128,6 @@ static bool candidate_write(struct render *render, const char *text, size_t n)
                               successor_write(render, output->candidate, text, n) &&
                               stat(output->candidate, &render->unchecked) == 0;
         if (render->is_mirrored) {
-            render->observer = mirror_observe(output->candidate);
             return true;
         }
         warning_print_once("the candidate lies beside %s, because $TMPDIR or /tmp cannot take it: "
@@ -178,50 +182,53 @@ static void mirror_use_warn(struct render *render, const struct mirror_use *use)
               "entries are symbolic links, which find and grep -r skip. If the check must read "
               "them so, add --candidate-beside\n",
               stderr);
-    } else if (!use->has_touched_candidate) {
-        fputs("tierkv: warning: --check has passed without opening $TIERKV_CANDIDATE. If it cannot "
-              "see $TMPDIR or /tmp, add --candidate-beside\n",
-              stderr);
     } else {
         return;
     }
     render->has_advised_beside = true;
 }
 
-static bool render_review_check(struct delivery_output *output, bool has_passed)
+static enum delivery_review render_review_check(struct delivery_output *output, bool has_passed)
 {
     struct render *render = (struct render *)output;
-    if (!render->is_mirrored) {
-        return false;
-    }
     if (render->observer < 0) {
         /* The check may have read and refused the candidate, so it must not run again. */
-        if (!has_passed) {
-            fputs("tierkv: if --check cannot see $TMPDIR or /tmp, add --candidate-beside\n",
-                  stderr);
+        if (!has_passed && render->is_mirrored) {
+            fputs(BESIDE_ADVICE, stderr);
         }
-        return false;
+        return DELIVERY_REVIEW_STANDS;
     }
     const struct mirror_use use = mirror_use_read(render->observer, output->candidate);
+    if (has_passed && !use.has_touched_candidate) {
+        if (render->is_mirrored) {
+            fputs(BESIDE_ADVICE, stderr);
+        }
+        return DELIVERY_REVIEW_BLIND;
+    }
+    if (!render->is_mirrored) {
+        return DELIVERY_REVIEW_STANDS;
+    }
     render->is_mirror_visible |= use.has_touched_candidate;
     const bool has_used_folder = use.has_listed_folder || *use.created != '\0';
     if (has_passed || has_used_folder) {
         mirror_use_warn(render, &use);
-        return false;
+        return DELIVERY_REVIEW_STANDS;
     }
     if (render->is_mirror_visible) {
-        return false;
+        return DELIVERY_REVIEW_STANDS;
     }
     fprintf(stderr,
             "tierkv: warning: --check has not opened $TIERKV_CANDIDATE, so it runs again with the "
             "candidate beside %s. If it cannot see $TMPDIR or /tmp, add --candidate-beside\n",
             output->path);
     if (candidate_fetch(render, render->alike) != CLI_OK) {
-        return false;
+        return DELIVERY_REVIEW_STANDS;
     }
     memcpy(output->candidate, render->alike, PATH_MAX);
     render->is_mirrored = false;
-    return true;
+    close(render->observer);
+    render->observer = mirror_observe(output->candidate);
+    return DELIVERY_REVIEW_AGAIN;
 }
 
 static bool render_is_same(struct delivery_output *output, const struct snapshot *a,
@@ -239,6 +246,52 @@ static bool render_is_same(struct delivery_output *output, const struct snapshot
     return is_same;
 }
 
+/* Copies the snapshot to `altered`, with another value for each secret key. Sets *ret_secret and
+ * *ret_layer to the last such key, if there is one. Returns false if out of memory. */
+static bool secrets_alter(const struct snapshot_prefixes *prefixes, const struct snapshot *snapshot,
+                          struct snapshot *altered, const struct setting **ret_secret,
+                          size_t *ret_layer)
+{
+    for (size_t i = 0; i < prefixes->n; i++) {
+        for (size_t k = 0; k < snapshot->layers[i].n; k++) {
+            const struct setting *setting = &snapshot->layers[i].list[k];
+            struct setting *copy = settings_copy(&altered->layers[i], setting);
+            if (copy == NULL) {
+                return false;
+            }
+            if (copy->value_len > 0 && snapshot_is_secret(snapshot, prefixes->texts[i], setting)) {
+                *copy->value = *copy->value == '0' ? '1' : '0';
+                *ret_secret = setting;
+                *ret_layer = i;
+            }
+        }
+        settings_sort(&altered->layers[i]);
+    }
+    return true;
+}
+
+/* Refuses a text that depends on a secret key, if the file would keep a mode that lets everybody
+ * read it. A template need not use every key. */
+static int secrecy_check(struct render *render, const struct snapshot *snapshot)
+{
+    struct delivery_output *output = &render->output;
+    if (cli_delivery_options.mode != NULL || (render->old.st_mode & S_IROTH) == 0) {
+        return CLI_OK;
+    }
+    struct snapshot altered = {0};
+    const struct setting *secret = NULL;
+    size_t layer = 0;
+    int code = CLI_OK;
+    if (!secrets_alter(output->prefixes, snapshot, &altered, &secret, &layer)) {
+        code = cli_no_memory();
+    } else if (secret != NULL && !render_is_same(output, snapshot, &altered)) {
+        code = delivery_secret_refuse(output, output->prefixes->texts[layer], secret,
+                                      render->old.st_mode);
+    }
+    snapshot_free(&altered);
+    return code;
+}
+
 static int render_prepare(struct delivery_output *output, const struct snapshot *snapshot,
                           bool *ret_differs)
 {
@@ -250,15 +303,19 @@ static int render_prepare(struct delivery_output *output, const struct snapshot 
     /* Remove any candidate that a killed process has left, or the application might read it on
      * reload. */
     file_unlink(AT_FDCWD, render->alike);
-    delivery_mode_warn(output, render->old.st_mode);
     char *text = NULL;
     size_t n = 0;
     int code = text_make(render, snapshot, &text, &n);
+    if (code == CLI_OK) {
+        code = secrecy_check(render, snapshot);
+    }
     *ret_differs =
         code == CLI_OK && !disk_file_is(AT_FDCWD, output->path, text, n,
                                         cli_delivery_options.mode != NULL ? output->mode : 0);
     if (*ret_differs && !candidate_write(render, text, n)) {
         code = cli_report_errno(output->candidate);
+    } else if (*ret_differs && cli_delivery_options.check_command != NULL) {
+        render->observer = mirror_observe(output->candidate);
     }
     free(text);
     return code;
@@ -296,6 +353,32 @@ static int render_commit(struct delivery_output *output)
     return CLI_OK;
 }
 
+/* The text stays in memory, because an application may read every file beside the target. */
+static void render_keep(struct delivery_output *output)
+{
+    struct render *render = (struct render *)output;
+    free(render->kept);
+    render->kept = NULL;
+    if (access(output->path, F_OK) == 0) {
+        (void)cli_file_read(output->path, SIZE_MAX, &render->kept, &render->kept_len);
+    }
+}
+
+static bool render_put_back(struct delivery_output *output)
+{
+    const struct render *render = (struct render *)output;
+    if (render->kept == NULL ||
+        disk_file_is(AT_FDCWD, output->path, render->kept, render->kept_len, 0)) {
+        return false;
+    }
+    if (!successor_write(render, render->draft, render->kept, render->kept_len) ||
+        file_publish(render->draft, output->path) != 0) {
+        cli_report_errno(output->path);
+        return false;
+    }
+    return true;
+}
+
 static void render_clean(struct delivery_output *output)
 {
     struct render *render = (struct render *)output;
@@ -318,6 +401,8 @@ int cli_run_render(struct cli *cli, char **arguments, int n)
                                        .is_same = render_is_same,
                                        .review_check = render_review_check,
                                        .commit = render_commit,
+                                       .keep = render_keep,
+                                       .put_back = render_put_back,
                                        .clean = render_clean,
                                        .renew = render_renew,
                                        .cli = cli,
@@ -358,6 +443,7 @@ int cli_run_render(struct cli *cli, char **arguments, int n)
         return CLI_FAILED;
     }
     const int code = delivery_run(&render.output, arguments, (size_t)n);
+    free(render.kept);
     free(render.template);
     return code;
 }

@@ -2,17 +2,19 @@
  * file is JSON:
  *
  *   {"cluster_id":"…","revision":N,
- *    "layers":[{"prefix":…,"keys":[{"key":…,"value":…,"flags":N}]}]}
- *
- * A layer whose keys all end by themselves also has "transient":true.
+ *    "layers":[{"prefix":…,"keys":[{"key":…,"value":…,"flags":N}]}],
+ *    "secret_rules":[{"prefix":…,"suffix":…}]}
  */
 #include "client/cli/delivery/snapshot.h"
 
 #include "base/file.h"
+#include "base/form/secrecy.h"
 #include "client/cli/delivery/disk.h"
 #include "client/cli/formats/shape.h"
+#include "client/cli/own_rights.h"
 #include "client/cli/rollout/stage.h"
 #include "client/cli/rows.h"
+#include "client/cli/rules/rulebook.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -37,9 +39,35 @@ void snapshot_free(struct snapshot *snapshot)
 {
     for (size_t i = 0; i < SNAPSHOT_PREFIXES_MAX; i++) {
         settings_free(&snapshot->layers[i]);
-        snapshot->is_transient[i] = false;
     }
+    json_decref(snapshot->secret_rules);
+    snapshot->secret_rules = NULL;
     snapshot->position = (struct snapshot_position){0};
+}
+
+static bool any_rule_matches(const void *rules, const char *key, size_t key_len)
+{
+    for (size_t i = 0; i < json_array_size(rules); i++) {
+        if (rulebook_matches(json_array_get(rules, i), key, key_len)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool snapshot_is_secret(const struct snapshot *snapshot, const char *prefix,
+                        const struct setting *setting)
+{
+    const size_t prefix_len = strlen(prefix);
+    char *key = malloc(prefix_len + setting->name_len + 1);
+    if (key == NULL) {
+        return true;
+    }
+    memcpy(mempcpy(key, prefix, prefix_len), setting->name, setting->name_len);
+    const bool is_secret = secrecy_any_name(key, prefix_len + setting->name_len, any_rule_matches,
+                                            snapshot->secret_rules);
+    free(key);
+    return is_secret;
 }
 
 static uint64_t cluster_id_of(const json_t *object)
@@ -53,27 +81,25 @@ static uint64_t cluster_id_of(const json_t *object)
  * changes that they are still testing. A host that reads all keys must not get those. Permanent
  * keys in that folder belong to the user, and stay. */
 static int layer_read(struct cli *cli, const char *prefix, uint64_t *revision,
-                      struct settings *layer, bool *ret_is_transient)
+                      struct settings *layer)
 {
     const int status =
         rows_to_settings(cli, prefix, false, revision, &(struct transients){0}, layer);
     const size_t skip = strlen(prefix);
     const bool covers_stage =
         skip < strlen(STAGE_FOLDER) && strncmp(prefix, STAGE_FOLDER, skip) == 0;
-    size_t n = 0, n_permanent = 0;
+    size_t n = 0;
     for (size_t i = 0; i < layer->n; i++) {
         struct setting *setting = &layer->list[i];
         if (covers_stage && setting->loss != NULL &&
             strncmp(setting->name, &STAGE_FOLDER[skip], strlen(STAGE_FOLDER) - skip) == 0) {
             free(setting->name);
         } else {
-            n_permanent += setting->loss == NULL;
             setting->loss = NULL;
             layer->list[n++] = *setting;
         }
     }
     layer->n = n;
-    *ret_is_transient = n > 0 && n_permanent == 0;
     return status;
 }
 
@@ -102,6 +128,48 @@ static bool is_unchanged(struct cli *cli, const struct snapshot_prefixes *prefix
     return is_proven;
 }
 
+/* Checks that the user may read each prefix whole, and gets the ID of the cluster. */
+static int rights_check(struct cli *cli, const struct snapshot_prefixes *prefixes,
+                        struct snapshot *snapshot, uint64_t *ret_cluster_id)
+{
+    json_t *self = NULL;
+    int status =
+        call_write(cli->client, &(struct call){.method = "GET", .target = "/whoami"}, &self);
+    if (status == TIERKV_REFUSED && cli->client->credentials.authorization == NULL &&
+        cli->client->session == NULL) {
+        status = 0; /* A client without credentials may be allowed to read keys, but not /whoami */
+    }
+    for (size_t i = 0; i < prefixes->n && status == 0; i++) {
+        status = own_rights_demand_read(cli, self, prefixes->texts[i]);
+        snapshot->unreadable = status != 0 ? prefixes->texts[i] : NULL;
+    }
+    *ret_cluster_id = cluster_id_of(self);
+    json_decref(self);
+    return status;
+}
+
+/* The rules belong to the snapshot, so that it can be judged again during an outage. */
+static int secret_rules_read(struct cli *cli, struct snapshot *snapshot)
+{
+    const struct call call = {
+        .method = "GET", .target = "/rules", .anywhere = cli->level == TIERKV_LEVEL_STALE};
+    json_t *root = NULL;
+    int status = call_write(cli->client, &call, &root);
+    const json_t *rules = json_object_get(root, "rules");
+    snapshot->secret_rules = json_array();
+    for (size_t i = 0; i < json_array_size(rules) && status == 0; i++) {
+        const json_t *rule = json_array_get(rules, i);
+        if (json_is_true(json_object_get(rule, "secret")) &&
+            json_array_append_new(snapshot->secret_rules,
+                                  json_pack("{ss ss}", "prefix", row_text(rule, "prefix"), "suffix",
+                                            row_text(rule, "suffix"))) != 0) {
+            status = TIERKV_NO_MEMORY;
+        }
+    }
+    json_decref(root);
+    return status;
+}
+
 /* Makes one attempt to read the snapshot. If `snapshot` holds an earlier read whose keys are
  * unchanged, only advances its revision to `least`. The cluster ID is read before the keys, in case
  * the cluster is replaced in between. In the other order, the new cluster's ID could be stored with
@@ -109,15 +177,8 @@ static bool is_unchanged(struct cli *cli, const struct snapshot_prefixes *prefix
 static int snapshot_try(struct cli *cli, const struct snapshot_prefixes *prefixes, uint64_t least,
                         struct snapshot *snapshot)
 {
-    json_t *self = NULL;
-    int status =
-        call_write(cli->client, &(struct call){.method = "GET", .target = "/whoami"}, &self);
-    const uint64_t cluster_id = cluster_id_of(self);
-    json_decref(self);
-    if (status == TIERKV_REFUSED && cli->client->credentials.authorization == NULL &&
-        cli->client->session == NULL) {
-        status = 0; /* A client without credentials may be allowed to read keys, but not /whoami */
-    }
+    uint64_t cluster_id = 0;
+    int status = rights_check(cli, prefixes, snapshot, &cluster_id);
     if (status == 0 && cluster_id == snapshot->position.cluster_id &&
         snapshot->position.revision <= least &&
         is_unchanged(cli, prefixes, snapshot->position.revision)) {
@@ -127,8 +188,14 @@ static int snapshot_try(struct cli *cli, const struct snapshot_prefixes *prefixe
     snapshot_free(snapshot);
     snapshot->position.cluster_id = cluster_id;
     for (size_t i = 0; i < prefixes->n && status == 0; i++) {
-        status = layer_read(cli, prefixes->texts[i], &snapshot->position.revision,
-                            &snapshot->layers[i], &snapshot->is_transient[i]);
+        status =
+            layer_read(cli, prefixes->texts[i], &snapshot->position.revision, &snapshot->layers[i]);
+    }
+    if (status == 0 && prefixes->needs_secret_rules) {
+        status = secret_rules_read(cli, snapshot);
+    }
+    if (status == 0) { /* Each page was filtered by the rights of its own moment. */
+        status = rights_check(cli, prefixes, snapshot, &cluster_id);
     }
     return status;
 }
@@ -139,6 +206,7 @@ int snapshot_read(struct cli *cli, const struct snapshot_prefixes *prefixes,
     const uint64_t until_ms = exchange_now_ms() + cli->timeout_ms;
     for (;;) {
         uint64_t least = 0;
+        snapshot->unreadable = NULL;
         int status = prelude(context, &least);
         if (status == 0) {
             status = snapshot_try(cli, prefixes, least, snapshot);
@@ -192,11 +260,11 @@ bool snapshot_load(const char *path, const struct snapshot_prefixes *prefixes,
     for (size_t i = 0; is_good && i < prefixes->n; i++) {
         const json_t *layer = json_array_get(layers, i);
         is_good = layer_load(layer, prefixes->texts[i], &snapshot->layers[i]);
-        snapshot->is_transient[i] = json_is_true(json_object_get(layer, "transient"));
     }
     if (is_good) {
         snapshot->position =
             (struct snapshot_position){cluster_id_of(root), row_number(root, "revision")};
+        snapshot->secret_rules = json_incref(json_object_get(root, "secret_rules"));
         snapshot->is_cached = true;
     } else {
         fprintf(stderr, "tierkv: warning: %s is damaged, or the cache of other prefixes\n", path);
@@ -205,10 +273,9 @@ bool snapshot_load(const char *path, const struct snapshot_prefixes *prefixes,
     return is_good;
 }
 
-static bool layer_append(json_t *layers, const char *prefix, const struct settings *layer,
-                         bool is_transient)
+static bool layer_append(json_t *layers, const char *prefix, const struct settings *layer)
 {
-    json_t *object = json_pack("{s[] so*}", "keys", "transient", is_transient ? json_true() : NULL);
+    json_t *object = json_pack("{s[]}", "keys");
     json_t *keys = json_object_get(object, "keys");
     bool is_good = json_array_append_new(layers, object) == 0 &&
                    row_bytes_set(object, "prefix", prefix, strlen(prefix));
@@ -246,13 +313,14 @@ int snapshot_save(const char *path, const struct snapshot_prefixes *prefixes,
     if (is_foreign(path)) {
         return cli_file_fail(path, "is no cache, so it is not replaced");
     }
-    json_t *root = json_pack("{so sI s[]}", "cluster_id",
+    json_t *root = json_pack("{so sI s[] sO*}", "cluster_id",
                              json_sprintf("%016" PRIx64, snapshot->position.cluster_id), "revision",
-                             (json_int_t)snapshot->position.revision, "layers");
+                             (json_int_t)snapshot->position.revision, "layers", "secret_rules",
+                             snapshot->secret_rules);
     bool is_good = root != NULL;
     for (size_t i = 0; is_good && i < prefixes->n; i++) {
-        is_good = layer_append(json_object_get(root, "layers"), prefixes->texts[i],
-                               &snapshot->layers[i], snapshot->is_transient[i]);
+        is_good =
+            layer_append(json_object_get(root, "layers"), prefixes->texts[i], &snapshot->layers[i]);
     }
     char *text = NULL;
     if (is_good) {

@@ -6,11 +6,14 @@
 #include "base/syntax/settings.h"
 #include "client/cli/cli.h"
 
+#include <jansson.h>
+
 #define SNAPSHOT_PREFIXES_MAX 16
 
 struct snapshot_prefixes {
     char *texts[SNAPSHOT_PREFIXES_MAX];
     size_t n;
+    bool needs_secret_rules; /* Their snapshots must tell which keys are secret */
 };
 
 struct snapshot_position {
@@ -23,8 +26,9 @@ struct snapshot {
     struct snapshot_position position;
     /* The sorted keys of each prefix, without the keys that Consul uses to mark folders. */
     struct settings layers[SNAPSHOT_PREFIXES_MAX];
-    /* The prefix has keys, and each of them has a lease, a lock or a TTL. */
-    bool is_transient[SNAPSHOT_PREFIXES_MAX];
+    json_t *secret_rules; /* The rules that mark keys as secret; NULL if they were not read */
+    /* After a failed read: the prefix that the user may not read whole, or NULL. */
+    const char *unreadable;
     bool is_cached;
     bool is_stale; /* Read from a node without a quorum */
 };
@@ -32,6 +36,11 @@ struct snapshot {
 /* Whether `a` is an older revision of the same cluster as `b`. An unknown cluster ID matches any
  * cluster. */
 bool snapshot_position_is_before(struct snapshot_position a, struct snapshot_position b);
+
+/* Whether a rule marks the key as secret that `setting` has below `prefix`. Also true if out of
+ * memory. */
+bool snapshot_is_secret(const struct snapshot *snapshot, const char *prefix,
+                        const struct setting *setting);
 
 /* A callback that runs before each read of the keys. It may set *ret_revision to the lowest
  * revision that the snapshot must have. Returns 0 or a TIERKV_ code. */

@@ -1,7 +1,8 @@
 /* Reads and writes the "stamp" file, which records what sync or render has last written. It has one
- * line, "#CLUSTER REVISION reload|done SUM COUNT...". "reload" means that --reload still has to
- * run, SUM is a hash of the prefixes, and each COUNT is the number of keys below one prefix. The
- * line has a fixed length, so one write replaces it. */
+ * line, "#CLUSTER REVISION reload|back|done SUM COUNT...". "reload" means that --reload still has to
+ * run, and "back" says the same of an output that was put back. SUM is a hash of the prefixes, and
+ * each COUNT is the number of keys below one prefix. The line has a fixed length, so one write
+ * replaces it. */
 #include "client/cli/delivery/stamp.h"
 
 #include "base/file.h"
@@ -41,7 +42,8 @@ static void stamp_read(int fd, struct stamp *stamp)
     char *at = text + strspn(text, "#");
     stamp->position.cluster_id = strtoull(at, &at, 16);
     stamp->position.revision = strtoull(at, &at, 10);
-    stamp->owes_reload = strstr(at, "reload") != NULL;
+    stamp->is_put_back = strstr(at, "back") != NULL;
+    stamp->owes_reload = stamp->is_put_back || strstr(at, "reload") != NULL;
     at += strspn(at, " ");
     at += strcspn(at, " ");
     stamp->prefixes_sum = (uint32_t)strtoul(at, &at, 16);
@@ -52,10 +54,11 @@ static void stamp_read(int fd, struct stamp *stamp)
 
 bool stamp_write(int fd, const struct stamp *stamp)
 {
+    const char *owed = stamp->is_put_back ? "back" : "reload";
     char text[STAMP_BYTES];
     size_t n = (size_t)snprintf(text, sizeof(text), "#%016" PRIx64 " %20" PRIu64 " %6s %08" PRIx32,
                                 stamp->position.cluster_id, stamp->position.revision,
-                                stamp->owes_reload ? "reload" : "done", stamp->prefixes_sum);
+                                stamp->owes_reload ? owed : "done", stamp->prefixes_sum);
     for (size_t i = 0; i < SNAPSHOT_PREFIXES_MAX; i++) {
         n += (size_t)snprintf(text + n, sizeof(text) - n, " %10zu", stamp->n_keys[i]);
     }

@@ -13,7 +13,8 @@
 struct stamp {
     struct snapshot_position position;
     bool owes_reload;
-    uint32_t prefixes_sum;                /* Hash of the prefixes that n_keys refers to */
+    bool is_put_back;      /* The output has passed an earlier reload, although one is owed */
+    uint32_t prefixes_sum; /* Hash of the prefixes that n_keys refers to */
     size_t n_keys[SNAPSHOT_PREFIXES_MAX]; /* As in struct empty_prefixes */
 };
 

@@ -20,6 +20,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/inotify.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -28,6 +29,8 @@ struct sync {
     const char *prefix; /* The PREFIX argument, as the user typed it */
     char trees[PATH_MAX];
     char previous[PATH_MAX]; /* Name of the tree before the last switch; empty if unknown */
+    char kept[PATH_MAX];     /* Name of the tree that sync_put_back() returns to; may be empty */
+    int observer;            /* Tells whether --check opens something in the candidate; or -1 */
     /* A struct stat for each path in the last tree, so that a file that someone has deleted is
      * restored with its owner and mode. */
     struct settings seen;
@@ -220,21 +223,62 @@ static bool entry_inherit(const FTSENT *entry, const void *context)
     return !is_heir || disk_access_keep(entry->fts_path, old_path, &old, true);
 }
 
-/* Warns if a file in the tree is world-readable. Stays silent if other users cannot enter the tree,
- * because they then reach none of its files. */
-static void modes_warn(struct delivery_output *output, int tree, const struct settings *settings)
+/* Refuses a secret key whose file would keep a mode that lets everybody read it. Other users reach
+ * no file if they cannot enter the tree. */
+static int secrecy_check(const struct sync *sync, int tree, const struct snapshot *snapshot)
 {
+    const char *prefix = sync->output.prefixes->texts[0];
     struct stat status;
     if (cli_delivery_options.mode != NULL || tree < 0 || fstat(tree, &status) != 0 ||
         (status.st_mode & S_IXOTH) == 0) {
-        return;
+        return CLI_OK;
     }
-    for (size_t i = 0; i < settings->n && !output->has_warned; i++) {
-        if (fstatat(tree, settings->list[i].name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
-            S_ISREG(status.st_mode)) {
-            delivery_mode_warn(output, status.st_mode);
+    for (size_t i = 0; i < snapshot->layers[0].n; i++) {
+        const struct setting *setting = &snapshot->layers[0].list[i];
+        char name[PATH_MAX];
+        snprintf(name, sizeof(name), "/%s", setting->name);
+        if (snapshot_is_secret(snapshot, prefix, setting) &&
+            (fstatat(tree, setting->name, &status, AT_SYMLINK_NOFOLLOW) == 0 ||
+             entry_recall(&sync->seen, name, &status)) &&
+            S_ISREG(status.st_mode) && (status.st_mode & S_IROTH) != 0) {
+            return delivery_secret_refuse(&sync->output, prefix, setting, status.st_mode);
         }
     }
+    return CLI_OK;
+}
+
+static bool folder_observe(const FTSENT *entry, const void *context)
+{
+    const int *observer = context;
+    return entry->fts_info != FTS_DP || inotify_add_watch(*observer, entry->fts_path, IN_OPEN) >= 0;
+}
+
+static void observer_close(struct sync *sync)
+{
+    if (sync->observer >= 0) {
+        close(sync->observer);
+    }
+    sync->observer = -1;
+}
+
+/* Begins to observe the candidate, if the system has inotify watches to spare. The walk visits a
+ * folder after it has opened it, and after its subfolders, so it causes no event itself. */
+static void candidate_observe(struct sync *sync)
+{
+    sync->observer = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+    if (walk(sync->output.candidate, folder_observe, &sync->observer) < 0) {
+        observer_close(sync);
+    }
+}
+
+static enum delivery_review sync_review_check(struct delivery_output *output, bool has_passed)
+{
+    const struct sync *sync = (struct sync *)output;
+    char event[sizeof(struct inotify_event) + NAME_MAX + 1];
+    if (has_passed && sync->observer >= 0 && read(sync->observer, event, sizeof(event)) <= 0) {
+        return DELIVERY_REVIEW_BLIND;
+    }
+    return DELIVERY_REVIEW_STANDS;
 }
 
 static bool sync_is_same(struct delivery_output *output, const struct snapshot *a,
@@ -265,13 +309,15 @@ static int sync_prepare(struct delivery_output *output, const struct snapshot *s
     if (*name != '\0' && tree_path(sync, name, path)) {
         present = file_open(AT_FDCWD, path, O_DIRECTORY, 0);
     }
-    modes_warn(output, present, settings);
     size_t n_same = 0;
     while (n_same < settings->n && is_in(present, &settings->list[n_same], output)) {
         n_same++;
     }
     *ret_differs = present < 0 || n_same < settings->n || walk(path, NULL, NULL) != (ssize_t)n_same;
-    int code = CLI_OK;
+    int code = secrecy_check(sync, present, snapshot);
+    if (code != CLI_OK) {
+        goto done;
+    }
     if (*ret_differs) {
         code = candidate_write(sync, snapshot, present);
         if (code != CLI_OK) {
@@ -289,6 +335,9 @@ static int sync_prepare(struct delivery_output *output, const struct snapshot *s
         settings_free(&sync->seen);
         (void)walk(tree, entry_remember, &(struct heritage){tree, strlen(tree), &sync->seen});
         settings_sort(&sync->seen);
+    }
+    if (*ret_differs && cli_delivery_options.check_command != NULL) {
+        candidate_observe(sync);
     }
 done:
     if (present >= 0) {
@@ -323,9 +372,34 @@ static int sync_commit(struct delivery_output *output)
     return CLI_OK;
 }
 
+static void sync_keep(struct delivery_output *output)
+{
+    struct sync *sync = (struct sync *)output;
+    present_name(sync, sync->kept);
+}
+
+static bool sync_put_back(struct delivery_output *output)
+{
+    struct sync *sync = (struct sync *)output;
+    char present[PATH_MAX], tree[PATH_MAX], link[PATH_MAX];
+    present_name(sync, present);
+    if (*sync->kept == '\0' || strcmp(sync->kept, present) == 0) {
+        return false;
+    }
+    if (!tree_path(sync, sync->kept, tree) || !tree_path(sync, TREE_CLEANUP_LINK, link) ||
+        symlink(tree + (basename(sync->trees) - sync->trees), link) != 0 ||
+        file_publish(link, output->path) != 0) {
+        cli_report_errno(output->path);
+        return false;
+    }
+    memcpy(sync->previous, present, PATH_MAX);
+    return true;
+}
+
 static void sync_clean(struct delivery_output *output)
 {
-    const struct sync *sync = (struct sync *)output;
+    struct sync *sync = (struct sync *)output;
+    observer_close(sync);
     DIR *trees = trees_open(sync);
     if (trees == NULL) {
         return;
@@ -335,7 +409,8 @@ static void sync_clean(struct delivery_output *output)
     for (const struct dirent *entry; (entry = readdir(trees)) != NULL;) {
         const char *name = entry->d_name;
         if (strcmp(name, present) != 0 && strcmp(name, sync->previous) != 0 &&
-            tree_path(sync, name, path) && !tree_cleanup_run(path)) {
+            strcmp(name, sync->kept) != 0 && tree_path(sync, name, path) &&
+            !tree_cleanup_run(path)) {
             cli_report_errno(path);
         }
     }
@@ -357,13 +432,17 @@ int cli_run_sync(struct cli *cli, char **arguments, int n)
     }
     struct sync sync = {.output = {.prepare = sync_prepare,
                                    .is_same = sync_is_same,
+                                   .review_check = sync_review_check,
                                    .commit = sync_commit,
+                                   .keep = sync_keep,
+                                   .put_back = sync_put_back,
                                    .clean = sync_clean,
                                    .cli = cli,
                                    .command = "sync",
                                    .path = path,
                                    .has_state = exists && S_ISLNK(status.st_mode)},
-                        .prefix = arguments[0]};
+                        .prefix = arguments[0],
+                        .observer = -1};
     if (!disk_name_alike(path, "trees", sync.trees)) {
         return cli_report_errno(path);
     }

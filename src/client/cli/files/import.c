@@ -17,7 +17,6 @@
 #include "client/cli/files/pace.h"
 #include "client/cli/files/pipeline.h"
 #include "client/cli/import/revisions.h"
-#include "client/cli/intent.h"
 #include "client/cli/options.h"
 #include "client/cli/prefix.h"
 #include "client/cli/rollout/rollout.h"
@@ -43,7 +42,6 @@ struct comparison {
     struct input_cursor cursor;
     struct change_set *change_set;
     struct schedule *schedule;
-    struct intent_search intent;
     struct leftovers leftovers;
     size_t n;          /* All changes */
     size_t held_bytes; /* The server is asked again when the change set passes this size */
@@ -102,9 +100,6 @@ static int change_add(struct comparison *comparison, const struct tierkv_operati
     struct change_set *change_set = comparison->change_set;
     const struct cli *cli = change_set->changes->cli;
     comparison->n++;
-    if (operation->change == TIERKV_CHANGE_DELETE) {
-        intent_delete_add(&comparison->intent, operation->key, operation->key_len);
-    }
     if (!comparison->input->is_dump) {
         return change_set_add(change_set, *operation, present);
     }
@@ -245,20 +240,16 @@ static void hotfixes_warn(struct cli *cli, const struct input *input)
 }
 
 /* Fills the change set with the differences between the input and the cluster. */
-static int differences_collect(const struct input *input, struct rollout_outset *outset,
-                               struct change_set *change_set, struct schedule *schedule)
+static int differences_collect(const struct input *input, struct change_set *change_set,
+                               struct schedule *schedule)
 {
     struct comparison comparison = {
         .input = input, .change_set = change_set, .schedule = schedule, .held_bytes = HELD_BYTES};
     leftovers_begin(&comparison.leftovers, input);
     input_cursor_open(&comparison.cursor, input);
-    if (change_set->changes->cli->delete) {
-        input_cursor_open_keys(&comparison.intent.cursor, input);
-    }
     int code = input_cursor_compare(change_set->changes->cli, &comparison.cursor, difference_add,
                                     &comparison);
     code = input_cursor_close(&comparison.cursor, code);
-    code = input_cursor_close(&comparison.intent.cursor, code);
     if (code != CLI_OK) {
         return code;
     }
@@ -273,7 +264,6 @@ static int differences_collect(const struct input *input, struct rollout_outset 
     if (code != CLI_OK) {
         return code;
     }
-    outset->empties_folder = comparison.intent.empties_folder;
     if (comparison.is_too_large && !change_set->in_steps) {
         return size_refuse(&comparison, true);
     }
@@ -301,12 +291,9 @@ static int compare_and_write(struct cli *cli, const char *path, const struct inp
     if (code != CLI_OK) {
         return code;
     }
-    code = differences_collect(input, outset, change_set, schedule);
+    code = differences_collect(input, change_set, schedule);
     if (code != CLI_OK) {
         return code;
-    }
-    if (outset->empties_folder) {
-        intent_note_mark(cli);
     }
     return rollout_write(change_set, outset, input->prefix);
 }

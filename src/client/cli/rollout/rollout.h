@@ -22,8 +22,7 @@ struct rollout_outset {
     /* A hash of the revisions of the keys that the command covers (`rivals.scope`); set only for a
      * staged rollout. */
     uint64_t digest;
-    bool is_import;      /* False for `tierkv put`, which aborts no other rollout */
-    bool empties_folder; /* See struct intent_search */
+    bool is_import; /* False for `tierkv put`, which aborts no other rollout */
 };
 
 struct rollout_options {

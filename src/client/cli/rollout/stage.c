@@ -4,7 +4,6 @@
 #include "client/cli/rollout/stage.h"
 
 #include "client/cli/identity.h"
-#include "client/cli/intent.h"
 #include "client/cli/rollout/combined_check.h"
 #include "client/cli/rows.h"
 #include "client/library/call.h"
@@ -311,9 +310,6 @@ int stage_promote(struct cli *cli, const char *prefix, const struct stage *stage
     const int status = recheck_schema(cli, stage, changes);
     if (status != 0) {
         return status;
-    }
-    if (json_is_true(json_object_get(stage->plan, "empties"))) {
-        intent_mark(cli, changes);
     }
     const struct tierkv_operation end = {
         .change = TIERKV_CHANGE_DELETE, .key = prefix, .key_len = strlen(prefix)};

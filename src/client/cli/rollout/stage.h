@@ -13,7 +13,6 @@
  * - "base" is the revision that the real key must still have, or 0 if the key is new.
  * - A host is chosen if its stage_rank() is at most "threshold", or if "hosts" names it. No host is
  *   chosen while "step" is 0.
- * - "empties":true means that the change empties a folder, so its promotion is marked (intent.h).
  * - "fits":false means that the keys already violated their JSON Schema when the rollout started,
  *   so the promotion does not check them.
  * - "files":true means that the values are whole files, not fields of a file.

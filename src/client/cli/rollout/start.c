@@ -497,10 +497,9 @@ static int hosts_prepare(struct driver *driver)
     return hosts_print(driver);
 }
 
-/* Records three facts in the plan, which stage_promote() needs: whether the keys together fit their
- * schema after the change, whether the values are whole files, and whether the change empties a
- * folder. The schema may be violated here, because `tierkv put`, unlike an import, checks only its
- * one key. */
+/* Records two facts in the plan, which stage_promote() needs: whether the keys together fit their
+ * schema after the change, and whether the values are whole files. The schema may be violated here,
+ * because `tierkv put`, unlike an import, checks only its one key. */
 static int record_schema_fit(struct driver *driver)
 {
     enum combined_check_verdict verdict;
@@ -508,9 +507,8 @@ static int record_schema_fit(struct driver *driver)
     if (status != 0) {
         return cli_report(driver->cli, status);
     }
-    json_t *facts = json_pack("{sb sb so*}", "fits", verdict == COMBINED_CHECK_FITS, "files",
-                              driver->cli->client->writes_files, "empties",
-                              driver->options->outset->empties_folder ? json_true() : NULL);
+    json_t *facts = json_pack("{sb sb}", "fits", verdict == COMBINED_CHECK_FITS, "files",
+                              driver->cli->client->writes_files);
     if (json_object_update_new(driver->stage.plan, facts) != 0) {
         return cli_no_memory();
     }

@@ -188,7 +188,7 @@ async function prepareRestore(prefix, revision, signal) {
       leftOut.push(key);
       continue;
     }
-    const draft = {...restoring(present, earlier), restores: true};
+    const draft = restoring(present, earlier);
     proposed.push(draft);
     size += (draft.value?.length ?? 0) + (draft.base?.length ?? 0);
     if (size > RESTORE_BYTES_MAX) throw tooMuch;

@@ -16,7 +16,6 @@ import {endOf} from './store.js';
  * @property {string} [flags] the flags of a restored key that is absent now, or loses its present TTL
  * @property {number} [expires_ms] when the TTL of that key ends
  * @property {boolean} [dropsTtl] the key exists, and loses its present TTL
- * @property {boolean} [restores] the draft belongs to the restore of a prefix
  * @property {string} [end] the key has 'a lock', 'a lease' or 'a TTL'
  * @property {string} [lostEnd] the lock, lease or TTL that the key had, and is restored without
  */

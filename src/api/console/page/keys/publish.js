@@ -1,6 +1,6 @@
 // Turns drafts into one transaction, which applies only if no key has changed since its draft began.
 import {hasStatus, request} from '../api.js';
-import {encode, field, fieldOf, hex, sizeOf} from '../bytes.js';
+import {encode, field, fieldOf, hex} from '../bytes.js';
 
 /** @typedef {import('./drafts.js').Draft} Draft */
 /**
@@ -8,8 +8,6 @@ import {encode, field, fieldOf, hex, sizeOf} from '../bytes.js';
  */
 
 export const NOTE_BYTES_MAX = 200;
-/** Tells hosts that a revision may empty an overlay. The command line has the same text in intent.h. */
-const INTENT_MARK = '[intended]';
 const RETRY_MS = 1000;
 /**
  * How long `publish` retries. This is well within the five minutes for which the cluster remembers an idempotency key.
@@ -77,27 +75,15 @@ export async function rehearse(drafts, conflictsMax, signal) {
 }
 
 /**
- * Adds the mark to the note of a restore that deletes several keys. Shortens a note that leaves no room for it.
- * @param {Draft[]} drafts @param {string} note
- */
-function marked(drafts, note) {
-  if (drafts.filter(({restores, value}) => restores && value === null).length < 2) return note;
-  const characters = [...note];
-  while (sizeOf(`${characters.join('')} ${INTENT_MARK}`) > NOTE_BYTES_MAX) characters.pop();
-  return `${characters.join('')} ${INTENT_MARK}`.trimStart();
-}
-
-/**
  * Repeats the same request until its outcome is known. The idempotency key makes it apply at most once.
  * @param {Draft[]} drafts @param {string} note @param {() => void} repeating
  * @returns {Promise<{succeeded: boolean, revision: number}>}
  */
 export async function publish(drafts, note, repeating) {
   const body = transaction(drafts);
-  const recorded = marked(drafts, note);
   const headers = {
     'idempotency-key': Array.from(crypto.getRandomValues(new Uint8Array(16)), byte => hex(byte)).join(''),
-    ...recorded && {'tierkv-note': encode(recorded)},
+    ...note && {'tierkv-note': encode(note)},
   };
   const deadline = Date.now() + PATIENCE_MS;
   while (Date.now() < deadline) {
