@@ -34,7 +34,7 @@ static const struct need {
      "etcd-user etcd-password-file",
      "to-etcd"},
     {"import export", "etcd-password-file", "etcd-user"},
-    {"export", "only-permanent", "format to"},
+    {"export", "allow-empty", "format to"},
 
     {"sync render exec", "settle instance no-spread rollout", "follow"},
     {"sync render exec", "health health-url", "rollout"},
@@ -54,11 +54,12 @@ static const struct exclusion {
     {"list", "long", "keys"},
     {"watch", "initial", "after"},
     {"history", "prefix", "show-secrets"},
-    {"diff", "revision", "into format"},
+    {"diff", "revision", "into format include-hidden skip"},
     {"backup", "check", NULL},
     {"import", "abort", NULL},
     {"import", SOURCES,
-     "into format in-steps allow-empty keep-ttl include-transient need-write context show-secrets "
+     "into format in-steps allow-empty keep-ttl include-hidden include-transient need-write "
+     "context show-secrets "
      "rollout hosts wait"},
     {"export", "to-etcd", "format to revision level stale"},
 };

@@ -134,9 +134,9 @@ static const struct cli_option options[] = {
      "Delete all keys that the source lacks, except those with a lease, a lock or a TTL."},
     {"overwrite", 0, NULL, KIND_FLAG, OWN(copy, overwrite), "import export",
      "Also undo what others have changed in the target since the last copy."},
-    {"skip", 0, NULL, KIND_FLAG, OWN(copy, skip), "import export",
-     "Leave out keys, users and services that the target cannot take. Without it they end the "
-     "copy."},
+    {"skip", 0, NULL, KIND_FLAG, OWN(copy, skip), "import export diff",
+     "Leave out and name what would stop the command: keys and values that the target cannot take, "
+     "dot files and links."},
     {"revisions", 0, "keep|raise", KIND_TEXT, OWN(copy, revisions), "import",
      "keep: an empty cluster gets etcd's revisions, and refuses writers and watchers until the "
      "import ends. raise: keys get new ones. Default: keep for an unused cluster, without "
@@ -189,8 +189,8 @@ static const struct cli_option options[] = {
      "if the old member is alive."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "import",
      "Delete keys even if the source shows none at all. For a file: let --delete cover all keys, "
-     "trust that a list of the HTTP API is complete, or skip the check against a schema that does "
-     "not name the subfolder."},
+     "trust that a list of the HTTP API is complete, or go on although a whole schema cannot be "
+     "checked."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "export",
      "Delete keys in etcd even if the cluster shows none at all."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "rollback",
@@ -255,19 +255,19 @@ static const struct cli_option options[] = {
     {"dry-run", 0, NULL, KIND_FLAG, AT(dry_run), "import export rollback",
      "Print what would change, and write nothing. The server checks rights, limits and rules."},
     {"context", 0, "LINES", KIND_COUNT, AT(items), "diff import rollback",
-     "Of a value with several lines, print only the changed ones and so many around them, also in "
-     "a pipe. For diff and --dry-run."},
+     "Of a value with several lines, print so many unchanged ones around each change (3). For diff "
+     "and --dry-run."},
     {"need-write", 0, NULL, KIND_FLAG, AT(need_write), "import rollback",
      "With --dry-run: fail without the right write, instead of checking less."},
-    {"keep-ttl", 0, NULL, KIND_FLAG, AT(keep_ttl), "import rollback",
-     "Make no key permanent: a key keeps its TTL, and one that has ended does not come back."},
+    {"keep-ttl", 0, NULL, KIND_FLAG, AT(keep_ttl), "import",
+     "A key with a TTL gets the file's value, and keeps its TTL."},
     {"include-transient", 0, NULL, KIND_FLAG, AT(include_transient), "import rollback",
      "Also change, delete and bring back keys with a lease, a lock or a TTL. They lose their "
      "leases."},
     {"include-transient", 0, NULL, KIND_FLAG, AT(include_transient), "backup",
      "With --revision: keys whose lease has ended since then are restored as permanent keys."},
-    {"only-permanent", 0, NULL, KIND_FLAG, OWN(list, only_permanent), "export",
-     "With --format or --to: leave out and name keys with a lease, a lock or a TTL."},
+    {"include-hidden", 0, NULL, ITEM, "import diff",
+     "In a directory: also read dot files, except git's own, and follow links."},
     {"show-secrets", 0, NULL, KIND_FLAG, AT(show_secrets), "import diff rollback history",
      "Also print values that a rule marks as secret. For diff, --dry-run and the history of one "
      "key."},
@@ -301,7 +301,7 @@ static const struct cli_option options[] = {
      "state at once."},
     {"mode", 0, "OCTAL", KIND_TEXT, OWN(delivery, mode), "sync render",
      "Permissions of the files. Without it, a file keeps its own, and a new one gets 0600."},
-    {"allow-empty", 0, NULL, KIND_FLAG, AT(allow_empty), "import",
+    {"allow-empty", 0, NULL, KIND_FLAG, AT(allow_empty), "import export",
      "Go on even if there is no key at all."},
     {"optional", 0, "PREFIX", ITEM, "sync render exec",
      "Let this one of the prefixes have no keys. May be repeated."},

@@ -102,14 +102,14 @@ static int key_write(struct cli *cli, const struct tierkv_row *before,
     changes = (struct changes){.cli = cli};
     const bool has_ended = stored == NULL && transient_cannot_return(before);
     const bool is_forced = cli->include_transient || (stored == NULL && cli->force);
-    if (has_ended && cli->keep_ttl && !is_forced) {
+    if (has_ended && !is_forced) {
         fprintf(
             stderr,
             "tierkv: the key had %s, and has ended. --force brings it back as a permanent key\n",
             transient_kind(before));
         return CLI_NO;
     }
-    const struct tierkv_row wanted = has_ended || is_forced ? permanent_of(before) : *before;
+    const struct tierkv_row wanted = is_forced ? permanent_of(before) : *before;
     struct tierkv_operation put = transients_put(cli, &changes.transients, &wanted, stored);
     const uint64_t present = stored != NULL ? stored->revision : 0;
     const unsigned options =
@@ -122,10 +122,6 @@ static int key_write(struct cli *cli, const struct tierkv_row *before,
     if (status != 0) {
         code = dry_run_send_alone(
             &(struct change_set){.changes = &changes, .operations = &put, .n = 1});
-    }
-    if (has_ended && !is_forced) {
-        fprintf(stderr, "tierkv: warning: the key had %s, and comes back as a permanent key\n",
-                transient_kind(before));
     }
     if (!cli->dry_run) {
         return cli_print_revision(changes.revision, cli->json);
