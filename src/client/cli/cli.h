@@ -113,7 +113,7 @@ extern struct cli_import_options { /* Options of import and diff with files */
 extern struct cli_copy_options { /* Options of import and export between running stores */
     const char *from_etcd, *from_consul, *to_etcd, *only, *revisions;
     const char *etcd_user, *etcd_password_file;
-    bool skip, abort, overwrite, source_gone, no_raise, no_ephemeral, keys_only, replace_transient;
+    bool skip, abort, overwrite, source_gone, no_raise, allow_open, keys_only, replace_transient;
 } cli_copy_options;
 extern struct cli_delivery_options { /* Options of sync, render and exec */
     const char *template, *check_command, *reload, *cache, *mode, *signal;

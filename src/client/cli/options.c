@@ -148,7 +148,7 @@ static const struct cli_option options[] = {
      "Names the revision after which changes may be missing."},
     {"no-raise", 0, NULL, KIND_FLAG, OWN(copy, no_raise), "import export",
      "Neither keep the source's revisions nor rise above them. Restart all clients of the source."},
-    {"allow-open", 0, NULL, KIND_FLAG, OWN(copy, no_ephemeral), "import export",
+    {"allow-open", 0, NULL, KIND_FLAG, OWN(copy, allow_open), "import export",
      "Copy protected keys into a store that checks no rights."},
     {"keys-only", 0, NULL, KIND_FLAG, OWN(copy, keys_only), "import",
      "Copy neither etcd's users and roles nor Consul's catalog."},

@@ -7,7 +7,7 @@
 
 int exposure_check(struct target *target, const struct source *other)
 {
-    if (cli_copy_options.no_ephemeral) {
+    if (cli_copy_options.allow_open) {
         return CLI_OK;
     }
     json_t *self = NULL;
