@@ -199,9 +199,6 @@ int cli_run_rollback(struct cli *cli, char **arguments, int n)
         /* An empty prefix may come from an unset shell variable. */
         return cli_usage_error("rollback --prefix '' changes all keys, and needs --force", "");
     }
-    if (transients_options_check(cli) != CLI_OK) {
-        return CLI_USAGE;
-    }
     int code = cli->prefix ? prefix_check(cli, arguments[0]) : CLI_OK;
     if (code != CLI_OK) {
         return code;

@@ -393,13 +393,13 @@ TEST(a_mount_of_the_folder_above_follows_sync)
     run(0, "", "unshare -rm sh -e mounted");
 }
 
-TEST(context_keeps_distant_lines_out_of_a_pipe)
+TEST(distant_lines_stay_out_of_a_pipe)
 {
-    put("x/f", "password\n2\n3\n4\n");
+    put("x/f", "password\n0\n1\n2\n3\n4\n");
     run(0, "",
-        WITH_T "mkdir x; printf 'password\\n2\\nthree\\n4\\n' >x/f\n"
-               "t diff x --into x | grep -c password\n"
-               "t diff x --into x --context 2 | grep -c password\n"
+        WITH_T "mkdir x; printf 'password\\n0\\n1\\n2\\nthree\\n4\\n' >x/f\n"
+               "test $(t diff x --into x | grep -c password) = 0\n"
+               "t diff x --into x --context 4 | grep -c password\n"
                "test $(t diff x --into x --context 0 | wc -l) = 5\n"
                "t import x --into x --dry-run --context 1 >shown");
     assert_true(has("shown", "      2\n    - 3\n    + three\n      4\n"));

@@ -431,12 +431,6 @@ int document_check(struct cli *cli, const struct input *input)
         return cli_no_memory();
     }
     const json_t *rules = rulebook_read(cli);
-    if (rules == NULL && !cli->force) {
-        fputs("tierkv: nothing was written: without the rules, no whole schema can be checked. Try "
-              "again, or add --force\n",
-              stderr);
-        code = CLI_UNAVAILABLE;
-    }
     for (size_t i = 0; i < json_array_size(rules) && code == CLI_OK; i++) {
         const json_t *rule = json_array_get(rules, i);
         struct form_rule form = {0};
