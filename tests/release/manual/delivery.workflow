@@ -124,7 +124,7 @@ output {"port":80,"db":"none","zones":["x","z"],"version":"1.10"}
 output {"port":80,"db":{"host":"b","pool":5,"user":"u"},"zones":["w"],"version":"1.10"}
 output {"port":{"http":1},"db":{"host":"a","pool":5},"zones":["x","z"],"version":"1.10","extra":{}}
 $ tierkv put typed/version 2 && tierkv put typed/db.host c && tierkv render base/ typed/ --to typed.json && jq .version typed.json && \
-    tierkv render base/ typed/ --to typed.properties --dotted && cat typed.properties
+    tierkv render base/ typed/ --to typed.properties && cat typed.properties
 exit 0
 output revision N
 output revision N
@@ -148,7 +148,7 @@ output b: 2
 output c: 1
 $ publish spring/ $'port: 80\n---\nspring: {config: {activate: {on-profile: test}}}\nport: 81\n---\nspring: {config: {activate: {on-profile: live}}}\nport: 82' > /dev/null && \
     publish live/ $'spring: {config: {activate: {on-profile: live}}}\nport: 83' > /dev/null && tierkv render spring/ live/ --to spring.yaml > /dev/null && cat spring.yaml && \
-    tierkv render spring/ live/ --to spring.properties --dotted > /dev/null && cat spring.properties
+    tierkv render spring/ live/ --to spring.properties > /dev/null && cat spring.properties
 exit 0
 output port: 80
 output ---

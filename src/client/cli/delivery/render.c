@@ -10,7 +10,6 @@
 #include "client/cli/delivery/mirror.h"
 #include "client/cli/delivery/template.h"
 #include "client/cli/delivery/variables.h"
-#include "client/cli/formats/dotted.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/formats/layers.h"
 #include "client/cli/formats/warning.h"
@@ -45,7 +44,6 @@ struct render {
     char *kept; /* The text that render_keep() has read, or NULL */
     size_t kept_len;
     bool has_advised_beside;
-    bool has_advised_dots;
 };
 
 /* Merges the keys of all prefixes into the empty `settings`; later prefixes win. The caller frees
@@ -57,15 +55,11 @@ static int layers_join(const struct render *render, const struct snapshot *snaps
     if (render->format == format_named("env")) {
         return variables_make(cli, snapshot, settings);
     }
-    const bool is_dotted = cli_item(cli, "dotted") != NULL;
     struct settings_format_error error;
-    if (!layers_merge(snapshot->layers, SNAPSHOT_PREFIXES_MAX, render->format, is_dotted, settings,
-                      &error)) {
+    if (!layers_merge_as(snapshot->layers, SNAPSHOT_PREFIXES_MAX, render->format, settings,
+                         &error)) {
         fprintf(stderr, "tierkv: %s: %s\n", cli->to, error.message);
         return CLI_NO;
-    }
-    if (layers_have_respelling(snapshot->layers, SNAPSHOT_PREFIXES_MAX, render->format, &error)) {
-        warning_print_once("%s: %s", cli->to, error.message);
     }
     return CLI_OK;
 }
@@ -79,17 +73,9 @@ static int text_write(struct render *render, const struct settings *settings, ch
         return template_fill(cli_delivery_options.template, render->template, settings, ret_text,
                              ret_n);
     }
-    if (!format_write(render->format, settings, ret_text, ret_n, &error)) {
+    if (!format_export(render->format, settings, ret_text, ret_n, &error)) {
         fprintf(stderr, "tierkv: %s: %s\n", cli->to, error.message);
         return CLI_NO;
-    }
-    if (!format_keeps_all(render->format, settings, &error)) {
-        warning_print_once("%s: %s", cli->to, error.message);
-    }
-    if (!render->has_advised_dots && render->format == format_named("properties") &&
-        cli_item(cli, "dotted") == NULL && dotted_is_advised(settings, &error)) {
-        warning_print_once("%s: %s", cli->to, error.message);
-        render->has_advised_dots = true;
     }
     return CLI_OK;
 }
@@ -416,9 +402,6 @@ int cli_run_render(struct cli *cli, char **arguments, int n)
                                           : NULL};
     if (cli_delivery_options.template != NULL ? cli->format != NULL : render.format == NULL) {
         return cli_usage_error("render needs either --template FILE or --format ", FORMAT_NAMES);
-    }
-    if (cli_item(cli, "dotted") != NULL && render.format != format_named("properties")) {
-        return cli_usage_error("render takes --dotted only with the format properties", "");
     }
     if ((cli_item(cli, "allow") != NULL || cli_item(cli, "keep-case") != NULL) &&
         render.format != format_named("env")) {
