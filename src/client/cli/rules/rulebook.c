@@ -30,8 +30,14 @@ static int rules_ask(struct cli *cli)
 
 int rulebook_require(struct cli *cli)
 {
-    const int status = cli->rules == NULL ? rules_ask(cli) : 0;
-    return status != 0 ? cli_report(cli, status) : CLI_OK;
+    if (cli->rules != NULL) {
+        return CLI_OK;
+    }
+    const int status = rules_ask(cli);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    return CLI_OK;
 }
 
 const json_t *rulebook_read(struct cli *cli)
