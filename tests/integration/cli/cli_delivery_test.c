@@ -367,16 +367,18 @@ TEST(another_spelling_wins_in_spring_and_is_refused_elsewhere)
     run(0, "---\nserver:\n  port: 81", TIERKV "render sb so --to sp.yaml; cat sp.yaml");
 }
 
-TEST(a_warning_about_documents_is_not_repeated)
+TEST(a_follower_keeps_its_file_while_an_overlay_loses_an_import)
 {
-    put("wb/spring/config/import", "file:x");
+    put("wb/spring/config/import", "first");
     put("wo/port", "1");
-    const pid_t pid = start("render wb wo --to w.yaml --reload 'cat w.yaml >>w.all'");
-    WAIT_UNTIL(access("w.all", F_OK) == 0);
-    put("wo/port", "2");
-    WAIT_UNTIL(has("w.all", "port: 2"));
+    const pid_t pid = start("render wb wo --to w.json");
+    WAIT_UNTIL(access("w.json", F_OK) == 0);
+    put("wo/spring/config/import", "second");
+    WAIT_UNTIL(has("log", "replaces an earlier spring.config.import"));
+    assert_false(has("w.json", "second"));
+    put("wo/spring/config/import", "first,second");
+    WAIT_UNTIL(has("w.json", "first,second"));
     stop(pid, SIGTERM, 0);
-    run(0, "", "test $(grep -c 'has 2 documents' log) = 1");
 }
 
 TEST(a_mount_of_the_folder_above_follows_sync)

@@ -22,8 +22,8 @@ output       "password": "top $ecret"
 output     }
 output   }
 output app.properties (600):
-output   db/host=db1
-output   db/password=top $ecret
+output   db.host=db1
+output   db.password=top $ecret
 output app.yaml (600):
 output   db:
 output     host: db1

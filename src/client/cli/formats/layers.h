@@ -4,7 +4,6 @@
 #define TIERKV_CLIENT_CLI_FORMATS_LAYERS_H
 
 #include "client/cli/formats/formats.h"
-#include "client/cli/formats/former.h"
 
 /* Merges `n` sorted layers into the empty list `joined`, which ends up sorted. Later layers win.
  * `format` is the output file's format, or NULL if the settings will fill a template. For
