@@ -445,7 +445,16 @@ static int catch_up_and_verify(struct copy *copy)
     if (copy->source->type->head_read == NULL || cli_copy_options.source_gone) {
         return warn_of_later_changes(copy);
     }
-    return writers_refuse(copy, copy->target->keeps_revisions ? asked : copy->source->revision);
+    if (copy->target->keeps_revisions) {
+        return writers_refuse(copy, asked);
+    }
+    /* After a refusal the user repeats the copy, which must not mistake the writes of this run for
+     * those of a client. */
+    code = baselines_note(&copy->baselines, copy->target, true);
+    if (code != CLI_OK) {
+        return code;
+    }
+    return writers_refuse(copy, copy->source->revision);
 }
 
 int copy_finish_follow(struct copy *copy)
