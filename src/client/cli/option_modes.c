@@ -26,7 +26,7 @@ static const struct need {
     {"import put", "step-timeout", "rollout wait"},
 
     {"import",
-     "follow prefix skip overwrite source-gone no-raise allow-open keys-only replace-transient",
+     "follow prefix overwrite source-gone no-raise allow-open keys-only replace-transient",
      SOURCES},
     {"import", "revisions etcd-user etcd-password-file", "from-etcd"},
     {"export",
@@ -59,8 +59,7 @@ static const struct exclusion {
     {"import", "abort", NULL},
     {"import", SOURCES,
      "into format in-steps allow-empty keep-ttl include-hidden include-transient need-write "
-     "context show-secrets "
-     "rollout hosts wait"},
+     "context show-secrets rollout hosts wait"},
     {"export", "to-etcd", "format to revision level stale"},
 };
 
