@@ -135,8 +135,8 @@ static const struct cli_option options[] = {
     {"overwrite", 0, NULL, KIND_FLAG, OWN(copy, overwrite), "import export",
      "Also undo what others have changed in the target since the last copy."},
     {"skip", 0, NULL, KIND_FLAG, OWN(copy, skip), "import export diff",
-     "Leave out and name what would stop the command: keys and values that the target cannot take, "
-     "dot files and links."},
+     "Leave out and name what would stop the command: keys, users and services that the target "
+     "cannot take, dot files and links."},
     {"revisions", 0, "keep|raise", KIND_TEXT, OWN(copy, revisions), "import",
      "keep: an empty cluster gets etcd's revisions, and refuses writers and watchers until the "
      "import ends. raise: keys get new ones. Default: keep for an unused cluster, without "
