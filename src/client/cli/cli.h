@@ -48,7 +48,7 @@ struct cli {
     bool json, help, version, force, keys, prefix, wait, follow, delete;
     bool dry_run, allow_empty, show_secrets;
     /* Three command-line flags:
-     * - --keep-ttl: the command changes no key's expiry.
+     * - --keep-ttl: an import changes no key's expiry.
      * - --include-transient: import and rollback also change keys with a lease, a lock or a TTL
      *   (see transient.h). backup --revision saves keys whose lease has ended as permanent keys.
      * - --need-write: a dry run fails if the user may not write. */
@@ -83,7 +83,7 @@ extern struct cli_key_options { /* Options of get, put and patch */
 } cli_key_options;
 extern struct cli_list_options { /* Options of list and export */
     const char *delimiter;
-    bool details, only_permanent;
+    bool details;
 } cli_list_options;
 extern struct cli_watch_options {
     const char *exec;
