@@ -327,6 +327,13 @@ class Rivals(Fixture):
         self.tierkv(0, "^0 keys", "rollback", "--prefix", "open/", str(self.row("open/v")["mod_revision"]),
                     token="")
 
+    def test_a_fix_needs_no_rights_on_rollouts(self) -> None:
+        host, = self.fleet("urgent", 1)
+        token = self.user("fixer", ("urgent/", "read write"))
+        self.hold("urgent/v")
+        self.load(0, "1 key", "urgent/", {"v": "fix"}, token=token)
+        wait(lambda: host.has("fix"))
+
     def test_a_first_import_is_told_to_go_without_a_rollout(self) -> None:
         token = self.user("fresh", ("apps/new/", "read write"), (".rollout/apps/new/", "read write"))
         self.load(4, "first import without --rollout", "apps/new/", {"v": 1}, "--rollout=1", token=token)
@@ -336,8 +343,10 @@ class Rivals(Fixture):
         self.load(0, "", "stay/", {"v": "old"})
         self.hold("stay/v")
         own, plans = ("stay/", "read write"), ".rollout/stay/"
-        self.load(0, "^0 keys", "stay/", {"v": "old"}, token=self.user("blind", own))
-        self.load(0, "cannot abort", "stay/", {"v": "old"}, token=self.user("sees", own, (plans, "read")))
+        self.load(4, "nothing was written.* read,write --prefix .rollout/stay/", "stay/", {"v": "old"},
+                  token=self.user("blind", own))
+        self.load(4, "cannot abort.* write --prefix .rollout/stay/", "stay/", {"v": "old"},
+                  token=self.user("sees", own, (plans, "read")))
         self.load(4, "", "stay/", {"v": "old", "w": 1},
                   token=self.user("fails", ("stay/", "read"), (plans, "read write")))
         self.load(0, "^1 key", "stay/", {"w": 1})
@@ -812,6 +821,15 @@ class Rollouts(Fixture):
         self.tierkv(0, "held", "put", "upper/v", "new", "--hosts=both")
         wait(lambda: "both: waiting, it has the candidate of another rollout\n"
              in self.tierkv(0, "", "rollout", "status", "upper"))
+
+    def test_wait_includes_the_health_check(self) -> None:
+        self.fleet("sick", 1, "--health", "! grep -q bad app.env", *QUICK_HEALTH)
+        self.tierkv(1, "h0: it has the change, but --health fails", "put", "sick/v", "bad", "--wait")
+        self.tierkv(0, "1 of 1 hosts", "put", "sick/v", "good", "--wait")
+
+    def test_a_gate_gets_the_token_and_the_hooks_of_hosts_do_not(self) -> None:
+        self.fleet("token", 1, "--health", 'test -z "$TIERKV_TOKEN"', *QUICK_HEALTH)
+        self.tierkv(0, "", "put", "token/v", "new", "--rollout=1", "--bake=0", '--gate=test "$TIERKV_TOKEN"')
 
     def test_hosts_of_one_name_get_a_warning(self) -> None:
         self.fleet("twins", 1)

@@ -305,7 +305,7 @@ class RoundTrip(unittest.TestCase):
         names = ["db_host", "DB_HOST", "proxy", "PROXY"]
         self.assertEqual(self.sourced(*names), ["a", "a", "b", "c"])
         self.tierkv("put", "base/db/host", "earlier")
-        self.assertEqual(self.tierkv("exec", "base", self.prefix, "--", "printenv", *names), "a\na\nb\nc\n")
+        self.assertEqual(self.tierkv("exec", "base", self.prefix, "--", "printenv", *names), "a\nearlier\nb\nc\n")
         self.tierkv("exec", self.prefix, "--keep-case", "--", "printenv", "DB_HOST", code=1)
 
     def test_a_tag_that_would_be_lost_is_refused(self) -> None:

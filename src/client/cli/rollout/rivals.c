@@ -7,7 +7,7 @@
  *    change or a dry run of it.
  *
  * If a rival ends by itself meanwhile, it may have changed keys. The result is then RIVALS_AGAIN,
- * and the command starts again. A rival that the user may not abort stays, with a warning.
+ * and the command starts again. If a rival stays because the user may not abort it, the command fails.
  */
 #include "client/cli/rollout/rivals.h"
 
@@ -18,6 +18,7 @@
 #include "client/cli/own_rights.h"
 #include "client/cli/rollout/change_walk.h"
 #include "client/cli/rollout/combined_check.h"
+#include "client/cli/rollout/hidden_rivals.h"
 #include "client/cli/rows.h"
 #include "client/library/row.h"
 
@@ -276,8 +277,10 @@ void rivals_mention(const struct rivals *rivals, const struct change_set *change
 }
 
 /* Aborts a rival, and tells the user. Returns 0 or a TIERKV_ code. If the user lacks the right to
- * abort it, prints a warning and returns RIVAL_STAYS. */
-static int rival_end(struct cli *cli, const struct rival *rival, enum rival_conflict rivalry)
+ * abort it, prints an error and returns RIVAL_STAYS. That is no error if the rival
+ * `is_ending` by itself, because the command has written one of its keys. */
+static int rival_end(struct cli *cli, const struct rival *rival, enum rival_conflict rivalry,
+                     bool is_ending)
 {
     const int status =
         stage_abort(cli->client, rival->prefix, &rival->stage,
@@ -287,18 +290,24 @@ static int rival_end(struct cli *cli, const struct rival *rival, enum rival_conf
     if (status == 0) {
         rival_tell("aborted", rival, rivalry, "");
     } else if (status == TIERKV_REFUSED && stage_is_denied(cli->client)) {
-        rival_tell("warning: cannot abort", rival, rivalry,
-                   ". That needs the right write on its keys in " STAGE_FOLDER);
+        if (is_ending) {
+            return 0;
+        }
+        rival_tell("cannot abort", rival, rivalry, "");
+        fprintf(stderr,
+                "tierkv: get the right, and repeat the command: tierkv role grant ROLE write "
+                "--prefix " STAGE_FOLDER "%s\n",
+                rival->prefix);
         return RIVAL_STAYS;
     }
     return status;
 }
 
 /* Aborts the rivals that remain after `change_set` was written: those that change one of the
- * written keys, and those that started between revision `known` and the write. A failure is only
- * reported, since the keys stay written. */
-static void abort_remaining_rivals(struct rivals *rivals, const struct change_set *change_set,
-                                   uint64_t known)
+ * written keys, and those that started between revision `known` and the write. Returns an exit code.
+ * The keys stay written after a failure. */
+static int abort_remaining_rivals(struct rivals *rivals, const struct change_set *change_set,
+                                  uint64_t known)
 {
     int code = rivals_read(rivals);
     for (size_t i = 0; i < rivals->n && code == CLI_OK; i++) {
@@ -310,15 +319,19 @@ static void abort_remaining_rivals(struct rivals *rivals, const struct change_se
         int status = rivals_judge(rivals, rival, change_set, &rivalry);
         if (status == 0 && (rivalry == RIVAL_CONFLICT_KEY ||
                             (rivalry != RIVAL_CONFLICT_NONE && rival->stage.created > known))) {
-            status = rival_end(rivals->cli, rival, rivalry);
+            status = rival_end(rivals->cli, rival, rivalry, rivalry == RIVAL_CONFLICT_KEY);
         }
-        if (status < 0 && status != TIERKV_CHANGED) {
+        if (status == RIVAL_STAYS) {
+            code = CLI_FAILED;
+        } else if (status < 0 && status != TIERKV_CHANGED) {
             code = cli_report(rivals->cli, status);
         }
     }
     if (code != CLI_OK) {
-        fputs("tierkv: warning: the keys are written, but a rollout may still run\n", stderr);
+        fputs("tierkv: the keys are written, but a rollout may still run\n", stderr);
+        return CLI_FAILED;
     }
+    return CLI_OK;
 }
 
 /* Takes the exit code of a write or dry run. Returns RIVALS_AGAIN if it may have failed because a
@@ -351,6 +364,10 @@ static int rival_fail(const struct rivals *rivals, int status)
     if (status == TIERKV_CHANGED) {
         return RIVALS_AGAIN;
     }
+    if (status == RIVAL_STAYS) {
+        fputs("tierkv: nothing was written\n", stderr);
+        return CLI_REFUSED;
+    }
     return cli_report(rivals->cli, status);
 }
 
@@ -365,10 +382,7 @@ int rivals_displace_one(struct rivals *rivals, const struct rival *rival,
         rivals->has_displaced = true;
         return CLI_OK;
     }
-    const int status = rival_end(rivals->cli, rival, rivalry);
-    if (status == RIVAL_STAYS) {
-        return CLI_NO;
-    }
+    const int status = rival_end(rivals->cli, rival, rivalry, false);
     rivals->has_displaced = true;
     if (status != 0) {
         return rival_fail(rivals, status);
@@ -408,7 +422,11 @@ int rivals_overrule(struct rivals *rivals, const struct change_set *change_set)
         return change_set_write(change_set);
     }
     if (change_set_size(change_set) == 0) {
-        return rivals_displace(rivals, change_set);
+        const int code = rivals_displace(rivals, change_set);
+        if (code != CLI_OK) {
+            return code;
+        }
+        return hidden_rivals_check(rivals, change_set);
     }
     for (size_t i = 0; i < rivals->n; i++) {
         const struct rival *rival = &rivals->list[i];
@@ -422,15 +440,21 @@ int rivals_overrule(struct rivals *rivals, const struct change_set *change_set)
             if (rehearsed != CLI_OK) {
                 return conflict_check(rivals, change_set, rehearsed);
             }
-            status = rival_end(rivals->cli, rival, rivalry);
+            status = rival_end(rivals->cli, rival, rivalry, false);
         }
-        if (status < 0) {
+        if (status != 0) {
             return rival_fail(rivals, status);
         }
     }
-    const int code = change_set_write(change_set);
-    if (code == CLI_OK && !rivals->are_hidden) {
-        abort_remaining_rivals(rivals, change_set, known);
+    int code = change_set_write(change_set);
+    if (code != CLI_OK) {
+        return conflict_check(rivals, change_set, code);
     }
-    return conflict_check(rivals, change_set, code);
+    if (!rivals->are_hidden) {
+        code = abort_remaining_rivals(rivals, change_set, known);
+    }
+    if (code != CLI_OK) {
+        return code;
+    }
+    return hidden_rivals_check(rivals, change_set);
 }

@@ -10,7 +10,7 @@
  * A rollout that exists at a command's first rivals_read() counts as earlier than the command.
  * Clocks decide the order only if two imports start together, so that neither sees the other.
  *
- * Rollouts that the user may not read stay unknown. Functions return an exit code, and print their
+ * hidden_rivals.h covers rollouts that the user may not read. Functions return an exit code, and print their
  * errors.
  */
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_RIVALS_H
@@ -92,7 +92,7 @@ int rivals_overrule(struct rivals *rivals, const struct change_set *change_set);
  * refuses a dry run of the change set, no rival is aborted. May return RIVALS_AGAIN. */
 int rivals_displace(struct rivals *rivals, const struct change_set *change_set);
 /* Aborts one rival like rivals_displace(), but without the dry run. Returns CLI_NO if the rival
- * keeps running, because it started after the command or the user lacks the rights. */
+ * keeps running, because it started after the command. */
 int rivals_displace_one(struct rivals *rivals, const struct rival *rival,
                         enum rival_conflict rivalry);
 
