@@ -56,6 +56,7 @@ static const struct exclusion {
     {"history", "prefix", "show-secrets"},
     {"diff", "revision", "into format include-hidden skip"},
     {"backup", "check", NULL},
+    {"backup", "history revision", "no-history"},
     {"import", "abort", NULL},
     {"import", SOURCES,
      "into format in-steps allow-empty keep-ttl include-hidden include-transient need-write "
