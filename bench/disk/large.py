@@ -195,7 +195,7 @@ class Large:
     def backup(self) -> None:
         self.node.settle()
         before = self.node.cost()
-        self.node.run("backup", str(self.backup_file))
+        self.node.run("backup", "--no-history", str(self.backup_file))
         copy_rows("backup", self.node.cost(before), self.keys, "<=2.7", "<=1.5")
         row("    file, MiB", self.backup_file.stat().st_size / MIB)
         if "restore" not in self.options.measures:
@@ -207,7 +207,7 @@ class Large:
         os.mkfifo(pipe)
         try:
             if not self.backup_file.exists():
-                self.node.run("backup", str(self.backup_file))
+                self.node.run("backup", "--no-history", str(self.backup_file))
             self.second.launch(f"--restore={pipe}")
             feed(self.backup_file, self.stage.wait("the restore begins",
                                                    lambda: os.open(pipe, os.O_WRONLY | os.O_NONBLOCK), 900))

@@ -31,7 +31,7 @@ tls:
 backup:
   schedule: "" # Such as "0 3 * * *". If empty, there are no backups
   keep: 7
-  history: false # If true, with the earlier versions of all keys, so that a restored cluster can roll back
+  history: true # If false, the files are smaller, but a restored cluster cannot roll back
   volume: {} # Any volume source, such as {persistentVolumeClaim: {claimName: backups}}
 
 restore:

@@ -20,7 +20,7 @@ spec:
           containers:
             - name: backup
               command: [/usr/bin/tierkv, backup, /backups/, --keep={{ int .Values.backup.keep }}, --timeout=1m
-                {{- if .Values.backup.history }}, --history{{ end }}]
+                {{- if not .Values.backup.history }}, --no-history{{ end }}]
               {{- include "tierkv.container" . | nindent 14 }}
               resources: {{ toJson .Values.jobResources }}
               volumeMounts:

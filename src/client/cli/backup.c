@@ -2,24 +2,25 @@
  *
  * A backup consists of a header and numbered parts, each with a checksum. Only complete, verified
  * parts are written, first to FILE.partial. At the end that file is synced and renamed to FILE. If
- * the connection breaks, or if the command is run again after an interruption, the download resumes
- * at the next part. That works as long as the server keeps the snapshot of its data from which it
- * streams the backup.
+ * the connection breaks, the download resumes at the next part. That works as long as the server
+ * keeps the snapshot of its data from which it streams the backup.
  *
- * All backups into a folder use the same partial file, so that killed runs leave at most one file
- * behind. They never resume from that file, because its snapshot would be older than the time in
- * the new backup's name.
+ * A run never resumes the partial file of another, whose snapshot lacks the writes since then. All
+ * backups into a folder use the same partial file, so that killed runs leave at most one behind.
+ *
+ * An existing FILE is replaced only by a verified backup that is as good (backup_rank.h).
  */
 #include "base/bytes.h"
 #include "base/file.h"
 #include "base/progress.h"
 #include "client/cli/backup_check.h"
 #include "client/cli/backup_folder.h"
+#include "client/cli/backup_rank.h"
 #include "client/cli/options.h"
 #include "client/cli/revision_diff.h"
+#include "client/library/call.h"
 #include "client/library/row.h"
 #include "state/backup/packer.h"
-#include "state/backup/reader.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -56,8 +57,12 @@ struct backup {
     uint64_t waits_ms;
     /* Thread that verifies a copy of all written bytes; may be NULL. */
     struct backup_check_beside *beside;
-    bool history_is_damaged;
+    bool wants_history, history_is_damaged;
     struct backup_head head;
+    /* `replaces`: the output's name belongs to an existing backup, whose header is `existing`.
+     * `is_worse`: the new backup must not replace it, and `fault` says why. */
+    bool replaces, is_worse;
+    struct backup_head existing;
     uint32_t parts;
     uint64_t bytes, plain_bytes;
     /* Error text if this program, not the server, has aborted the download; otherwise NULL. */
@@ -65,8 +70,30 @@ struct backup {
     int cause; /* errno if `fault` is a failed write, otherwise 0 */
 };
 
+static int replacement_refuse(const char *path, const char *cause)
+{
+    fprintf(stderr,
+            "tierkv: %s %s, so it is not replaced. Name another file, or first run: "
+            "mv -i '%s' '%s.old'\n",
+            path, cause, path, path);
+    return CLI_FAILED;
+}
+
+/* Returns whether a backup with this header may take the output's name. If not, sets the fault. */
+static bool may_replace(struct backup *backup, const struct backup_head *head)
+{
+    if (backup->replaces) {
+        backup->fault = backup_rank_loss(&backup->existing, head);
+        backup->is_worse = backup->fault != NULL;
+    }
+    return !backup->is_worse;
+}
+
 static int fault_report(const struct backup *backup)
 {
+    if (backup->is_worse) {
+        return replacement_refuse(backup->name, backup->fault);
+    }
     fprintf(stderr, "tierkv: %s %s%s%s\n", backup->name, backup->fault,
             backup->cause != 0 ? ": " : "", backup->cause != 0 ? strerror(backup->cause) : "");
     return CLI_FAILED;
@@ -137,9 +164,12 @@ static bool piece_take(struct backup *backup, const struct backup_part_head *par
             backup->fault = "cannot be made: the cluster has not reached that revision";
         }
         backup->head.as_of = backup->cli->revision;
-        backup->head.has_history = cli_backup_options.history;
+        backup->head.has_history = backup->wants_history;
         backup->head.lacks_versions = backup->history_is_damaged;
-        good = backup->fault == NULL;
+        /* Refuse before the download if possible. Only its end shows whether values are missing. */
+        struct backup_head at_best = backup->head;
+        at_best.may_lack_values = false;
+        good = backup->fault == NULL && may_replace(backup, &at_best);
         backup->has_head = good;
         backup_head_encode(&backup->head, backup->buffer);
     } else if (!backup_part_holds(backup->head.id, part, backup->buffer + BACKUP_PART_HEAD_BYTES)) {
@@ -287,49 +317,106 @@ static int history_piece_write(void *context, const void *bytes, size_t n)
     return packer_result(backup, backup_packer_put(packer, bytes, n));
 }
 
-/* Returns whether the node that answered last reports damaged history files in its status. */
-static bool history_is_damaged(const struct cli *cli)
+/* Asks the node that answered last whether it keeps a history, and whether that is damaged. Returns
+ * 0 or a TIERKV_ code. */
+static int history_ask(const struct cli *cli, bool *ret_is_kept, bool *ret_is_damaged)
 {
     char *text = NULL;
-    json_t *status = NULL;
-    if (tierkv_status(cli->client, &text) == 0) {
-        status = json_loads(text, 0, NULL);
+    const int error = tierkv_status(cli->client, &text);
+    if (error != 0) {
+        return error;
     }
-    const bool is_damaged = row_number(json_object_get(status, "damage"), "history_files") > 0;
+    json_t *status = json_loads(text, 0, NULL);
+    *ret_is_kept = json_is_object(json_object_get(status, "history"));
+    *ret_is_damaged = row_number(json_object_get(status, "damage"), "history_files") > 0;
     json_decref(status);
     free(text);
-    return is_damaged;
+    return 0;
+}
+
+/* Returns whether no member keeps a history. A node without one passes the question on to the other
+ * members. The key does not matter. */
+static bool cluster_lacks_history(const struct backup *backup)
+{
+    const struct call call = {
+        .method = "GET", .target = "/history/backup?level=stale&limit=1", .anywhere = true};
+    struct exchange_answer answer;
+    if (call_run(backup->cli->client, &call, &answer) == 0) {
+        exchange_answer_free(&answer);
+        return false;
+    }
+    return code_is(backup, "no_history");
+}
+
+static int damaged_history_refuse(void)
+{
+    fputs(
+        "tierkv: the node's history is damaged, so a backup may lack earlier versions: see tierkv "
+        "health. --skip-damaged backs up all the rest\n",
+        stderr);
+    return CLI_UNAVAILABLE;
+}
+
+/* Decides whether the backup gets the history. That must be known before the download, because the
+ * header records it, and cannot be corrected on standard output. Returns an exit code. */
+static int history_plan(struct backup *backup)
+{
+    bool is_kept = true;
+    if (cli_backup_options.no_history || backup->cli->revision != 0) {
+        return CLI_OK;
+    }
+    const int error = history_ask(backup->cli, &is_kept, &backup->history_is_damaged);
+    /* The download reports a lack of rights better: it names the right that a backup needs. */
+    if (error != 0 && error != TIERKV_REFUSED) {
+        return cli_report(backup->cli, error);
+    }
+    if (backup->history_is_damaged && !cli_backup_options.skip_damaged) {
+        return damaged_history_refuse();
+    }
+    backup->wants_history = is_kept || cli_backup_options.history || !cluster_lacks_history(backup);
+    return CLI_OK;
 }
 
 /* Downloads the history (the old versions of keys), and appends it to the backup. Returns an exit
  * code. The server omits damaged versions that it cannot repair, and may discover the damage only
- * during this download. So the server's status is read afterwards, to record whether versions may
- * be missing. */
+ * during this download. So the server's status is read afterwards, to learn whether versions may be
+ * missing. */
 static int history_write(struct backup *backup, struct backup_packer *packer)
 {
+    bool is_kept;
     int status;
     do {
         status = tierkv_backup_history(backup->cli->client, backup->head.revision,
                                        history_piece_write, packer);
     } while (should_keep_waiting(backup, status));
-    backup->head.lacks_versions = status == 0 && history_is_damaged(backup->cli);
-    if (backup->head.lacks_versions) {
-        fprintf(stderr,
-                "tierkv: %s has all keys, but may lack earlier versions: the node's history is "
-                "damaged. See tierkv health\n",
-                backup->name);
-    }
-    if (status == 0) {
-        return CLI_OK;
-    }
     if (backup->fault != NULL) {
         return CLI_FAILED;
     }
-    return cli_report(backup->cli, status);
+    if (status == 0) {
+        status = history_ask(backup->cli, &is_kept, &backup->head.lacks_versions);
+    }
+    if (status != 0) {
+        const int code = cli_report(backup->cli, status);
+        fputs("tierkv: the history cannot be backed up. Name another member with --endpoints, or "
+              "add --no-history\n",
+              stderr);
+        return code;
+    }
+    if (!backup->head.lacks_versions) {
+        return CLI_OK;
+    }
+    if (!cli_backup_options.skip_damaged) {
+        return damaged_history_refuse();
+    }
+    fprintf(stderr,
+            "tierkv: %s may lack earlier versions: the node's history is damaged. See tierkv "
+            "health\n",
+            backup->name);
+    return CLI_OK;
 }
 
-/* Writes the appendix, if the backup has one. With --history that is the history. With --revision
- * it is the keys that changed after that revision, as they were then. Returns an exit code. */
+/* Writes the appendix, if the backup has one: the history, or with --revision the keys that changed
+ * after that revision, as they were then. Returns an exit code. */
 static int appendix_write(struct backup *backup)
 {
     const struct revision_diff_range range = {.prefix = "",
@@ -410,7 +497,7 @@ static void backup_forget(struct backup *backup)
 
 static int backup_done(const struct backup *backup)
 {
-    uint64_t revision = backup->head.as_of != 0 ? backup->head.as_of : backup->head.revision;
+    const uint64_t revision = backup_rank_revision(&backup->head);
     if (backup->cli->json) {
         printf("{\"revision\":%" PRIu64 ",\"bytes\":%" PRIu64, revision, backup->bytes);
         if (backup->folder != NULL) {
@@ -428,9 +515,6 @@ static int backup_done(const struct backup *backup)
 static int backup_to_output(struct backup *backup)
 {
     backup->fd = STDOUT_FILENO;
-    /* Ask the node before the download whether its history is damaged. The backup's header records
-     * that, and on standard output it cannot be corrected later. */
-    backup->history_is_damaged = cli_backup_options.history && history_is_damaged(backup->cli);
     if (cli_backup_options.skip_damaged && (backup->beside = backup_check_beside_begin()) == NULL) {
         return cli_report_errno("the check of the backup");
     }
@@ -454,38 +538,12 @@ static int backup_to_output(struct backup *backup)
 
 /* ---- Writing to FILE.partial, and renaming it when the backup is complete ---- */
 
-/* Prepares to resume from the partial file of an interrupted run. Keeps the complete parts and
- * truncates the rest. A file that was made with other options is emptied. Returns false with errno
- * set on failure. */
-static bool partial_resume(struct backup *backup)
-{
-    struct backup_reader reader;
-    int rv = backup_reader_open(&reader, backup->fd);
-    backup->has_head = rv == 0;
-    while (rv == 0) {
-        rv = backup_reader_next(&reader) > 0 ? 0 : -1;
-    }
-    backup->has_head = backup->has_head && reader.head.as_of == backup->cli->revision &&
-                       reader.head.has_history == cli_backup_options.history &&
-                       reader.head.may_lack_values == cli_backup_options.skip_damaged;
-    if (backup->has_head) {
-        backup->head = reader.head;
-        backup->parts = reader.parts;
-        backup->bytes = reader.bytes;
-        backup->plain_bytes = reader.plain_bytes;
-        backup->ended = reader.ended;
-    }
-    backup_reader_close(&reader);
-    return file_truncate(backup->fd, backup->bytes) == 0 &&
-           lseek(backup->fd, (off_t)backup->bytes, SEEK_SET) >= 0;
-}
-
-/* Verifies the new backup, in two cases: with --keep, before older backups are removed; and with
- * --skip-damaged, to name the missing values. Returns an exit code. */
+/* Verifies the new backup if it is going to replace others, and with --skip-damaged, to name the
+ * missing values. Returns an exit code. */
 static int partial_verify(struct backup *backup, const char *partial)
 {
     uint64_t n_lost = 0;
-    if (cli_backup_options.keep == 0 && !cli_backup_options.skip_damaged) {
+    if (!backup->replaces && cli_backup_options.keep == 0 && !cli_backup_options.skip_damaged) {
         return CLI_OK;
     }
     int code;
@@ -538,9 +596,68 @@ static bool partial_is_own(int fd)
                       memcmp(found, any, n < MAGIC_BYTES ? (size_t)n : MAGIC_BYTES) == 0);
 }
 
-/* Downloads the backup into the open partial file, and renames that file to `path`. After a failed
- * download, the partial file is kept only if a later run can resume from it. Returns an exit code.
+/* Reads the header of the file that the backup would replace. An empty file, as from mktemp, holds
+ * nothing to lose. Returns an exit code. */
+static int existing_read(struct backup *backup, const char *path)
+{
+    struct stat status;
+    if (stat(path, &status) != 0) {
+        return errno == ENOENT ? CLI_OK : cli_report_errno(path);
+    }
+    if (status.st_size == 0) {
+        return CLI_OK;
+    }
+    const char *fault = backup_rank_read(path, 0, &backup->existing);
+    if (fault != NULL) {
+        return replacement_refuse(path, fault);
+    }
+    backup->replaces = true;
+    return CLI_OK;
+}
+
+/* Downloads the backup into the partial file, and begins again if the node drops its snapshot.
+ * Returns an exit code. */
+static int partial_download(struct backup *backup, const char *partial)
+{
+    for (int attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
+        backup_forget(backup);
+        if (file_truncate(backup->fd, 0) != 0 || lseek(backup->fd, 0, SEEK_SET) != 0) {
+            return cli_report_errno(partial);
+        }
+        const int code = backup_fetch(backup);
+        if (code >= 0) {
+            return code;
+        }
+        fprintf(stderr, "tierkv: %s: %s\n", loss_cause(backup),
+                attempt < ATTEMPTS_MAX ? "it begins again" : "it is given up");
+    }
+    return CLI_UNAVAILABLE;
+}
+
+/* Fills the locked partial file with a backup that may take the name `path`. Returns an exit code.
  */
+static int partial_fill(struct backup *backup, const char *partial, const char *path)
+{
+    int code = existing_read(backup, path);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = partial_download(backup, partial);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = partial_verify(backup, partial);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (!may_replace(backup, &backup->head)) {
+        return fault_report(backup);
+    }
+    return CLI_OK;
+}
+
+/* Downloads the backup into the open partial file, and renames that file to `path`. A failed
+ * download leaves no partial file. Returns an exit code. */
 static int backup_to_partial(struct backup *backup, const char *partial, const char *path)
 {
     if (!partial_lock(backup->fd, partial)) {
@@ -552,46 +669,14 @@ static int backup_to_partial(struct backup *backup, const char *partial, const c
                 partial);
         return CLI_FAILED;
     }
-    bool is_ready;
-    if (backup->folder != NULL) {
-        is_ready = file_truncate(backup->fd, 0) == 0;
-    } else {
-        is_ready = partial_resume(backup);
-    }
-    if (!is_ready) {
-        return cli_report_errno(partial);
-    }
-    int code;
-    if (backup->ended) {
-        code = appendix_write(backup);
-    } else {
-        code = backup_fetch(backup);
-    }
-    for (int n = 1; code < 0 && n < ATTEMPTS_MAX; n++) {
-        fprintf(stderr, "tierkv: %s: it begins again\n", loss_cause(backup));
-        backup_forget(backup);
-        if (file_truncate(backup->fd, 0) == 0 && lseek(backup->fd, 0, SEEK_SET) == 0) {
-            code = backup_fetch(backup);
-        } else {
-            code = cli_report_errno(partial);
-        }
-    }
-    if (code < 0) {
-        fprintf(stderr, "tierkv: %s: it is given up\n", loss_cause(backup));
-    }
-    const bool is_useless = code == CLI_OK || code < 0 || code == CLI_REFUSED ||
-                            backup->fault != NULL || !backup->has_head ||
-                            code_is(backup, "backup_damaged") || code_is(backup, "corrupt") ||
-                            code_is(backup, "backup_given_up");
-    if (code == CLI_OK && (code = partial_verify(backup, partial)) == CLI_OK) {
-        code = partial_finish(backup, partial, path);
-    } else if (is_useless || backup->folder != NULL) {
-        file_unlink(AT_FDCWD, partial);
-    } else {
-        fprintf(stderr, "tierkv: %s is kept: the same command goes on there\n", partial);
-    }
+    int code = partial_fill(backup, partial, path);
     if (code != CLI_OK) {
-        return code < 0 ? CLI_UNAVAILABLE : code;
+        file_unlink(AT_FDCWD, partial);
+        return code;
+    }
+    code = partial_finish(backup, partial, path);
+    if (code != CLI_OK) {
+        return code;
     }
     return backup_done(backup);
 }
@@ -660,11 +745,14 @@ int cli_run_backup(struct cli *cli, char **arguments, int n)
         return cli_usage_error("backup takes the level default, which has all writes, or stale",
                                "");
     }
+    int code = history_plan(&backup);
+    if (code != CLI_OK) {
+        return code;
+    }
     backup.buffer = malloc(BUFFER_BYTES);
     if (backup.buffer == NULL) {
         return cli_no_memory();
     }
-    int code;
     if (strcmp(arguments[0], "-") == 0) {
         backup.name = "standard output";
         code = backup_to_output(&backup);

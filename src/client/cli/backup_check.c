@@ -6,6 +6,7 @@
 #include "base/file.h"
 #include "base/progress.h"
 #include "base/thread.h"
+#include "client/cli/backup_rank.h"
 #include "state/backup/reader.h"
 #include "tiers/checkpoint.h"
 
@@ -146,7 +147,7 @@ static int backup_check(struct check *check, int fd)
 static int verdict_print(const struct cli *cli, const struct check *check)
 {
     const struct backup_head *head = &check->reader.head;
-    const uint64_t revision = head->as_of != 0 ? head->as_of : head->revision;
+    const uint64_t revision = backup_rank_revision(head);
     const time_t seconds = (time_t)(head->time_ms / 1000);
     char when[32] = "", lacks[96] = "";
     struct tm local;

@@ -3,6 +3,7 @@
 #include "client/cli/backup_folder.h"
 
 #include "base/file.h"
+#include "client/cli/backup_rank.h"
 #include "client/cli/cli.h"
 
 #include <dirent.h>
@@ -36,54 +37,77 @@ static int is_backup(const struct dirent *entry)
     return fnmatch("tierkv-+([0-9])T+([0-9]).+([0-9])Z.backup", entry->d_name, FNM_EXTMATCH) == 0;
 }
 
-static bool is_of_cluster(const char *path, uint64_t cluster_id, struct backup_head *ret_head)
+/* A pass over the backups of a folder, from the newest to the oldest. */
+struct pruning {
+    uint64_t keep;
+    struct backup_head *kept; /* The backups that stay. The first is the new one */
+    size_t n_kept, n_foreign;
+};
+
+static bool is_covered(const struct pruning *pruning, const struct backup_head *head)
 {
-    unsigned char bytes[BACKUP_HEAD_BYTES];
-    const int fd = file_open(AT_FDCWD, path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK, 0);
-    const bool is_own =
-        fd >= 0 && file_read(fd, bytes, sizeof(bytes), 0) == (ssize_t)sizeof(bytes) &&
-        backup_head_decode(bytes, ret_head) == NULL && ret_head->cluster_id == cluster_id;
-    if (fd >= 0) {
-        close(fd);
+    for (size_t i = 0; i < pruning->n_kept; i++) {
+        if (backup_rank_loss(head, &pruning->kept[i]) == NULL) {
+            return true;
+        }
     }
-    return is_own;
+    return false;
+}
+
+/* Keeps or removes one file. Returns an exit code. */
+static int file_prune(struct pruning *pruning, const char *path)
+{
+    struct backup_head head;
+    if (backup_rank_read(path, O_NOFOLLOW, &head) != NULL ||
+        head.cluster_id != pruning->kept[0].cluster_id) {
+        pruning->n_foreign++;
+        return CLI_OK;
+    }
+    if (pruning->n_kept < pruning->keep) {
+        pruning->kept[pruning->n_kept++] = head;
+    } else if (!is_covered(pruning, &head)) {
+        fprintf(stderr, "tierkv: note: --keep leaves %s: it %s\n", path,
+                backup_rank_loss(&head, &pruning->kept[0]));
+        pruning->kept[pruning->n_kept++] = head;
+    } else if (file_unlink(AT_FDCWD, path) != 0 && errno != ENOENT) {
+        return cli_report_errno(path);
+    }
+    return CLI_OK;
 }
 
 int backup_folder_prune(const char *folder, const char *path, const struct backup_head *head,
                         uint64_t keep)
 {
     struct dirent **entries;
-    size_t n_foreign = 0;
-    bool has_complete = !head->may_lack_values;
-    int n = scandir(folder, &entries, is_backup, alphasort), code = CLI_OK;
+    const int n = scandir(folder, &entries, is_backup, alphasort);
     if (n < 0) {
         return cli_report_errno(folder);
     }
-    for (uint64_t kept = 1; n-- > 0; free(entries[n])) {
-        struct backup_head found;
+    int code = CLI_OK;
+    struct pruning pruning = {.keep = keep, .kept = calloc((size_t)n + 1, sizeof(*head))};
+    if (pruning.kept == NULL) {
+        code = cli_no_memory();
+        goto done;
+    }
+    pruning.kept[pruning.n_kept++] = *head;
+    for (int i = n - 1; i >= 0; i--) {
         char other[PATH_MAX + NAME_MAX];
-        snprintf(other, sizeof(other), "%s%s", folder, entries[n]->d_name);
-        if (strcmp(other, path) == 0) {
-            continue;
-        }
-        if (!is_of_cluster(other, head->cluster_id, &found)) {
-            n_foreign++;
-        } else if (!has_complete && !found.may_lack_values) {
-            has_complete = true;
-            if (kept++ >= keep) {
-                fprintf(stderr, "tierkv: note: --keep leaves %s, the last complete backup\n",
-                        other);
-            }
-        } else if (kept++ >= keep && file_unlink(AT_FDCWD, other) != 0 && errno != ENOENT) {
-            code = cli_report_errno(other);
+        snprintf(other, sizeof(other), "%s%s", folder, entries[i]->d_name);
+        if (strcmp(other, path) != 0 && file_prune(&pruning, other) != CLI_OK) {
+            code = CLI_FAILED;
         }
     }
-    free(entries);
-    if (n_foreign > 0) {
+    if (pruning.n_foreign > 0) {
         fprintf(
             stderr,
             "tierkv: note: --keep leaves files in %s that are no backups of this cluster: %zu\n",
-            folder, n_foreign);
+            folder, pruning.n_foreign);
     }
+done:
+    for (int i = 0; i < n; i++) {
+        free(entries[i]);
+    }
+    free(entries);
+    free(pruning.kept);
     return code;
 }

@@ -15,7 +15,7 @@ int backup_folder_prepare(const char *folder, char ret_path[PATH_MAX]);
  * and header of the new backup. These files are never removed:
  *
  * - the new backup, even if the clock was set back;
- * - the newest backup that lacks no value;
+ * - a backup that is better than each one that stays (backup_rank.h);
  * - files that are not backups of this cluster, whatever their names.
  */
 int backup_folder_prune(const char *folder, const char *path, const struct backup_head *head,

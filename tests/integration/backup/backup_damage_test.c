@@ -132,8 +132,10 @@ BACKUP_TEST(a_lost_value_is_named_and_left_out_only_on_request)
 
     TIERKV(0, lack, cluster, "backup", "-", "--skip-damaged");
     TIERKV(0, lack, cluster, "backup", "b/", "--keep", "1", "--skip-damaged");
-    TIERKV(0, "the last complete", cluster, "backup", "b/", "--keep", "1", "--skip-damaged");
+    TIERKV(0, "has values that the new backup lacks", cluster, "backup", "b/", "--keep", "1",
+           "--skip-damaged");
     assert_int_equal(backups_count(), 2);
+    TIERKV(6, "has values that the new backup lacks", cluster, "backup", kept, "--skip-damaged");
     TIERKV(0, "complete", cluster, "backup", "--check", kept);
     TIERKV(0, "lacks lost values: 1", cluster, "backup", "--check", file);
     struct cluster *restored = cluster_restore(1);
@@ -215,7 +217,7 @@ BACKUP_TEST(a_damaged_backup_fails_its_check_and_removes_no_good_one)
     assert_int_equal(chdir(temp_folder), 0);
     cold_fill(cluster, 0);
     TIERKV(0, "revision", cluster, "backup", "b/");
-    TIERKV(0, "revision", cluster, "backup", file);
+    TIERKV(0, "revision", cluster, "backup", "--no-history", file);
     backup_forge(3);
     TIERKV(6, "has a damaged value of large/3\n", cluster, "backup", "--check", file);
     snprintf(restore, sizeof(restore), "--restore=%s", file);
@@ -232,9 +234,9 @@ BACKUP_TEST(a_damaged_backup_fails_its_check_and_removes_no_good_one)
     assert_int_equal(getsockname(listener, (struct sockaddr *)&place, &size), 0);
     snprintf(address, sizeof(address), "127.0.0.1:%d", ntohs(place.sin_port));
     assert_int_equal(pthread_create(&thread, NULL, file_serve, &listener), 0);
-    command_expect(
-        6, "has a damaged value of large/3\n",
-        (const char *const[]){TIERKV_PATH, "-e", address, "backup", "b/", "--keep", "1", NULL});
+    command_expect(6, "has a damaged value of large/3\n",
+                   (const char *const[]){TIERKV_PATH, "-e", address, "backup", "b/", "--keep", "1",
+                                         "--no-history", NULL});
     assert_int_equal(pthread_join(thread, NULL), 0);
     close(listener);
     assert_int_equal(backups_count(), 1);

@@ -1,4 +1,4 @@
-/* `tierkv backup --history`: the past outlasts a restore. */
+/* A backup has the history: the past outlasts a restore. */
 #include "integration/backup/backup_fixture.h"
 #include "lib/damage.h"
 #include "lib/expect.h"
@@ -26,7 +26,8 @@ static const char *text_of(uint64_t revision)
 
 static struct cluster *cluster_replace(struct cluster *cluster)
 {
-    TIERKV(0, "revision", cluster, "backup", "--history", file);
+    (void)unlink(file); /* It may be the backup from which this cluster was restored */
+    TIERKV(0, "revision", cluster, "backup", file);
     TIERKV(0, "complete, with the history", cluster, "backup", "--check", file);
     cluster_stop(cluster);
     return cluster_restore(1);
@@ -128,7 +129,11 @@ BACKUP_TEST(a_backup_of_a_damaged_history_says_so)
     }
     WAIT_UNTIL(damage_value(damage_node_of(cluster, 0), DAMAGE_HISTORY, DAMAGE_FLIP, value,
                             sizeof(value) - 1) > 0);
-    TIERKV(0, "may lack earlier versions", cluster, "backup", "--history", file);
+    for (int i = 0; i < 2; i++) { /* The second run knows of the damage before it begins */
+        TIERKV(3, "--skip-damaged backs up all the rest", cluster, "backup", file);
+        assert_int_equal(size_of(file), 0);
+    }
+    TIERKV(0, "may lack earlier versions", cluster, "backup", "--skip-damaged", file);
     TIERKV(0, "intact, but its history may lack versions", cluster, "backup", "--check", file);
     cluster_stop(cluster);
     cluster = cluster_restore(1);
@@ -148,4 +153,27 @@ BACKUP_TEST(a_history_that_is_cut_off_leaves_nothing_behind)
     cluster_stop(cluster);
     REFUSED("is cut off", "--restore", file);
     assert_int_not_equal(access(directory, F_OK), 0);
+}
+
+BACKUP_TEST(a_backup_lacks_the_history_only_if_no_member_keeps_one)
+{
+    struct cluster *cluster = cluster_start(1, (const char *const[]){"--history-bytes=0", NULL});
+    put(cluster, "a", "1");
+    TIERKV(0, "revision", cluster, "backup", file);
+    TIERKV(0, ": complete\n", cluster, "backup", "--check", file);
+    cluster_stop(cluster);
+    assert_int_equal(unlink(file), 0);
+
+    cluster = cluster_new(3, NULL);
+    cluster_node_flag(cluster, 2, "--history-bytes=0");
+    for (size_t i = 0; i < 3; i++) {
+        cluster_node_run(cluster, i);
+    }
+    put(cluster, "a", "1");
+    eventually(NODE(cluster, 2), "GET /history/a?level=stale", 200, "");
+    command_expect(4, "Name another member",
+                   (const char *const[]){TIERKV_PATH, "-t", "60s", "-e",
+                                         cluster_address(cluster, 2), "backup", file, NULL});
+    assert_int_equal(size_of(file), 0);
+    cluster_stop(cluster);
 }

@@ -1,4 +1,4 @@
-/* A backup or a restore that is killed goes on or begins again, and is never half done. */
+/* A backup or a restore that is killed begins again, and is never half done. */
 #include "integration/backup/backup_fixture.h"
 
 #include "lib/http.h"
@@ -6,8 +6,10 @@
 #include "lib/whole_file.h"
 #include "lib/wire.h"
 
+#include <arpa/inet.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <time.h>
@@ -48,7 +50,7 @@ static bool has_snapshot(const struct cluster *cluster)
     return has;
 }
 
-BACKUP_TEST(an_interrupted_backup_goes_on_with_the_same_state)
+BACKUP_TEST(the_run_after_an_interrupted_one_has_the_writes_since_then)
 {
     static const char *const flags[] = {"--warm-bytes=4MiB", NULL}; /* Cold values, too */
     struct cluster *cluster = cluster_start(1, flags);
@@ -59,25 +61,65 @@ BACKUP_TEST(an_interrupted_backup_goes_on_with_the_same_state)
     assert_true(has_snapshot(cluster));
     TIERKV(0, "revision", cluster, "put", "later", "x");
     TIERKV(0, "revision", cluster, "backup", file);
-    assert_int_equal(revision_of_backup(cluster), revision);
+    assert_true(revision_of_backup(cluster) > revision);
     struct cluster *restored = cluster_restore(1);
     TIERKV(0, "", restored, "get", "large/29", "-o", "json");
-    TIERKV(1, "no such key", restored, "get", "later");
+    TIERKV(0, "x", restored, "get", "later");
     cluster_stop(restored);
     cluster_stop(cluster);
 }
 
-BACKUP_TEST(a_backup_whose_snapshot_is_gone_begins_again)
+/* Passes one connection on to the node, until either side ends it or the node has sent `bytes_max`. */
+static void connection_pass(int listener, const struct cluster *cluster, size_t bytes_max)
 {
-    static const char *const flags[] = {"--backup-keep=0", NULL};
-    struct cluster *cluster = cluster_start(1, flags);
-    fill(cluster);
-    backup_interrupt(cluster);
-    TIERKV(0, "revision", cluster, "put", "later", "x");
-    WAIT_UNTIL(!has_snapshot(cluster));
-    TIERKV(0, "begins again", cluster, "backup", file);
-    assert_int_equal(revision_of_backup(cluster), cluster_status_number(cluster, 0, "revision"));
-    cluster_stop(cluster);
+    static char bytes[65536];
+    assert_int_equal(poll(&(struct pollfd){.fd = listener, .events = POLLIN}, 1, WAIT_MS_MAX), 1);
+    struct pollfd ends[] = {{.fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC), .events = POLLIN},
+                            {.fd = wire_connect(cluster_address(cluster, 0)), .events = POLLIN}};
+    for (size_t total = 0; total < bytes_max;) {
+        assert_true(poll(ends, 2, WAIT_MS_MAX) > 0);
+        const int from = ends[0].revents != 0 ? 0 : 1;
+        const ssize_t n = read(ends[from].fd, bytes, sizeof(bytes));
+        if (n <= 0 || !wire_write(ends[1 - from].fd, bytes, (size_t)n)) {
+            break;
+        }
+        total += from == 1 ? (size_t)n : 0;
+    }
+    close(ends[0].fd);
+    close(ends[1].fd);
+}
+
+BACKUP_TEST(a_broken_download_goes_on_or_begins_again_if_its_snapshot_is_gone)
+{
+    for (int is_gone = 0; is_gone <= 1; is_gone++) {
+        const char *const flags[] = {is_gone ? "--backup-keep=0" : "--backup-keep=5m", NULL};
+        struct cluster *cluster = cluster_start(1, flags);
+        struct sockaddr_in place = {.sin_family = AF_INET,
+                                    .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+        socklen_t size = sizeof(place);
+        char address[32], log[sizeof(file) + 16];
+        const int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        assert_int_equal(bind(listener, (struct sockaddr *)&place, size), 0);
+        assert_int_equal(listen(listener, 1), 0);
+        assert_int_equal(getsockname(listener, (struct sockaddr *)&place, &size), 0);
+        snprintf(address, sizeof(address), "127.0.0.1:%d", ntohs(place.sin_port));
+        snprintf(log, sizeof(log), "%s.log", file);
+        fill(cluster);
+        const uint64_t revision = cluster_status_number(cluster, 0, "revision");
+
+        const pid_t pid = process_start(
+            (const char *const[]){TIERKV_PATH, "-t", "60s", "-e", address, "backup", file, NULL},
+            log);
+        connection_pass(listener, cluster, 3 << 20);
+        TIERKV(0, "revision", cluster, "put", "later", "x");
+        WAIT_UNTIL(!is_gone || !has_snapshot(cluster));
+        connection_pass(listener, cluster, SIZE_MAX);
+        assert_int_equal(process_wait(pid, WAIT_MS_MAX), 0);
+        assert_int_equal(revision_of_backup(cluster), revision + (uint64_t)is_gone);
+        assert_int_equal(unlink(file), 0);
+        close(listener);
+        cluster_stop(cluster);
+    }
 }
 
 BACKUP_TEST(a_client_that_vanishes_does_not_keep_others_out)

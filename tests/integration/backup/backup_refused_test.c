@@ -52,7 +52,7 @@ BACKUP_TEST(what_is_no_whole_backup_is_refused_by_cause_and_leaves_nothing)
     cluster_stop(cluster);
 }
 
-BACKUP_TEST(a_backup_takes_the_place_of_regular_files_only)
+BACKUP_TEST(a_backup_takes_the_place_of_no_other_kind_of_file)
 {
     struct cluster *cluster = cluster_start(1, NULL);
     struct stat status;
@@ -65,7 +65,10 @@ BACKUP_TEST(a_backup_takes_the_place_of_regular_files_only)
     assert_int_equal(access(partial, F_OK), -1);
     assert_int_equal(unlink(file), 0);
     TIERKV(6, "is no regular file", cluster, "backup", temp_folder);
-    whole_file_write_text(file, "older");
+    whole_file_write_text(file, "mine");
+    TIERKV(6, "is not a backup of TierKV, so it is not replaced", cluster, "backup", file);
+    assert_int_equal(size_of(file), 4);
+    assert_int_equal(truncate(file, 0), 0);
     TIERKV(0, "revision", cluster, "backup", file);
     TIERKV(0, "complete", cluster, "backup", "--check", file);
     cluster_stop(cluster);

@@ -175,13 +175,14 @@ BACKUP_TEST(revisions_rise_whichever_backup_is_restored_how_often)
 {
     /* The second backup is of a restored cluster. */
     static const int order[] = {0, 0, 1, 0};
-    uint64_t last = 1;
+    uint64_t last = 1000; /* The old cluster went on after the backup */
     snprintf(file, sizeof(file), "%s/0", temp_folder);
     backup_make();
     for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++) {
         snprintf(file, sizeof(file), "%s/%d", temp_folder, order[i]);
         struct cluster *restored = cluster_restore(1);
         snprintf(file, sizeof(file), "%s/1", temp_folder);
+        (void)remove(file); /* It may be the backup of an earlier restored cluster */
         TIERKV(0, "revision", restored, "backup", file);
         last = expect_later(restored, last);
         cluster_stop(restored);
@@ -195,7 +196,7 @@ BACKUP_TEST(revisions_rise_if_a_copy_of_a_directory_is_used_twice)
     cluster_node_stop(cluster, 0);
     folder_copy(cluster_directory(cluster, 0), directory);
     cluster_node_run(cluster, 0);
-    uint64_t last = expect_later(cluster, 1);
+    uint64_t last = expect_later(cluster, 1000);
     cluster_node_flag(cluster, 0, "--force-new-cluster");
     for (int i = 0; i < 2; i++) {
         cluster_node_stop(cluster, 0);

@@ -25,6 +25,7 @@ static struct cluster *cluster_rewind(const struct cluster *cluster, uint64_t re
     snprintf(file, sizeof(file), "%s/state.tierkv", temp_folder);
     snprintf(flag, sizeof(flag), "--restore=%s", file);
     snprintf(text, sizeof(text), "%" PRIu64, revision);
+    (void)remove(file); /* It may hold a later state */
     struct process_result result =
         process_run_list(60000, TIERKV_PATH, "-e", cluster_endpoints(cluster), "backup",
                          "--revision", text, file, NULL);

@@ -80,6 +80,47 @@ BACKUP_TEST(files_of_others_are_neither_pruned_nor_overwritten)
     cluster_stop(other);
 }
 
+/* The command is refused for this cause, and `file` stays as it is. */
+#define NOT_REPLACED(cause, cluster, ...)                                                          \
+    do {                                                                                           \
+        struct stat before, after;                                                                 \
+        assert_int_equal(stat(file, &before), 0);                                                  \
+        TIERKV(6, cause ", so it is not replaced", cluster, "backup", __VA_ARGS__);                \
+        assert_int_equal(stat(file, &after), 0);                                                   \
+        assert_int_equal(after.st_ino, before.st_ino);                                             \
+        assert_int_equal(access("state.tierkv.partial", F_OK), -1);                                \
+    } while (0)
+
+BACKUP_TEST(a_backup_never_replaces_a_better_one)
+{
+    struct cluster *other = cluster_start(1, NULL), *cluster = cluster_start(1, NULL);
+    char earlier[24];
+    assert_int_equal(chdir(temp_folder), 0);
+    TIERKV(0, "revision", cluster, "put", "a", "1");
+    snprintf(earlier, sizeof(earlier), "%" PRIu64, cluster_status_number(cluster, 0, "revision"));
+    TIERKV(0, "revision", cluster, "put", "a", "2");
+    TIERKV(0, "revision", cluster, "backup", file, "--no-history");
+    TIERKV(0, ": complete\n", cluster, "backup", "--check", file);
+    NOT_REPLACED("a later state than the new backup", cluster, file, "--revision", earlier);
+    backup_as(cluster, file);
+    NOT_REPLACED("the history, which the new backup lacks", cluster, file, "--no-history");
+    NOT_REPLACED("a backup of another cluster", other, file);
+    TIERKV(0, "revision", cluster, "backup", file, "--skip-damaged", "--stale");
+
+    /* Of the better backups in a folder, only the newest outlasts --keep. */
+    TIERKV(0, "revision", cluster, "backup", "b/", "--keep", "1");
+    backup_as(cluster, OLD);
+    assert_int_equal(rename(file, OLDER), 0);
+    TIERKV(0, "it has a later state", cluster, "backup", "b/", "--keep", "1", "--revision",
+           earlier);
+    assert_int_equal(size_of(OLDER), 0);
+    TIERKV(0, "it has the history", cluster, "backup", "b/", "--keep", "1", "--no-history");
+    TIERKV(0, "revision", cluster, "backup", "b/", "--keep", "1");
+    assert_int_equal(backups_count(), 1);
+    cluster_stop(cluster);
+    cluster_stop(other);
+}
+
 /* The command shows the text on a terminal, and erases it. Elsewhere its standard error stays empty. */
 static void progress_expect(const struct cluster *cluster, const char *command, const char *text)
 {

@@ -92,9 +92,11 @@ static inline struct cluster *filled(void)
     for (int i = 0; i < KEYS; i++) {
         expect(NODE(cluster, 0), "PUT /key/k%03d %s", 200, "", i, value_of(i));
     }
-    TIERKV(0, "revision", cluster, "backup", file);
+    (void)remove(file); /* No backup replaces that of another cluster */
+    TIERKV(0, "revision", cluster, "backup", "--no-history", file);
     cluster_stop(cluster);
     cluster = cluster_restore(1);
+    assert_int_equal(remove(file), 0);
     cluster_node_stop(cluster, 0);
     cluster_node_drop_flags(cluster, 0, "--restore");
     cluster_node_flag(cluster, 0, "--flush-interval=10ms");

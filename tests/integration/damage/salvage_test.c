@@ -252,6 +252,7 @@ BACKUP_TEST(a_damaged_record_is_repaired_from_its_twin)
         WAIT_UNTIL(damage_live_copies(path, "of-the-rule/", offsets) >= 2);
         globfree(&files);
         TIERKV(0, "revision", cluster, "backup", file);
+        assert_int_equal(remove(file), 0);
         cluster_stop(cluster);
     }
 }

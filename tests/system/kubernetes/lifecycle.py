@@ -112,7 +112,7 @@ class Lifecycle:
         self.release.tierkv("put", "shop/price", "an earlier price")
         self.release.tierkv("put", "shop/price", "the last price")
         self.backed_up = len(self.writer.acknowledged)
-        self.release.deploy(backup={"schedule": "* * * * *", "history": True, "volume": BACKUPS})
+        self.release.deploy(backup={"schedule": "* * * * *", "volume": BACKUPS})
         job = self.cluster.wait("a scheduled backup", lambda: self.release.ask(
             "GET", "pods?fieldSelector=status.phase=Succeeded")["items"])[0]["metadata"]["name"]
         self.backup = self.release.kubectl("logs", job).strip().rpartition("/")[2]
