@@ -319,8 +319,6 @@ static const struct cli_option options[] = {
      "Let a key set a variable that decides which code runs, such as PATH. May be repeated."},
     {"keep-case", 0, NULL, ITEM, "render exec",
      "A name from .env with lower case gets no second variable in capitals."},
-    {"dotted", 0, NULL, ITEM, "render export",
-     "For properties: join nested names with dots, such as server.port."},
     {"note", 0, "TEXT", ITEM, "put patch del edit txn import rollback rollout",
      "Why the change is made, such as its commit (200 bytes). history shows it."},
     {"by", 0, "NAME", ITEM, "put patch del edit txn import rollback rollout",
