@@ -57,7 +57,9 @@ output   host: h
 output on: push
 output modes: [no, 0644]
 output version: "1.10"
-$ tierkv put web/version 1.20 && tierkv put web/added 1 && tierkv render web/ --to web.json && show web.json
+$ tierkv render web/ --to web.json
+exit 1
+$ tierkv put web/modes '["no","0644"]' > /dev/null && tierkv put web/version 1.20 && tierkv put web/added 1 && tierkv render web/ --to web.json && show web.json
 exit 0
 output revision N
 output revision N
