@@ -25,24 +25,22 @@
 #include "base/number.h"
 #include "client/cli/delivery/cache.h"
 #include "client/cli/delivery/canary.h"
-#include "client/cli/delivery/disk.h"
+#include "client/cli/delivery/check.h"
 #include "client/cli/delivery/empty_prefixes.h"
 #include "client/cli/delivery/hook.h"
+#include "client/cli/delivery/ledger.h"
 #include "client/cli/delivery/spread.h"
 #include "client/cli/delivery/stale.h"
-#include "client/cli/delivery/stamp.h"
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/delivery/watch_thread.h"
 #include "client/cli/options.h"
 #include "client/cli/own_rights.h"
 #include "client/library/call.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #define COMMAND_TIMEOUT_MS    30000
 #define RETRY_MS_MIN          500
@@ -68,14 +66,7 @@ struct delivery {
     struct host_status host_status;
     /* The value of the SIGHUP counter, supervisor_renewals(), when SIGHUP was last handled. */
     int renewals;
-    int stamp;                         /* Descriptor of the stamp file, or -1 */
-    struct snapshot_position position; /* Cluster and revision of the last accepted snapshot */
-    bool owes_reload;
-    bool is_put_back; /* As in struct stamp */
-    /* The position and the cache of the output that output->keep() has remembered. The revision is 0
-     * if there is none. */
-    struct snapshot_position taken;
-    struct snapshot taken_cache;
+    struct ledger ledger;
     const char *reload_url;       /* The value of --reload-url, or NULL */
     bool has_reached_application; /* A connection to that URL was made since the start */
     /* The last reload found no application, which is probably still starting. That is no failure,
@@ -95,52 +86,6 @@ struct delivery {
     struct snapshot_position lacking;
 };
 
-/* ---- The stamp file, which records the delivered revision ---- */
-
-static uint32_t prefixes_sum(const struct snapshot_prefixes *prefixes)
-{
-    uint32_t sum = 0;
-    for (size_t i = 0; i < prefixes->n; i++) {
-        sum = disk_name_hash(sum, prefixes->texts[i]);
-    }
-    return sum;
-}
-
-static int progress_load(struct delivery *delivery)
-{
-    const struct delivery_output *output = delivery->output;
-    struct stamp stamp;
-    delivery->stamp = stamp_open(output->path, &stamp);
-    if (delivery->stamp < 0) {
-        fprintf(stderr, "tierkv: cannot write in the folder of %s: %s\n", output->path,
-                errno == EWOULDBLOCK ? "another tierkv delivers there" : strerror(errno));
-        return CLI_FAILED;
-    }
-    if (!output->has_state) {
-        return CLI_OK;
-    }
-    delivery->position = stamp.position;
-    delivery->owes_reload = stamp.owes_reload;
-    delivery->is_put_back = stamp.is_put_back;
-    if (stamp.prefixes_sum == prefixes_sum(&delivery->prefixes)) {
-        memcpy(delivery->empty_prefixes.n_keys, stamp.n_keys, sizeof(stamp.n_keys));
-    }
-    return CLI_OK;
-}
-
-static int progress_save(const struct delivery *delivery)
-{
-    struct stamp stamp = {.position = delivery->position,
-                          .owes_reload = delivery->owes_reload,
-                          .is_put_back = delivery->is_put_back,
-                          .prefixes_sum = prefixes_sum(&delivery->prefixes)};
-    memcpy(stamp.n_keys, delivery->empty_prefixes.n_keys, sizeof(stamp.n_keys));
-    if (delivery->stamp >= 0 && !stamp_write(delivery->stamp, &stamp)) {
-        return cli_report_errno(delivery->output->path);
-    }
-    return CLI_OK;
-}
-
 /* ---- Delivering one snapshot ---- */
 
 int delivery_secret_refuse(const struct delivery_output *output, const char *prefix,
@@ -159,13 +104,13 @@ static int keys_read(struct delivery *delivery, struct snapshot *snapshot)
 {
     int status =
         snapshot_read(delivery->cli, &delivery->prefixes, canary_read, &delivery->canary, snapshot);
-    if (status == 0 && snapshot_position_is_before(snapshot->position, delivery->position)) {
+    if (status == 0 && snapshot_position_is_before(snapshot->position, delivery->ledger.position)) {
         status = TIERKV_UNAVAILABLE;
         if (status != delivery->failure_told) {
             fprintf(stderr,
                     "tierkv: the node has revision %" PRIu64
                     ", which is older than the delivered %" PRIu64 "\n",
-                    snapshot->position.revision, delivery->position.revision);
+                    snapshot->position.revision, delivery->ledger.position.revision);
         }
     } else if (status == 0 && delivery->failure_told != 0) {
         fputs("tierkv: the cluster serves again\n", stderr);
@@ -209,44 +154,6 @@ static int record_output_failure(struct delivery *delivery, int code)
                                                         : "the output cannot be written");
     }
     return code;
-}
-
-static int check_call(const struct delivery_output *output, struct hook_failure *ret_failure)
-{
-    /* --check gets an absolute path, because some programs, such as nginx, do not resolve a
-     * relative path from the working directory. */
-    char path[PATH_MAX];
-    const bool has_path = output->path != NULL && realpath(output->candidate, path) != NULL;
-    const struct supervisor_hook check = {.option = "--check",
-                                          .command = cli_delivery_options.check_command,
-                                          .candidate = has_path ? path : output->candidate,
-                                          .variables = output->variables,
-                                          .timeout_ms = output->command_timeout_ms,
-                                          .limit = "--command-timeout"};
-    return hook_call(&check, ret_failure);
-}
-
-/* Runs --check. It admits the candidate only if it has opened it. */
-static int check_run(struct delivery_output *output, struct hook_failure *ret_failure)
-{
-    int verdict;
-    enum delivery_review review;
-    do {
-        verdict = check_call(output, ret_failure);
-        review = DELIVERY_REVIEW_STANDS;
-        if (verdict != CLI_FAILED && output->review_check != NULL) {
-            review = output->review_check(output, verdict == CLI_OK);
-        }
-    } while (review == DELIVERY_REVIEW_AGAIN);
-    if (review == DELIVERY_REVIEW_STANDS) {
-        return verdict;
-    }
-    *ret_failure = (struct hook_failure){
-        .message = "--check has not opened $TIERKV_CANDIDATE",
-        .detail =
-            "it must test the new state, not the present one. Pass \"$TIERKV_CANDIDATE\" to it"};
-    hook_failure_print(ret_failure);
-    return CLI_NO;
 }
 
 /* Prepares the new output without switching to it, and runs --check if it differs from the present
@@ -301,16 +208,16 @@ static int reload_call(const struct delivery *delivery, struct hook_failure *ret
 
 static int reload_run(struct delivery *delivery)
 {
-    if (!delivery->owes_reload || !has_reload(delivery)) {
+    if (!delivery->ledger.owes_reload || !has_reload(delivery)) {
         return CLI_OK;
     }
     const bool was_quiet = delivery->awaits_application;
     struct hook_failure failure;
-    delivery->owes_reload = reload_call(delivery, &failure) != CLI_OK;
+    delivery->ledger.owes_reload = reload_call(delivery, &failure) != CLI_OK;
     delivery->has_reached_application |= !failure.is_unreached;
     delivery->awaits_application = may_be_starting(delivery);
-    if (!delivery->owes_reload) {
-        return record_output_failure(delivery, progress_save(delivery));
+    if (!delivery->ledger.owes_reload) {
+        return record_output_failure(delivery, ledger_save(&delivery->ledger));
     }
     if (!delivery->awaits_application) {
         host_status_fail(&delivery->host_status, delivery->revision_tried, "%s", failure.message);
@@ -323,38 +230,22 @@ static int reload_run(struct delivery *delivery)
     return CLI_FAILED;
 }
 
-/* Remembers the present output before a switch, if the application has taken it. A rollout's
- * candidate does not count, and neither does a file that tierkv has not written. */
-static void taken_keep(struct delivery *delivery)
+/* After a failed reload, returns to the last output that the application has taken, so that it can
+ * restart. Then reloads that one, since the failure may have stopped the application. Returns
+ * whether the output was put back. */
+static bool reload_undo(struct delivery *delivery)
 {
-    if (delivery->output->keep == NULL || !has_reload(delivery) || delivery->has_candidate ||
-        (delivery->owes_reload && !delivery->is_put_back) || !delivery->output->has_state) {
-        return;
-    }
-    delivery->output->keep(delivery->output);
-    delivery->taken = delivery->position;
-    snapshot_free(&delivery->taken_cache);
-    (void)cache_load(&delivery->cache, &delivery->taken_cache);
-}
-
-/* After a failed reload, returns to the remembered output, so that the application can restart. Then
- * reloads that one, since the failure may have stopped the application. Returns whether the output
- * was put back. */
-static bool taken_put_back(struct delivery *delivery)
-{
-    struct delivery_output *output = delivery->output;
-    if (delivery->taken.revision == 0 || !delivery->owes_reload || delivery->awaits_application ||
-        !output->put_back(output)) {
+    struct ledger *ledger = &delivery->ledger;
+    if (!ledger->owes_reload || delivery->awaits_application || !ledger_put_back(ledger)) {
         return false;
     }
     fprintf(stderr, "tierkv: revision %" PRIu64 " is not delivered; %s is put back\n",
-            delivery->revision_tried, output->path);
-    cache_put_back(&delivery->cache, &delivery->taken_cache);
-    delivery->position = delivery->taken;
-    delivery->is_put_back = true;
+            delivery->revision_tried, delivery->output->path);
     struct hook_failure failure;
-    delivery->owes_reload = supervisor_end() >= 0 || reload_call(delivery, &failure) != CLI_OK;
-    (void)progress_save(delivery);
+    if (supervisor_end() < 0 && reload_call(delivery, &failure) == CLI_OK) {
+        ledger->owes_reload = false;
+        (void)ledger_save(ledger);
+    }
     return true;
 }
 
@@ -397,8 +288,8 @@ static int output_switch(struct delivery *delivery, bool differs, bool is_candid
     if (differs) {
         code = record_output_failure(delivery, delivery->output->commit(delivery->output));
     }
-    if (differs && delivery->stamp >= 0) {
-        stamp_share(delivery->stamp, delivery->output->path);
+    if (differs && delivery->ledger.stamp >= 0) {
+        stamp_share(delivery->ledger.stamp, delivery->output->path);
     }
     delivery->has_candidate = code == CLI_OK ? is_candidate : delivery->has_candidate;
     supervisor_trial_set(delivery->has_candidate);
@@ -420,8 +311,7 @@ static int output_update(struct delivery *delivery, struct snapshot *snapshot, b
         return code;
     }
     if (differs) {
-        taken_keep(delivery);
-        delivery->is_put_back = false;
+        ledger_leave(&delivery->ledger, has_reload(delivery) && !delivery->has_candidate);
     }
     /* Decide whether the snapshot may be cached. With --signal, a running command is not restarted,
      * and keeps its old environment. It never runs with a later snapshot, so that snapshot is not
@@ -435,11 +325,11 @@ static int output_update(struct delivery *delivery, struct snapshot *snapshot, b
     if (!is_candidate) {
         empty_prefixes_count(&delivery->empty_prefixes, snapshot);
     }
-    delivery->position = snapshot->position;
+    delivery->ledger.position = snapshot->position;
     const bool is_first_start = output->path == NULL && !output->has_state;
-    delivery->owes_reload |= differs && !is_first_start && has_reload(delivery);
+    delivery->ledger.owes_reload |= differs && !is_first_start && has_reload(delivery);
     delivery->has_changed |= differs && delivery->n_watch_threads > 0;
-    code = record_output_failure(delivery, progress_save(delivery));
+    code = record_output_failure(delivery, ledger_save(&delivery->ledger));
     if (code != CLI_OK) {
         return code;
     }
@@ -476,7 +366,7 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot, bool is
     }
     output->has_state = true;
     code = reload_run(delivery);
-    if (code != CLI_OK && !is_candidate && taken_put_back(delivery)) {
+    if (code != CLI_OK && !is_candidate && reload_undo(delivery)) {
         goto done;
     }
     if (differs && output->path != NULL) {
@@ -615,14 +505,15 @@ static bool stale_deliver(struct delivery *delivery, bool is_start, int *ret_cod
     cli->level = TIERKV_LEVEL_STALE;
     const bool needs_newer = !is_start || delivery->awaits_quorum;
     const struct snapshot_position known =
-        needs_newer && delivery->lacking.revision > delivery->position.revision
+        needs_newer && delivery->lacking.revision > delivery->ledger.position.revision
             ? delivery->lacking
-            : delivery->position;
+            : delivery->ledger.position;
     const bool is_read = stale_read(cli, &delivery->prefixes, known, needs_newer, &stale);
     if (is_read && !stale_is_lacking(delivery, &stale)) {
         const int code = deliver(delivery, &stale, false);
-        has_switched = code == CLI_OK || (delivery->owes_reload && delivery->output->has_state &&
-                                          delivery->position.revision == stale.position.revision);
+        has_switched =
+            code == CLI_OK || (delivery->ledger.owes_reload && delivery->output->has_state &&
+                               delivery->ledger.position.revision == stale.position.revision);
         *ret_code = has_switched ? code : *ret_code;
     }
     if (is_read) {
@@ -640,11 +531,11 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
     const char *cache = delivery->cache.path;
     struct snapshot live = {0}, cached = {0};
     bool has_cache = may_use_cache && cache_load(&delivery->cache, &cached);
-    if (has_cache && snapshot_position_is_before(cached.position, delivery->position)) {
+    if (has_cache && snapshot_position_is_before(cached.position, delivery->ledger.position)) {
         fprintf(stderr, "tierkv: warning: the cache %s is older than the delivered state\n", cache);
         has_cache = false;
     } else if (has_cache) {
-        delivery->position = cached.position;
+        delivery->ledger.position = cached.position;
         empty_prefixes_count(&delivery->empty_prefixes, &cached);
     }
     if (!may_use_cache) { /* Reuse the stored keys, except at the start and after SIGHUP. */
@@ -961,7 +852,11 @@ static int arguments_read(struct delivery *delivery, char **prefixes, size_t n)
 
 int delivery_run(struct delivery_output *output, char **prefixes, size_t n)
 {
-    struct delivery delivery = {.cli = output->cli, .output = output, .stamp = -1};
+    struct delivery delivery = {.cli = output->cli, .output = output};
+    delivery.ledger = (struct ledger){.output = output,
+                                      .cache = &delivery.cache,
+                                      .empty_prefixes = &delivery.empty_prefixes,
+                                      .stamp = -1};
     int code = arguments_read(&delivery, prefixes, n);
     const int named = host_status_open(&delivery.host_status, output->cli, output->command);
     if (code == CLI_OK) {
@@ -980,20 +875,17 @@ int delivery_run(struct delivery_output *output, char **prefixes, size_t n)
         goto done;
     }
     if (output->path != NULL) {
-        code = progress_load(&delivery);
+        code = ledger_load(&delivery.ledger);
         if (code != CLI_OK) {
             goto done;
         }
     }
     code = supervised_run(&delivery);
 done:
-    if (delivery.stamp >= 0) {
-        close(delivery.stamp);
-    }
+    ledger_close(&delivery.ledger);
     for (size_t i = 0; i < delivery.prefixes.n; i++) {
         free(delivery.prefixes.texts[i]);
     }
-    snapshot_free(&delivery.taken_cache);
     canary_close(&delivery.canary);
     host_status_close(&delivery.host_status);
     return code;

@@ -1,0 +1,85 @@
+/* Keeps the ledger of a delivery in step with its stamp file, and undoes a switch. */
+#include "client/cli/delivery/ledger.h"
+
+#include "client/cli/delivery/disk.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+static uint32_t prefixes_sum(const struct snapshot_prefixes *prefixes)
+{
+    uint32_t sum = 0;
+    for (size_t i = 0; i < prefixes->n; i++) {
+        sum = disk_name_hash(sum, prefixes->texts[i]);
+    }
+    return sum;
+}
+
+int ledger_load(struct ledger *ledger)
+{
+    const struct delivery_output *output = ledger->output;
+    struct stamp stamp;
+    ledger->stamp = stamp_open(output->path, &stamp);
+    if (ledger->stamp < 0) {
+        fprintf(stderr, "tierkv: cannot write in the folder of %s: %s\n", output->path,
+                errno == EWOULDBLOCK ? "another tierkv delivers there" : strerror(errno));
+        return CLI_FAILED;
+    }
+    if (!output->has_state) {
+        return CLI_OK;
+    }
+    ledger->position = stamp.position;
+    ledger->owes_reload = stamp.owes_reload;
+    ledger->is_put_back = stamp.is_put_back;
+    if (stamp.prefixes_sum == prefixes_sum(ledger->output->prefixes)) {
+        memcpy(ledger->empty_prefixes->n_keys, stamp.n_keys, sizeof(stamp.n_keys));
+    }
+    return CLI_OK;
+}
+
+int ledger_save(const struct ledger *ledger)
+{
+    struct stamp stamp = {.position = ledger->position,
+                          .owes_reload = ledger->owes_reload,
+                          .is_put_back = ledger->is_put_back,
+                          .prefixes_sum = prefixes_sum(ledger->output->prefixes)};
+    memcpy(stamp.n_keys, ledger->empty_prefixes->n_keys, sizeof(stamp.n_keys));
+    if (ledger->stamp >= 0 && !stamp_write(ledger->stamp, &stamp)) {
+        return cli_report_errno(ledger->output->path);
+    }
+    return CLI_OK;
+}
+
+void ledger_leave(struct ledger *ledger, bool may_return)
+{
+    struct delivery_output *output = ledger->output;
+    const bool is_taken = output->has_state && (!ledger->owes_reload || ledger->is_put_back);
+    if (may_return && is_taken && output->keep != NULL) {
+        output->keep(output);
+        ledger->taken = ledger->position;
+        snapshot_free(&ledger->taken_cache);
+        (void)cache_load(ledger->cache, &ledger->taken_cache);
+    }
+    ledger->is_put_back = false;
+}
+
+bool ledger_put_back(struct ledger *ledger)
+{
+    if (ledger->taken.revision == 0 || !ledger->output->put_back(ledger->output)) {
+        return false;
+    }
+    cache_put_back(ledger->cache, &ledger->taken_cache);
+    ledger->position = ledger->taken;
+    ledger->is_put_back = true;
+    (void)ledger_save(ledger);
+    return true;
+}
+
+void ledger_close(struct ledger *ledger)
+{
+    if (ledger->stamp >= 0) {
+        close(ledger->stamp);
+    }
+    snapshot_free(&ledger->taken_cache);
+}
