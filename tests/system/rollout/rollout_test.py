@@ -271,7 +271,7 @@ class Rivals(Fixture):
 
     def test_a_revert_waits_until_the_canary_is_back(self) -> None:
         self.load(0, "", "slow/", {"v": "old"})
-        host = Host(self, "slow", "h0", "--rollout", "--check=sleep 1")
+        host = Host(self, "slow", "h0", "--rollout", '--check=sleep 1 <$TIERKV_CANDIDATE')
         self.await_hosts("slow", 1)
         self.hold("slow/v")
         wait(lambda: "h0: candidate" in self.tierkv(0, "", "rollout", "status", "slow"))
@@ -435,7 +435,7 @@ class Rivals(Fixture):
 
     def test_of_two_rollouts_the_first_gets_the_host(self) -> None:
         self.tierkv(0, "", "put", "low/v", "old")
-        host = Host(self, "low", "h0", "--rollout", "top")  # An empty overlay
+        host = Host(self, "low", "h0", "--rollout", "top", "--optional=top")  # An empty overlay
         for prefix in ("low", "top"):
             self.await_hosts(prefix, 1)
         lease = self.tierkv(0, "", "lease", "grant", "1h").split()[-1]
@@ -718,7 +718,7 @@ class Rollouts(Fixture):
         plain, = self.fleet("hide", 1)
         self.tierkv(0, "", "put", "over-hide/v", "mine")
         for name in "abc":
-            Host(self, "hide", name, "--rollout", "over-hide")
+            Host(self, "hide", name, "--rollout", "over-hide", "--optional=over-hide")
         self.await_hosts("hide", 4)
         self.tierkv(1, "h0: --reload failed.*1 of 1 hosts", "put", "hide/v", "unloadable", "--rollout=1")
         self.tierkv(0, "held", "put", "hide/v", "new", "--hosts=a")
@@ -732,7 +732,7 @@ class Rollouts(Fixture):
         driver = self.start("put", "hide/v", "unloadable", "--rollout=1")
         wait(lambda: len({report["host"] for report in self.reports("key=.rollout/hide/")
                           if report["rollout"]["previewed"] != held}) == 3)
-        Host(self, "hide", "h0", "--rollout", "own-hide")
+        Host(self, "hide", "h0", "--rollout", "own-hide", "--optional=own-hide")
         self.finish(driver, 1, "h0: --reload failed")
         file = self.stage.write("hide.json", {"v": "unloadable", "w": 1})
         self.tierkv(1, "step 1: h0: --reload", "import", file, "--into=hide/", "--rollout=1", "--bake=0")
@@ -788,7 +788,7 @@ class Rollouts(Fixture):
         self.tierkv(0, "1 of 1 hosts have applied", "put", "part/sub/v", "a", "--wait")
         self.tierkv(0, "", "put", "over-part/v", "mine")
         Host(self, "part", "parent", "--rollout")
-        Host(self, "part/sub", "layered", "--rollout", "over-part")
+        Host(self, "part/sub", "layered", "--rollout", "over-part", "--optional=over-part")
         self.await_hosts("part", 1)
         self.await_hosts("part/sub", 2)
         self.tierkv(0, "2 hosts take part.* 1 other watcher.*left the output of 1 of",
@@ -814,7 +814,7 @@ class Rollouts(Fixture):
     def test_a_host_that_has_another_candidate_says_so(self) -> None:
         for key in ("lower/v", "upper/v"):
             self.tierkv(0, "", "put", key, "old")
-        Host(self, "lower", "both", "--rollout", "upper")
+        Host(self, "lower", "both", "--rollout", "upper", "--optional=upper")
         self.await_hosts("lower", 1)
         self.tierkv(0, "held", "put", "lower/v", "hidden", "--hosts=both")
         wait(lambda: "both: candidate" in self.tierkv(0, "", "rollout", "status", "lower"))
