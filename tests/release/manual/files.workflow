@@ -1,7 +1,7 @@
 # What the import and the export of configuration files keep.
 
 $ mkdir -p config/sub && printf 'one\n' > config/a && printf two > config/sub/b && touch config/.hidden && ln -s a config/link && \
-    tierkv import config --into files/ --delete && tierkv export files/ --to copy && show copy
+    tierkv import config --into files/ --delete --skip && tierkv export files/ --to copy && show copy
 exit 0
 output 2 keys, revision N
 output copy/a (600):
