@@ -15,8 +15,9 @@ from pathlib import Path
 from c_tokens import DIRECTIVE_END, Token, tokens_of
 
 FOLDERS = ("src", "tiers")
-# Names that a library asks for, the row of a table that is a macro, and the type behind a public handle.
-EXEMPT_NAMES = {"H2O_USE_LIBUV", "XXH_INLINE_ALL", "X", "tierkv_client"}
+# Names that a library asks for or that replace its own, the row of a table that is a macro, and the type
+# behind a public handle.
+EXEMPT_NAMES = {"H2O_USE_LIBUV", "XXH_INLINE_ALL", "fprintf", "vfprintf", "X", "tierkv_client"}
 # It stands in for a header of libh2o, and so has that header's names.
 EXEMPT_HEADER = Path("src/front/http/h2o/internal/khash.h")
 NAME = re.compile(r"[A-Za-z]\w*")
