@@ -69,24 +69,45 @@ BACKUP_TEST(the_run_after_an_interrupted_one_has_the_writes_since_then)
     cluster_stop(cluster);
 }
 
-/* Passes one connection on to the node, until either side ends it or the node has sent `bytes_max`. */
-static void connection_pass(int listener, const struct cluster *cluster, size_t bytes_max)
+/* Passes connections on to the node, until they have carried `bytes_max` or `file` is complete. Then
+ * breaks them all. */
+static void connections_pass(int listener, const struct cluster *cluster, size_t bytes_max)
 {
+    enum { ENDS_MAX = 32, LOOK_MS = 20 };
     static char bytes[65536];
-    assert_int_equal(poll(&(struct pollfd){.fd = listener, .events = POLLIN}, 1, WAIT_MS_MAX), 1);
-    struct pollfd ends[] = {{.fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC), .events = POLLIN},
-                            {.fd = wire_connect(cluster_address(cluster, 0)), .events = POLLIN}};
-    for (size_t total = 0; total < bytes_max;) {
-        assert_true(poll(ends, 2, WAIT_MS_MAX) > 0);
-        const int from = ends[0].revents != 0 ? 0 : 1;
-        const ssize_t n = read(ends[from].fd, bytes, sizeof(bytes));
-        if (n <= 0 || !wire_write(ends[1 - from].fd, bytes, (size_t)n)) {
-            break;
+    /* After the listener come pairs of a client's end and the node's end. */
+    struct pollfd ends[1 + ENDS_MAX] = {{.fd = listener, .events = POLLIN}};
+    size_t n_ends = 1, total = 0;
+    for (unsigned idle_ms = 0; total < bytes_max && size_of(file) == 0;) {
+        idle_ms += poll(ends, n_ends, LOOK_MS) == 0 ? LOOK_MS : 0;
+        assert_true(idle_ms < WAIT_MS_MAX);
+        for (size_t from = 1; from < n_ends; from++) {
+            const size_t to = from % 2 == 1 ? from + 1 : from - 1;
+            if (ends[from].revents == 0 || ends[from].fd < 0) {
+                continue;
+            }
+            const ssize_t n = read(ends[from].fd, bytes, sizeof(bytes));
+            if (n > 0 && wire_write(ends[to].fd, bytes, (size_t)n)) {
+                total += (size_t)n;
+                continue;
+            }
+            close(ends[from].fd);
+            close(ends[to].fd);
+            ends[from].fd = ends[to].fd = -1;
         }
-        total += from == 1 ? (size_t)n : 0;
+        if (ends[0].revents != 0) {
+            assert_true(n_ends < ENDS_MAX);
+            ends[n_ends++] = (struct pollfd){.fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC),
+                                             .events = POLLIN};
+            ends[n_ends++] =
+                (struct pollfd){.fd = wire_connect(cluster_address(cluster, 0)), .events = POLLIN};
+        }
     }
-    close(ends[0].fd);
-    close(ends[1].fd);
+    for (size_t i = 1; i < n_ends; i++) {
+        if (ends[i].fd >= 0) {
+            close(ends[i].fd);
+        }
+    }
 }
 
 BACKUP_TEST(a_broken_download_goes_on_or_begins_again_if_its_snapshot_is_gone)
@@ -110,10 +131,10 @@ BACKUP_TEST(a_broken_download_goes_on_or_begins_again_if_its_snapshot_is_gone)
         const pid_t pid = process_start(
             (const char *const[]){TIERKV_PATH, "-t", "60s", "-e", address, "backup", file, NULL},
             log);
-        connection_pass(listener, cluster, 3 << 20);
+        connections_pass(listener, cluster, 3 << 20);
         TIERKV(0, "revision", cluster, "put", "later", "x");
         WAIT_UNTIL(!is_gone || !has_snapshot(cluster));
-        connection_pass(listener, cluster, SIZE_MAX);
+        connections_pass(listener, cluster, SIZE_MAX);
         assert_int_equal(process_wait(pid, WAIT_MS_MAX), 0);
         assert_int_equal(revision_of_backup(cluster), revision + (uint64_t)is_gone);
         assert_int_equal(unlink(file), 0);
