@@ -1,8 +1,6 @@
 /* Prints each warning once, by remembering the texts of the latest ones. */
 #include "client/cli/formats/warning.h"
 
-#include "client/cli/output_filter.h"
-
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
