@@ -80,8 +80,10 @@ TEST(types_and_nesting_come_back)
         ">y.yml;"
         "t import y.yml --into y; t export y --format yaml | diff - y.yml; t import y.yml --into y",
         0, "0 keys\n");
-    expect("t render y --to y.json --cache y.cache; grep k.:.null y.json; cat y.json", 0,
+    expect("t render y --to x.yml --cache y.cache; t export y/a --format json", 0,
            "\"b\": \"1.10\"");
+    expect("grep -v '^[gh]' y.yml | t import - --format yaml --into yj; t export yj --format json",
+           0, "\"k\": null");
     expect("t render y --to z.yml --cache y.cache -e 127.0.0.1:1 -t 100ms; diff y.yml z.yml", 0,
            "from the cache");
     expect("echo '{\"b\":1.10}' | t import - --into y/a; t export y/a --format json", 0,
