@@ -76,7 +76,7 @@ BACKUP_TEST(a_write_that_meets_the_damage_first_clears_its_key)
         cluster_node_run(cluster, 0);
         WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.warm_scrubs") > 0);
         if (first == 1) {
-            expect(NODE(cluster, 0), "GET /key/k100", 200, "");
+            expect(NODE(cluster, 0), "GET /key/k100?raw", 200, "");
         }
         harm(cluster, value_of(100), VALUE_BYTES, 0, DAMAGE_ZERO);
         if (first == 2) {
