@@ -9,7 +9,7 @@ $ tierkv put tree/new 2 > /dev/null && tierkv sync tree/ host/live > /dev/null &
 exit 0
 output host/live/new (600):
 output   2
-$ "$client" -t 1s -e $nobody render web/ own/ --to cached.yaml --cache host/web.cache > /dev/null && cat cached.yaml
+$ "$client" -t 1s -e $nobody render web/ own/ --optional own/ --to cached.yaml --cache host/web.cache > /dev/null && cat cached.yaml
 exit 0
 output port: 80
 
