@@ -14,6 +14,7 @@
 #include "base/progress.h"
 #include "base/syntax/format_flags.h"
 #include "base/text.h"
+#include "client/cli/own_rights.h"
 #include "client/cli/revision_diff.h"
 #include "client/cli/rows.h"
 #include "client/cli/rules/rulebook.h"
@@ -44,20 +45,10 @@ static void folder_write(const char *folder)
 
 /* ---- Checking the rights ---- */
 
-/* Checks that the user has the right `read` on the whole folder. GET /tiers/usage needs exactly
- * that right, and its first page reads no value. Returns an exit code. */
+/* Checks that the user has the right `read` on the whole folder, and returns an exit code. */
 static int right_check(struct cli *cli, const struct side *side)
 {
-    json_t *usage = NULL;
-    char *target = endpoint_key_target("/tiers/usage?prefix=", side->folder, side->folder_len, "");
-
-    if (target == NULL) {
-        return cli_no_memory();
-    }
-    const struct call call = {.method = "GET", .target = target, .anywhere = true};
-    const int status = call_write(cli->client, &call, &usage);
-    free(target);
-    json_decref(usage);
+    const int status = own_rights_demand_read(cli, NULL, side->folder);
     if (status == 0) {
         return CLI_OK;
     }
