@@ -181,6 +181,21 @@ class RoundTrip(unittest.TestCase):
         self.stage.write("in.yaml", 'a: <%= "x #{b}" %>\n')
         self.tierkv("import", "in.yaml", "--into", self.prefix, code=6)
 
+    def test_ruby_in_lists_and_blocks_gets_no_escapes(self) -> None:
+        code = '<%= ENV["A"] %>'
+        text = "\n".join([
+            f"hosts: ['{code}', b]", "mixed:", "  - <%= port %>", f"  - name: '{code}'", f"city: 'Zürich {code}'",
+            "both: >-", f"  it's {code}", "tls:", "  key: |", f"    {code}", "", "      # more", "---", "last: |",
+            f"  {code}", ""])
+        self.publish("in.yaml", text)
+        found = self.render("out.yaml")
+        self.assertEqual(found.count(code), text.count(code), found)
+        self.assertEqual(list(yaml.safe_load_all(found)), list(yaml.safe_load_all(text)), found)
+        self.assertEqual(self.publish("in.yaml", found)["keys"], 0)
+        for value in (" <%\n", "\n<%", "<%\n\n", "<%\n ", "<%\n \n", "<%\r\n", "<%\n\tb", "<%\n---\nb: 1"):
+            self.tierkv("put", self.prefix + "city", value)
+            self.assertEqual(next(yaml.safe_load_all(self.export("yaml")))["city"], value)
+
     def test_properties_come_back_as_they_were(self) -> None:
         text = "a/b/1/c=1\nnothing=null\nlist=[1, 2]\nmap={}\n"
         self.publish("in.properties", text)

@@ -71,29 +71,55 @@ static void quoted_write(struct text *out, const char *text, size_t n)
     text_add(out, "\"", 1);
 }
 
-/* Whether the text has Ruby code between <% and %> that the escapes of double quotes would break,
- * and single quotes can hold it. */
-static bool needs_single_quotes(const char *text, size_t n)
+/* Whether the text has Ruby code between <% and %> that the escapes of double quotes could break.
+ * Ruby runs that code before YAML removes any escape. */
+static bool has_fragile_code(const char *text, size_t n)
 {
-    for (size_t i = 0; i < n; i++) {
-        if (text[i] < ' ' || text[i] > '~' || text[i] == '\'') {
+    return memmem(text, n, "<%", 2) != NULL &&
+           (memchr(text, '"', n) != NULL || memchr(text, '\\', n) != NULL ||
+            memchr(text, '\n', n) != NULL);
+}
+
+/* Whether the text has only line feeds, and characters that need no escape sequence. */
+static bool is_printable_lines(const char *text, size_t n)
+{
+    if (memchr(text, INNER_SLASH, n) != NULL) {
+        return false;
+    }
+    for (const char *at = text; at < text + n;) {
+        const uint32_t c = unicode_next(&at);
+        if (c != '\n' && !bare_text_is_printable(c)) {
             return false;
         }
     }
-    return memmem(text, n, "<%", 2) != NULL &&
-           (memchr(text, '"', n) != NULL || memchr(text, '\\', n) != NULL);
+    return true;
+}
+
+static bool fits_single_quotes(const char *text, size_t n)
+{
+    return memchr(text, '\'', n) == NULL && memchr(text, '\n', n) == NULL &&
+           is_printable_lines(text, n);
+}
+
+static void yaml_quoted_write(struct text *out, const char *text, size_t n)
+{
+    if (has_fragile_code(text, n) && fits_single_quotes(text, n)) {
+        text_add_string(out, "'");
+        text_add(out, text, n);
+        text_add_string(out, "'");
+    } else {
+        quoted_write(out, text, n);
+    }
 }
 
 static void string_write(const struct writer *writer, const char *text, size_t n, bool is_bare)
 {
-    if (writer->is_yaml && (is_bare || is_plain_in_yaml(text, n))) {
-        text_add(writer->out, text, n);
-    } else if (writer->is_yaml && needs_single_quotes(text, n)) {
-        text_add_string(writer->out, "'");
-        text_add(writer->out, text, n);
-        text_add_string(writer->out, "'");
-    } else {
+    if (!writer->is_yaml) {
         quoted_write(writer->out, text, n);
+    } else if (is_bare || is_plain_in_yaml(text, n)) {
+        text_add(writer->out, text, n);
+    } else {
+        yaml_quoted_write(writer->out, text, n);
     }
 }
 
@@ -290,7 +316,7 @@ static void flow_string_write(const struct parse_tree_node *node, bool marks, st
         format_hint_is_typed(node->text, node->text_len)) {
         text_add(out, node->text, node->text_len);
     } else {
-        quoted_write(out, node->text, node->text_len);
+        yaml_quoted_write(out, node->text, node->text_len);
     }
 }
 
@@ -387,6 +413,27 @@ static bool array_write(const struct writer *writer, const struct setting *setti
     return node != NULL;
 }
 
+/* Whether the text has code that only a literal block leaves as it is. A block cannot simply begin
+ * with white space, or end with an empty line. */
+static bool needs_literal_block(const char *text, size_t n)
+{
+    return has_fragile_code(text, n) && !fits_single_quotes(text, n) &&
+           is_printable_lines(text, n) && *text != ' ' && *text != '\n' &&
+           memcmp(text + n - 2, "\n\n", 2) != 0;
+}
+
+static void literal_block_write(const struct writer *writer, const char *text, size_t n,
+                                size_t level)
+{
+    text_add_string(writer->out, text[n - 1] == '\n' ? "|" : "|-");
+    for (size_t at = 0; at < n;) {
+        const size_t line_len = strcspn(text + at, "\n");
+        line_begin(writer, line_len > 0 ? level : 0);
+        text_add(writer->out, text + at, line_len);
+        at += line_len + 1;
+    }
+}
+
 static void value_write(const struct writer *writer, const struct setting *setting, size_t level)
 {
     const char *value = setting->value;
@@ -407,6 +454,8 @@ static void value_write(const struct writer *writer, const struct setting *setti
     } else if (is_bare || ((setting->shape & SETTING_QUOTED) == 0 &&
                            reads_back_unquoted(writer->is_yaml, value, n))) {
         text_add(writer->out, value, n);
+    } else if (writer->is_yaml && needs_literal_block(value, n)) {
+        literal_block_write(writer, value, n, level + 1);
     } else {
         string_write(writer, value, n, false);
     }

@@ -257,10 +257,11 @@ static uint64_t name_bits_append(uint64_t bits, const struct parse_tree_node *na
 /* Returns the shape bits for an array that is stored as JSON text. With 0, an export copies that
  * text into YAML unchanged. With SETTING_BARE, the export parses the text and writes it anew. This
  * is needed if the array may contain strings that were unquoted, characters that YAML must escape,
- * or very long names. */
+ * Ruby code, or very long names. */
 static uint32_t array_shape(const struct setting *array)
 {
     return array->value_len > YAML_NAME_BYTES_MAX || strstr(array->value, "\" ") != NULL ||
+                   strstr(array->value, "<%") != NULL ||
                    strpbrk(array->value, "\x7f\xc2\xe2\xef") != NULL
                ? SETTING_BARE
                : 0;
