@@ -14,7 +14,7 @@
  * from the first change, so later changes cannot postpone a switch.
  *
  * Keys that the output cannot represent stay undelivered until they change. Every other failure is
- * retried with backoff.
+ * retried with backoff (retry_pause.h).
  *
  * A rollout tests a set of changes (the "candidate") on some hosts, which its "plan" key selects:
  * see canary.h. Such a host gets the real keys (the "base") with the candidate applied. The host
@@ -29,6 +29,7 @@
 #include "client/cli/delivery/empty_prefixes.h"
 #include "client/cli/delivery/hook.h"
 #include "client/cli/delivery/ledger.h"
+#include "client/cli/delivery/retry_pause.h"
 #include "client/cli/delivery/spread.h"
 #include "client/cli/delivery/stale.h"
 #include "client/cli/delivery/supervisor.h"
@@ -42,13 +43,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define COMMAND_TIMEOUT_MS    30000
-#define RETRY_MS_MIN          500
-#define RETRY_MS_MAX          60000
-#define STARTING_RETRY_MS_MAX 2000
-#define OUTAGE_RETRY_MS       1000
-#define SHRINK_PAUSE_MS       1000
-#define KEY_COLUMNS           200
+#define COMMAND_TIMEOUT_MS 30000
+#define OUTAGE_RETRY_MS    1000
+#define SHRINK_PAUSE_MS    1000
+#define KEY_COLUMNS        200
 
 struct delivery {
     struct cli *cli;
@@ -681,6 +679,15 @@ static bool renewal_take(struct delivery *delivery)
     return true;
 }
 
+static enum retry_pause_cause retry_cause(const struct delivery *delivery)
+{
+    if (delivery->awaits_application) {
+        return RETRY_PAUSE_STARTING;
+    }
+    const bool runs_old_output = delivery->ledger.is_put_back && !delivery->ledger.owes_reload;
+    return runs_old_output && !delivery->is_rejected ? RETRY_PAUSE_REFUSED : RETRY_PAUSE_OTHER;
+}
+
 /* Starts the watch threads, and runs a round after each change until the delivery ends. `code` is
  * the exit code of the first round. */
 static int follow(struct delivery *delivery, int code)
@@ -694,15 +701,18 @@ static int follow(struct delivery *delivery, int code)
             return cli_no_memory();
         }
     }
-    for (uint64_t retry_ms = RETRY_MS_MIN; !is_over(delivery, code);) {
+    struct retry_pause pause = {0};
+    while (!is_over(delivery, code)) {
         const bool is_final = code == CLI_OK || (code == CLI_NO && !delivery->is_rejected);
         const bool is_served = delivery->revision_read != 0;
         const uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC);
-        if (is_served) {
-            code = change_await(delivery, is_final ? UINT64_MAX : began_ms + retry_ms);
-            const uint64_t longest_ms =
-                delivery->awaits_application ? STARTING_RETRY_MS_MAX : RETRY_MS_MAX;
-            retry_ms = is_final ? RETRY_MS_MIN : number_least(2 * retry_ms, longest_ms);
+        if (is_served && is_final) {
+            pause = (struct retry_pause){0};
+            code = change_await(delivery, UINT64_MAX);
+        } else if (is_served) {
+            const uint64_t pause_ms =
+                retry_pause_next_ms(&pause, delivery->revision_tried, retry_cause(delivery));
+            code = change_await(delivery, began_ms + pause_ms);
         }
         if (is_served && code == CLI_OK) {
             pause_until(delivery, cli_now_ms(CLOCK_MONOTONIC) + cli_delivery_options.settle_ms);
