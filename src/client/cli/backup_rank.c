@@ -3,7 +3,10 @@
 #include "client/cli/backup_rank.h"
 
 #include "base/file.h"
+#include "client/cli/cli.h"
+#include "client/cli/shell.h"
 
+#include <string.h>
 #include <unistd.h>
 
 const char *backup_rank_read(const char *path, int open_flags, struct backup_head *ret_head)
@@ -48,4 +51,16 @@ const char *backup_rank_loss(const struct backup_head *existing,
         return "has earlier versions that the new backup may lack";
     }
     return NULL;
+}
+
+int backup_rank_refuse(const char *path, const char *cause)
+{
+    fprintf(stderr,
+            "tierkv: %s %s, so it is not replaced. Name another file, or first run: mv -i '", path,
+            cause);
+    shell_write(stderr, path, strlen(path), '\'');
+    fputs("' '", stderr);
+    shell_write(stderr, path, strlen(path), '\'');
+    fputs(".old'\n", stderr);
+    return CLI_FAILED;
 }

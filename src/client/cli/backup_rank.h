@@ -16,4 +16,8 @@ uint64_t backup_rank_revision(const struct backup_head *head);
 const char *backup_rank_loss(const struct backup_head *existing,
                              const struct backup_head *successor);
 
+/* Reports that the file at `path` is not replaced, and how to go on. `cause` is a text from above.
+ * Returns an exit code. */
+int backup_rank_refuse(const char *path, const char *cause);
+
 #endif

@@ -76,6 +76,11 @@ BACKUP_TEST(files_of_others_are_neither_pruned_nor_overwritten)
     assert_int_equal(symlink("../" OLD, "b/.partial"), 0);
     TIERKV(6, "b/.partial", cluster, "backup", "b/");
     assert_int_equal(size_of(OLD), size);
+
+    assert_int_equal(symlink(OLD, "link"), 0);
+    TIERKV(6, "name the target of this link", other, "backup", "link");
+    whole_file_write_text("it's", "mine");
+    TIERKV(6, "mv -i 'it'$'\\x27''s' ", cluster, "backup", "it's");
     cluster_stop(cluster);
     cluster_stop(other);
 }
