@@ -3,6 +3,7 @@
  * The log is short, so a node that is new or was away gets the state, and no earlier versions with it. */
 #include "lib/expect.h"
 #include "lib/load.h"
+#include "lib/port.h"
 #include "lib/process.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
@@ -165,6 +166,29 @@ TEST_WITH(the_past_outlasts_the_replacement_of_all_nodes, NULL, teardown)
         expect_past(node, good);
     }
     expect_rollback(good);
+    cluster_stop(cluster);
+}
+
+TEST_WITH(replace_waits_for_the_copy_on_a_node_that_the_client_cannot_reach, NULL, teardown)
+{
+    char address[32], incarnation[32];
+    json_t *status;
+    snprintf(address, sizeof(address), "127.0.0.1:%u", port_free());
+    cluster = cluster_start(NODES, flags);
+    accident_make();
+    logs_push_out();
+    disk_lose(2);
+    cluster_node_flag(cluster, 2, textf("--http-address=%s", address));
+    cluster_node_flag(cluster, 2, "--transfer-bytes-per-second-max=1");
+    cluster_node_start(cluster, 2);
+    WAIT_UNTIL((status = cluster_status(cluster, 2)) != NULL);
+    snprintf(incarnation, sizeof(incarnation), "%s",
+             json_string_value(json_object_get(status, "incarnation")));
+    json_decref(status);
+
+    WAIT_UNTIL(TIERKV("members", "replace", "n2", "n2", address, cluster_raft_address(cluster, 2),
+                      incarnation, "-t", "2s") <= 1);
+    assert_non_null(strstr(last.errors, "n2 is a member, but still copies the history"));
     cluster_stop(cluster);
 }
 

@@ -329,16 +329,38 @@ static void request_run(void *context)
     }
 }
 
+/* Whether the latest status is that of the new node. */
+static bool is_in_sight(const struct replacement *job)
+{
+    return job->seen.error == 0 && row_says(job->seen.status, "id", job->node.name);
+}
+
+static int history_stall_report(const struct replacement *job)
+{
+    if (is_in_sight(job)) {
+        fprintf(stderr,
+                "tierkv: %s is a member, but still copies the history. Replace no other member "
+                "until tierkv health no longer says so\n",
+                job->node.name);
+        return CLI_NO;
+    }
+    fprintf(stderr,
+            "tierkv: %s is a member, but cannot be asked whether it has the history (%s). Replace "
+            "no other member until tierkv health says healthy\n",
+            job->node.name,
+            job->seen.error != 0 ? job->seen.error_text : "another node has its address");
+    return CLI_UNAVAILABLE;
+}
+
 /* Waits until the new node has copied the history, because replacing the next member might
  * otherwise remove the last copy. Returns an exit code. */
 static int history_watch(struct replacement *job)
 {
     uint64_t copied_bytes = 0;
     job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
-    for (bool copies = false;;) {
+    for (;;) {
         const json_t *history = json_object_get(job->seen.status, "history");
-        copies = job->seen.error == 0 ? json_is_true(json_object_get(history, "copying")) : copies;
-        if (!copies) {
+        if (is_in_sight(job) && !json_is_true(json_object_get(history, "copying"))) {
             return CLI_OK;
         }
         if (row_number(history, "copied_bytes") > copied_bytes) {
@@ -346,11 +368,7 @@ static int history_watch(struct replacement *job)
             job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
         }
         if (has_stalled(job)) {
-            fprintf(stderr,
-                    "tierkv: %s is a member, but still copies the history. Replace no other member "
-                    "until tierkv health no longer says so\n",
-                    job->node.name);
-            return CLI_NO;
+            return history_stall_report(job);
         }
         progress_show(0, 0, "replace: copying the history, %" PRIu64 " MiB", copied_bytes >> 20);
         poll(NULL, 0, LOOK_EVERY_MS);
@@ -368,21 +386,21 @@ static int change_watch(struct replacement *job)
     if (thread_start(&thread, "replace", request_run, job) != 0) {
         return cli_no_memory();
     }
-    /* Wait for the new node only if it has ever answered, because this client may be unable to
-     * reach it. But always wait if a node replaces itself and its incarnation is unknown. The
-     * request then only makes the old member leave, so only the node's answer proves that it has
-     * joined. */
-    bool has_answered = lacks_incarnation(job);
     do {
-        has_answered |= job->seen.is_ready || *job->seen.reason != '\0';
         node_watch(job);
     } while (job->result == PENDING);
     thread_join(&thread);
     if (job->result != 0) {
         return cli_report(job->cli, job->result);
     }
+    /* This client may be unable to reach the node, but the members can. */
+    if (!job->is_relayed && survey_node_is_silent(&job->seen)) {
+        const struct tierkv_client *client = job->cli->client;
+        relay_begin(job, *client->leader != '\0' ? client->leader : client->endpoints.texts[0]);
+        survey_node_ask(job->cli, &job->seen);
+    }
     job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
-    while (has_answered && phase_of(&job->seen) != NULL) {
+    while (phase_of(&job->seen) != NULL) {
         if (has_stalled(job)) {
             fprintf(stderr,
                     "tierkv: %s does not have the data yet (%s); see "
