@@ -7,11 +7,13 @@
  */
 #include "api/access/submit.h"
 
+#include "base/new_name.h"
 #include "front/http/call_error.h"
 #include "front/http/respond.h"
 #include "front/loop/passwords.h"
 #include "front/loop/runner.h"
 #include "security/grant_json.h"
+#include "state/grants/issuer.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -174,8 +176,29 @@ static void token_find(struct runner *runner)
     change_submit(changing);
 }
 
+/* Whether the change would create a user, role or issuer. */
+static bool creates_name(const struct grants *grants, const struct grants_change *change)
+{
+    if (change->verb == GRANTS_USER_ADD || change->verb == GRANTS_USER_SET) {
+        return grants_user(grants, change->name) == NULL;
+    }
+    if (change->verb == GRANTS_ROLE_ADD || change->verb == GRANTS_ROLE_SET) {
+        return grants_role(grants, change->name) == NULL;
+    }
+    return change->verb == GRANTS_ISSUER_SET && grants_issuer(grants, change->name) == NULL;
+}
+
 void access_submit(h2o_req_t *req, struct loop *loop, const struct access_submission *submission)
 {
+    if (creates_name(loop_grants(loop), &submission->change) &&
+        !new_name_is_allowed(submission->change.name)) {
+        respond_error(
+            req, loop, 400, "invalid_name",
+            "a new name has no control characters, and is neither . nor .., which a proxy "
+            "would remove from the path",
+            RESPOND_OUTCOME_NOT_APPLIED);
+        return;
+    }
     struct request *request = request_new(req, loop);
     if (request == NULL) {
         return;

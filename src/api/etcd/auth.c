@@ -5,6 +5,7 @@
  */
 #include "api/etcd/auth.h"
 
+#include "base/new_name.h"
 #include "front/loop/newcomer.h"
 #include "front/loop/passwords.h"
 #include "state/grants/change.h"
@@ -391,7 +392,9 @@ static enum etcd_error request_check(const struct etcd_auth *auth)
     if (adds && auth->name.n == 0) {
         return auth->verb == AUTH_USER_ADD ? ETCD_EMPTY_USER : ETCD_EMPTY_ROLE;
     }
-    if (adds && !grants_name_valid(auth->name.at, auth->name.n)) {
+    char name[GRANTS_NAME_BYTES_MAX + 1];
+    auth_name_copy(auth->name, name);
+    if (adds && (*name == '\0' || !new_name_is_allowed(name))) {
         return ETCD_INVALID_NAME;
     }
     if (auth->password.n > PASSWORD_BYTES_MAX) {

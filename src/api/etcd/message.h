@@ -76,7 +76,8 @@
     X(ETCD_PERMISSION_NOT_HELD, 9, "etcdserver: permission is not granted to the role")            \
     X(ETCD_INVALID_AUTH_CHANGE, 3, "etcdserver: invalid auth management")                          \
     X(ETCD_INVALID_NAME, 3,                                                                        \
-      "etcdserver: a name has at most 128 bytes of UTF-8, and no control characters")              \
+      "etcdserver: a name has at most 128 bytes of UTF-8, no control characters, and is not . or " \
+      "..")                                                                                        \
     X(ETCD_LONG_PASSWORD, 3, "etcdserver: a password has at most 1024 bytes")                      \
     X(ETCD_TOO_MANY_GRANTS, 9,                                                                     \
       "etcdserver: the limits are 4096 users, 1024 roles, 32 roles of a user, and 256 "            \

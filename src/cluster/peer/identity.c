@@ -2,6 +2,7 @@
 #include "cluster/peer/identity.h"
 
 #include "base/file.h"
+#include "base/new_name.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -134,6 +135,13 @@ static int identity_parse(const char *path, const json_t *object, struct identit
 static int identity_create(const char *path, const char *name, struct identity *ret_identity,
                            char *error_text, size_t error_text_size)
 {
+    if (!new_name_is_allowed(name)) {
+        snprintf(error_text, error_text_size,
+                 "node name \"%s\": a proxy would remove it from the path of a URL. Set another "
+                 "node-id",
+                 name);
+        return -1;
+    }
     struct identity identity = {
         .format = FORMAT, .raft_id = identity_raft_id(name), .recovery = IDENTITY_RECOVERY_ARMED};
     snprintf(identity.name, sizeof(identity.name), "%s", name);

@@ -92,6 +92,20 @@ TEST(roles_get_and_lose_rights)
     RUN(1, "no such role", "role", "show", "a/b c");
 }
 
+TEST(names_that_a_proxy_or_a_terminal_would_change_are_refused)
+{
+    static const char *const names[] = {".", "..", "a\xc2\x9b"};
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        RUN(4, "invalid_name", "role", "add", names[i]);
+        RUN(4, "invalid_name", "user", "add", names[i], "--no-password");
+        RUN(4, "invalid_name", "issuer", "set", names[i], "--url", "https://localhost:1",
+            "--audience", "a");
+    }
+    RUN(0, "", "role", "add", "...");
+    RUN(0, "", "role", "remove", "...");
+    RUN(2, "the whole user", "user", "revoke", "bob", "..");
+}
+
 TEST(mistakes_are_explained)
 {
     RUN(2, "need a range", "role", "grant", "app", "read");

@@ -300,6 +300,13 @@ static int user_password(struct cli *cli, char **arguments)
 
 static int part_change(struct cli *cli, const char *method, const char *part, char **arguments)
 {
+    /* A proxy would turn DELETE /users/NAME/roles/.. into the removal of the user. */
+    if (part != NULL && (strcmp(arguments[1], ".") == 0 || strcmp(arguments[1], "..") == 0)) {
+        return cli_usage_error(
+            "a proxy would apply this to the whole user. Set the roles with user "
+            "set NAME --role ROLES, or name another role or token than ",
+            arguments[1]);
+    }
     return access_change(cli, (struct access_request){.method = method,
                                                       .kind = "users",
                                                       .name = arguments[0],

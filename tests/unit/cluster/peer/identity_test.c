@@ -70,6 +70,15 @@ TEST_WITH(no_name_in_a_new_directory_means_node1, set_up, tear_down)
     assert_string_equal(open_as("").name, "node1");
 }
 
+TEST_WITH(a_name_that_a_proxy_removes_is_refused_only_if_it_is_new, set_up, tear_down)
+{
+    assert_refused("..", "Set another node-id");
+    struct identity identity = open_as("east-1");
+    strcpy(identity.name, "..");
+    assert_int_equal(identity_store(path, &identity), 0);
+    assert_string_equal(open_as("..").name, "..");
+}
+
 TEST_WITH(another_name_is_refused, set_up, tear_down)
 {
     open_as("east-1");
