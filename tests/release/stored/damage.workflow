@@ -22,7 +22,7 @@ exit 0
 output ["warning",1,"n0",true]
 $ tierkv backup --check rest.tierkv | grep -o 'intact.*' && tierkv --json backup --check rest.tierkv | jq .lost_values
 exit 0
-output intact, but lacks lost values: 1
+output intact, but lacks lost values: 1, with the history
 output 1
 $ serve restored --restore rest.tierkv && tierkv -e $other get small && tierkv -e $other get large/1
 exit 3

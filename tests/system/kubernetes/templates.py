@@ -86,7 +86,8 @@ def each_voter_needs_a_machine_of_its_own(cluster: Cluster) -> None:
         return [term["topologyKey"] for term in terms]
 
     expect("voters", required("kv"), ["kubernetes.io/hostname"])
-    expect("beside another affinity", required("kv", affinity={"nodeAffinity": {}}), ["kubernetes.io/hostname"])
+    expect("beside another affinity", required("kv", affinity={"nodeAffinity": {}}),
+           ["kubernetes.io/hostname"])
     expect("observers", required("kv-observer"), [])
     expect("a test cluster", required("kv", shareMachines=True), [])
 

@@ -161,8 +161,9 @@ class RoundTrip(unittest.TestCase):
 
     def test_placeholders_keep_their_quotes_or_their_lack_of_them(self) -> None:
         text = "\n".join([
-            "port: ${N}", 'label: "${N}"', "token: __N__", "${N}: name", "list:", "- ${N}", '- "${N}"', "- no",
-            "- {a: b}", "- k: ${N}", "  ${N}:", "  - - 1${N}", "    - []", "deep:", "  ${N}:", "    a: 1", ""])
+            "port: ${N}", 'label: "${N}"', "token: __N__", "${N}: name", "list:", "- ${N}", '- "${N}"',
+            "- no", "- {a: b}", "- k: ${N}", "  ${N}:", "  - - 1${N}", "    - []",
+            "deep:", "  ${N}:", "    a: 1", ""])
         self.publish("in.yaml", text)
         found = self.render("out.yaml")
         for number in ("${N}", "31"):
@@ -175,7 +176,8 @@ class RoundTrip(unittest.TestCase):
             self.assertEqual(yaml.safe_load(self.export("yaml"))["port"], value)
 
     def test_ruby_in_yaml_stays_ruby(self) -> None:
-        shared = """  pool: <%= ENV.fetch("THREADS") { 5 } %>\n  password: '<%= ENV["P"] %>'\n  :mode: :fast\n"""
+        shared = ("""  pool: <%= ENV.fetch("THREADS") { 5 } %>\n"""
+                  """  password: '<%= ENV["P"] %>'\n  :mode: :fast\n""")
         self.publish("in.yaml", f"default: &default\n{shared}production:\n  <<: *default\n")
         self.assertEqual(self.render("out.yaml"), f"default:\n{shared}production:\n{shared}")
         self.stage.write("in.yaml", 'a: <%= "x #{b}" %>\n')
@@ -184,8 +186,9 @@ class RoundTrip(unittest.TestCase):
     def test_ruby_in_lists_and_blocks_gets_no_escapes(self) -> None:
         code = '<%= ENV["A"] %>'
         text = "\n".join([
-            f"hosts: ['{code}', b]", "mixed:", "  - <%= port %>", f"  - name: '{code}'", f"city: 'Zürich {code}'",
-            "both: >-", f"  it's {code}", "tls:", "  key: |", f"    {code}", "", "      # more", "---", "last: |",
+            f"hosts: ['{code}', b]", "mixed:", "  - <%= port %>", f"  - name: '{code}'",
+            f"city: 'Zürich {code}'", "both: >-", f"  it's {code}",
+            "tls:", "  key: |", f"    {code}", "", "      # more", "---", "last: |",
             f"  {code}", ""])
         self.publish("in.yaml", text)
         found = self.render("out.yaml")
@@ -320,7 +323,8 @@ class RoundTrip(unittest.TestCase):
         names = ["db_host", "DB_HOST", "proxy", "PROXY"]
         self.assertEqual(self.sourced(*names), ["a", "a", "b", "c"])
         self.tierkv("put", "base/db/host", "earlier")
-        self.assertEqual(self.tierkv("exec", "base", self.prefix, "--", "printenv", *names), "a\nearlier\nb\nc\n")
+        values = self.tierkv("exec", "base", self.prefix, "--", "printenv", *names)
+        self.assertEqual(values, "a\nearlier\nb\nc\n")
         self.tierkv("exec", self.prefix, "--keep-case", "--", "printenv", "DB_HOST", code=1)
 
     def test_a_tag_that_would_be_lost_is_refused(self) -> None:
