@@ -26,7 +26,8 @@ def main(tierkv: str, tierkvd: str) -> None:
             shell.type_line("tierkv get secrets/shop/db.env.age # -----BEGIN AGE ENCRYPTED FILE-----…")
             shell.type_line("stat -c %a db.env # 600")
 
-            shell.run(back_up.splitlines()[2].replace("tierkv backup", "tierkv -t 100ms -e 127.0.0.1:0 backup"))
+            failing = "tierkv -t 100ms -e 127.0.0.1:0 backup"
+            shell.run(back_up.splitlines()[2].replace("tierkv backup", failing))
             shell.type_line(back_up.splitlines()[3])
 
             publish(shell, "foreign", "backup.pub")
