@@ -200,6 +200,8 @@ def a_host_that_stops_leaves_all_nodes(site: Site) -> None:
         return [node.api("GET", "/watchers?prefix=leaver/")["total"] for node in site.cluster.nodes]
 
     def change() -> object:
+        # Shifts the proxy's round robin, which could otherwise send each of the host's polls to one node
+        site.run("http1", 0, "status")
         return site.cluster.nodes[0].api("PUT", "/key/leaver/a", os.urandom(8).hex().encode())
 
     change()
