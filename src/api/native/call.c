@@ -33,7 +33,7 @@ bool native_call_failed(struct runner *runner, bool is_write)
 {
     const struct kv_call *call = &runner->call;
     struct request *request = runner->request;
-    char message[96];
+    char message[192];
 
     /* A stale read reports this node's log index and the age of its state in response headers. Add
      * them only once: a request that had to wait for memory for its response gets here a second
@@ -50,6 +50,25 @@ bool native_call_failed(struct runner *runner, bool is_write)
     case KV_FUTURE_REVISION:
         snprintf(message, sizeof(message), "the store is at revision %" PRIu64, call->revision);
         respond_error(request_take(request), runner->loop, 400, "future_revision", message,
+                      RESPOND_OUTCOME_NOT_APPLIED);
+        break;
+    case KV_FUTURE_TIME:
+        respond_error(request_take(request), runner->loop, 400, "future_time",
+                      "the cluster's clock has not reached that time: check the time and its zone",
+                      RESPOND_OUTCOME_NOT_APPLIED);
+        break;
+    case KV_FORGOTTEN_TIME:
+        value_answer_compacted(request_take(request), runner->loop, call->oldest + 1,
+                               "the history does not cover that time: name a later one, or "
+                               "revision %" PRIu64 ", the first that it knows afterwards",
+                               call->oldest);
+        break;
+    case KV_AMBIGUOUS_TIME:
+        snprintf(message, sizeof(message),
+                 "the cluster's clock was set back, so that time may mean revision %" PRIu64
+                 " or %" PRIu64 ": name a revision instead",
+                 call->oldest, call->revision);
+        respond_error(request_take(request), runner->loop, 409, "ambiguous_time", message,
                       RESPOND_OUTCOME_NOT_APPLIED);
         break;
     case KV_COMPACTED:

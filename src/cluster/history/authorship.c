@@ -5,6 +5,17 @@
 #include "cluster/history/history.h"
 #include "cluster/history/period.h"
 
+#include <string.h>
+
+bool history_authorship_is(const struct history_authorship *authorship, const void *name,
+                           size_t name_len)
+{
+    return name_len > 0 &&
+           ((authorship->user_len == name_len && memcmp(authorship->user, name, name_len) == 0) ||
+            (authorship->author_len == name_len &&
+             memcmp(authorship->author, name, name_len) == 0));
+}
+
 static int newest_note(void *context, const struct volume_series_change *found)
 {
     struct history_version *newest = context;

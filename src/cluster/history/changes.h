@@ -2,6 +2,7 @@
 #ifndef TIERKV_CLUSTER_HISTORY_CHANGES_H
 #define TIERKV_CLUSTER_HISTORY_CHANGES_H
 
+#include "cluster/history/instant.h"
 #include "cluster/history/revisions.h"
 
 struct history_change {
@@ -60,6 +61,8 @@ struct history_changes {
     /* If not NULL, a query for a list of revisions (revisions.h), which is answered instead of the
      * query for changes, within bytes_max. Allocated with malloc, and freed with the answer. */
     struct history_revisions *back;
+    /* If it is asked, a query for the revision at a time, which is answered instead, too. */
+    struct history_instant instant;
 
     /* If not 0, the answer is empty because it would exceed held_bytes_max. It needs at least this
      * many bytes. */

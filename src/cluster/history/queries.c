@@ -94,6 +94,9 @@ static int query_run(struct history *history, struct history_query *query, uint6
     if (query->changes != NULL && query->changes->back != NULL) {
         return history_revisions_find(period, query->changes, query->before);
     }
+    if (query->changes != NULL && history_instant_is_asked(&query->changes->instant)) {
+        return history_instant_find(period, &query->changes->instant, query->before, until_ms);
+    }
     if (query->changes != NULL) {
         return history_changes_step(period, query->changes, query->before, &query->search,
                                     until_ms);
@@ -144,12 +147,11 @@ static struct history_query *query_take(struct history *history)
 
 static void query_pause(struct history *history, struct history_query *query)
 {
-    assert(query->search != NULL);
     query->next = NULL;
     thread_lock(&history->thread);
     *history->queries.end = query;
     history->queries.end = &query->next;
-    history->queries.n_paused++;
+    history->queries.n_paused += query->search != NULL;
     thread_unlock(&history->thread);
 }
 

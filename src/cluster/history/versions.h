@@ -5,17 +5,24 @@
 #include "runtime/source.h"
 #include "tiers/tiers.h"
 
+/* The length of the longest name that history_authorship_is() can match. */
+#define HISTORY_AUTHOR_BYTES_MAX 128
+
 /* Who has made a change, and why. Each text may be empty. */
 struct history_authorship {
-    char author[64], note[200]; /* Given by the client, and not verified */
-    char user[128];             /* Authenticated by the node that took the write */
+    char author[64], note[200];          /* Given by the client, and not verified */
+    char user[HISTORY_AUTHOR_BYTES_MAX]; /* Authenticated by the node that took the write */
     size_t author_len, note_len, user_len;
     struct source source;
 };
 
+/* Whether the signed-in user, or the author that the client gave, has exactly this name. */
+bool history_authorship_is(const struct history_authorship *authorship, const void *name,
+                           size_t name_len);
+
 struct history_version {
     uint64_t revision;
-    uint64_t time_ms;          /* By the wall clock of the node that took the write */
+    uint64_t time_ms;          /* Unix time by the cluster's clock */
     bool deleted;              /* The version is a delete, without a value or metadata */
     uint64_t created, version; /* The key's create revision and version; 0: not known */
     uint64_t flags, expires_ms;

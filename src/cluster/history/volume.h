@@ -39,13 +39,28 @@ struct volume_start {
     uint64_t before;
 };
 
+#define VOLUME_STRETCHES 64
+
+/* The entries that begin in one part of a volume's file. All zeros if none of them has a time. */
+struct volume_stretch {
+    struct volume_start start;
+    uint64_t earliest_ms, latest_ms;
+};
+
+/* The times of a volume's entries, for parts of equal size. */
+struct volume_times {
+    struct volume_stretch stretches[VOLUME_STRETCHES];
+    uint64_t stretch_bytes;   /* 0: the table is not begun */
+    struct volume_start next; /* The first entry that the table lacks */
+};
+
 struct volume {
     uint64_t number;
     int fd; /* -1: the file is closed, and is opened on demand */
     /* Log indexes of the entry before the volume, and of its last entry. */
     uint64_t index, last_index;
     uint64_t last_revision; /* The volume has the revisions after tree.revision up to this one */
-    uint64_t first_ms, last_ms;  /* Times of the first and the last command */
+    uint64_t first_ms, last_ms;  /* The earliest and the latest time of a command */
     uint64_t entries_end, bytes; /* The offset at which the entries end, and the file's size */
     bool is_plain; /* The volume is known to have no delete, author or note. Not stored */
     /* This volume's changes have replaced older versions of keys, which the history saves in other
@@ -63,6 +78,7 @@ struct volume {
      * demand. Kept only in memory. */
     bool has_starts;
     struct volume_start starts[VOLUME_STARTS];
+    struct volume_times times; /* instant.c fills it on demand. Kept only in memory */
 
     /* The state of the volume's repair (repair.h). None of these fields is stored. */
     enum { VOLUME_SOUND, VOLUME_DOUBTED, VOLUME_DAMAGED, VOLUME_LOST } health;

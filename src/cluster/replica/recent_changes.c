@@ -482,7 +482,8 @@ bool recent_changes_find(const struct recent_changes *recent, struct history_cha
                          uint64_t applied)
 {
     struct search search = {.recent = recent, .changes = changes};
-    if (changes->after < recent->begin || changes->deletes_only || changes->back != NULL) {
+    if (changes->after < recent->begin || changes->deletes_only || changes->back != NULL ||
+        history_instant_is_asked(&changes->instant)) {
         return false;
     }
     changes->upto = changes->after;

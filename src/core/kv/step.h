@@ -49,6 +49,11 @@ enum kv_error {
      * available. call->cause may give a reason. */
     KV_COMPACTED,
     KV_FUTURE_REVISION,
+    KV_FUTURE_TIME,
+    /* The history does not cover the time. call->oldest is the first revision known after it. */
+    KV_FORGOTTEN_TIME,
+    /* The clock was set back. It has shown the time at call->oldest, and again at call->revision. */
+    KV_AMBIGUOUS_TIME,
     KV_ANSWER_TOO_LARGE, /* The response exceeds the request's size limit */
     KV_NO_ROOM,          /* The request needs more memory than one request may use */
     KV_TOO_MANY_WAITERS,

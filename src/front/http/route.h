@@ -24,6 +24,17 @@ enum route_header {
     ROUTE_HEADER_ORIGIN = 8, /* tierkv-by and tierkv-note: who made a write, and a comment on it */
 };
 
+/* A query parameter that names a revision, and may have a time instead (api/native/when.h). */
+struct route_time {
+    const char *name;
+    enum {
+        ROUTE_TIME_STATE,  /* The revision at that time, which must not be 0 */
+        ROUTE_TIME_AFTER,  /* The same, but it may be 0 */
+        ROUTE_TIME_RESUME, /* Like ROUTE_TIME_AFTER. The header Last-Event-ID overrides it */
+        ROUTE_TIME_BEFORE, /* The first revision after that time */
+    } meaning;
+};
+
 struct route {
     const char *path;
     size_t path_length;
@@ -42,6 +53,8 @@ struct route {
     /* In the native API: a handler or report of this row parses the query itself. Otherwise every
      * parameter gets 400, except `node` for a report. */
     bool reads_query;
+    /* In the native API: the parameters that take a time, up to one without a name; or NULL. */
+    const struct route_time *times;
     /* The accepted headers, as flags of enum route_header. A request with a conditional header,
      * such as If-Match, that these flags do not allow gets 501. */
     unsigned headers;

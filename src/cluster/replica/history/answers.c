@@ -92,10 +92,13 @@ static void versions_join(struct replica_history *asked, struct history_versions
     *own = joined;
 }
 
-/* ---- Answers that list changes or revisions ---- */
+/* ---- Answers that list changes or revisions, or name the revision at a time ---- */
 
 static bool changes_are_complete(const struct history_changes *changes)
 {
+    if (history_instant_is_asked(&changes->instant)) {
+        return changes->instant.early >= changes->instant.late;
+    }
     if (changes->back != NULL) {
         return changes->oldest <= 1 || changes->back->next >= changes->oldest;
     }
@@ -136,6 +139,9 @@ static bool revisions_prefer(const struct history_changes *own, struct history_c
 
 static bool changes_prefer(const struct history_changes *own, struct history_changes *other)
 {
+    if (history_instant_is_asked(&own->instant)) {
+        return changes_are_complete(other) || other->instant.late < own->instant.late;
+    }
     if (own->back != NULL) {
         return revisions_prefer(own, other);
     }
@@ -161,6 +167,10 @@ enum history_promise history_answer_promise(const struct replica_operation *oper
                                                        : HISTORY_PROMISE_MAYBE;
     }
     const struct history_changes *changes = operation->changes;
+    if (history_instant_is_asked(&changes->instant)) {
+        return !has_answer || oldest <= changes->instant.late + 1 ? HISTORY_PROMISE_MAYBE
+                                                                  : HISTORY_PROMISE_NONE;
+    }
     if (changes->back != NULL) {
         return !has_answer || fills_gap(changes, oldest) || is_empty(changes->back)
                    ? HISTORY_PROMISE_MAYBE

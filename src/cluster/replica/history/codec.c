@@ -24,7 +24,7 @@
 #define ITEM_BYTES_MIN 8
 
 /* The kinds of query. KIND_PAGE asks for the changes of a limited number of keys. */
-enum kind { KIND_VERSIONS, KIND_CHANGES, KIND_REVISIONS, KIND_COPY, KIND_PAGE };
+enum kind { KIND_VERSIONS, KIND_CHANGES, KIND_REVISIONS, KIND_COPY, KIND_PAGE, KIND_INSTANT };
 
 struct coder {
     bool reads;
@@ -221,6 +221,12 @@ static void revisions_question(struct coder *coder, struct history_changes *chan
     }
 }
 
+static void instant_question(struct coder *coder, struct history_instant *asked)
+{
+    asked->when.kind = WHEN_TIME;
+    word(coder, &asked->when.value);
+}
+
 static void cursor(struct coder *coder, struct history_copy *copy)
 {
     for (size_t i = 0; i < HISTORY_CURSOR_WORDS; i++) {
@@ -246,6 +252,9 @@ static enum kind kind_of(const struct replica_operation *operation)
     }
     if (operation->changes->back != NULL) {
         return KIND_REVISIONS;
+    }
+    if (history_instant_is_asked(&operation->changes->instant)) {
+        return KIND_INSTANT;
     }
     return operation->changes->keys_max > 0 ? KIND_PAGE : KIND_CHANGES;
 }
@@ -273,6 +282,8 @@ static void question(struct coder *coder, enum kind kind, struct replica_operati
         versions_question(coder, operation->history);
     } else if (kind == KIND_COPY) {
         copy_question(coder, operation->copy);
+    } else if (kind == KIND_INSTANT) {
+        instant_question(coder, &operation->changes->instant);
     } else {
         changes_question(coder, operation->changes, moment->revision);
     }
@@ -299,7 +310,7 @@ struct replica_operation *history_question_decode(const void *bytes, size_t n,
     struct coder coder = {.reads = true, .reader = bytes_reader_of(bytes, n)};
     struct history_moment moment = {0};
     require(&coder, number(&coder, 0) == FORMAT_VERSION);
-    const enum kind kind = (enum kind)size(&coder, 0, KIND_PAGE);
+    const enum kind kind = (enum kind)size(&coder, 0, KIND_INSTANT);
     if (!is_sound(&coder)) {
         return NULL;
     }
@@ -500,6 +511,13 @@ static void revisions_answer(struct coder *coder, struct history_revisions *back
     require(coder, back->next <= before);
 }
 
+static void instant_answer(struct coder *coder, struct history_instant *found, uint64_t revision)
+{
+    word(coder, &found->early);
+    word(coder, &found->late);
+    require(coder, found->early <= revision && found->late <= revision);
+}
+
 static void copy_answer(struct coder *coder, struct history_copy *copy)
 {
     cursor(coder, copy);
@@ -518,6 +536,8 @@ static void answer(struct coder *coder, struct replica_operation *operation, uin
         versions_answer(coder, operation->history, revision);
     } else if (kind == KIND_COPY) {
         copy_answer(coder, operation->copy);
+    } else if (kind == KIND_INSTANT) {
+        instant_answer(coder, &operation->changes->instant, revision);
     } else {
         changes_answer(coder, operation->changes, revision);
     }

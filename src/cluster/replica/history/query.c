@@ -8,6 +8,8 @@
  * Failure: a version counts as gone if no member that answers has it. But if a member is alive,
  * reaches back far enough, and has not answered in time, the operation returns as REPLICA_BUSY.
  */
+#include "base/cluster_version_table.h"
+#include "base/number.h"
 #include "cluster/replica/history/answers.h"
 #include "cluster/replica/replica_private.h"
 
@@ -26,6 +28,10 @@
  * certainly has the answer, and SPARE_MAYBE_MS if it only might have it. */
 #define SPARE_SURE_MS  2000
 #define SPARE_MAYBE_MS 10000
+
+/* A time counts as the present if it is at most this far ahead of the cluster's clock. The client's
+ * clock may be a little fast. */
+#define AHEAD_MS_MAX 2000
 
 struct history_inquiry {
     /* Must be the first field. lookup.operation holds the best answer so far. */
@@ -233,13 +239,29 @@ static bool on_local_answer(struct history_lookup *lookup)
     return true;
 }
 
+static bool asks_instant(const struct replica_operation *operation)
+{
+    return operation->type == REPLICA_CHANGES &&
+           history_instant_is_asked(&operation->changes->instant);
+}
+
+static bool members_can_answer(const struct replica *replica,
+                               const struct replica_operation *operation)
+{
+    if (asks_instant(operation) &&
+        state_cluster_version(replica->state) < CLUSTER_VERSION_OF_TIME_QUERIES) {
+        return false;
+    }
+    return operation->type != REPLICA_HISTORY_COPY && history_sharing_is_possible(replica);
+}
+
 /* Continues on the Raft loop after an incomplete or failed local answer. Queues the inquiry to ask
  * other members, if that is possible. */
 static void continue_with_members(struct history_lookup *lookup)
 {
     struct history_inquiry *inquiry = (struct history_inquiry *)lookup;
     struct replica *replica = lookup->replica;
-    if (lookup->operation->type == REPLICA_HISTORY_COPY || !history_sharing_is_possible(replica)) {
+    if (!members_can_answer(replica, lookup->operation)) {
         inquiry_end(replica, inquiry, lookup->operation->status);
         return;
     }
@@ -284,10 +306,34 @@ static uint64_t changes_floor(const struct replica *replica, const struct histor
     return changes->is_for_watcher ? import->floor : import->ended;
 }
 
+/* Measures an age by the cluster's clock, which has stamped the entries. Then asks the history,
+ * unless the time is in the future. */
+static void instant_take(struct replica *replica, struct replica_operation *operation,
+                         struct history_moment moment)
+{
+    struct history_instant *instant = &operation->changes->instant;
+    const uint64_t now_ms = timekeeper_unix_ms(replica);
+    if (instant->when.kind == WHEN_AGE) {
+        instant->when =
+            (struct when){WHEN_TIME, now_ms - number_least(instant->when.value, now_ms)};
+    }
+    instant->is_future = instant->when.value > now_ms + AHEAD_MS_MAX;
+    if (instant->is_future) {
+        queue_return(replica, operation, 0);
+        return;
+    }
+    history_query_take(replica, operation, moment);
+}
+
 void history_operation_take(struct replica *replica, struct replica_operation *operation)
 {
     struct tiers_position applied;
     tiers_position_applied(replica->tiers, &applied);
+    const struct history_moment moment = {applied.index, applied.revision};
+    if (asks_instant(operation)) {
+        instant_take(replica, operation, moment);
+        return;
+    }
     if (operation->type == REPLICA_CHANGES && operation->changes->after >= applied.revision) {
         operation->changes->upto = applied.revision;
         queue_return(replica, operation, 0);
@@ -308,6 +354,5 @@ void history_operation_take(struct replica *replica, struct replica_operation *o
         queue_return(replica, operation, 0);
         return;
     }
-    history_query_take(replica, operation,
-                       (struct history_moment){applied.index, applied.revision});
+    history_query_take(replica, operation, moment);
 }

@@ -30,6 +30,9 @@
 /* How often the time is written to the Raft log while keys have a TTL. If all nodes restart with
  * wall clocks that are behind, the cluster continues from the last written time. */
 #define NOTE_EVERY_MS 60000
+/* How often it is written otherwise. These notes prove to the history that an idle store had no
+ * change, after the entry of its last change was dropped (cluster/history/instant.h). */
+#define NOTE_IDLE_EVERY_MS 3600000
 
 /* Returns the machine's monotonic time. CLOCK_BOOTTIME also counts while the machine is suspended.
  */
@@ -78,6 +81,16 @@ void timekeeper_publish(struct replica *replica)
     expiry_time_now_set(time_ms);
     expiry_time_reached_set(note->time_ms != 0 ? reached_ms + (uint64_t)note->unix_ahead_ms
                                                : UINT64_MAX);
+}
+
+uint64_t timekeeper_unix_ms(struct replica *replica)
+{
+    const struct expiry_reading now = clocks_read();
+    const uint64_t time_ms = time_of(replica, now);
+    if (time_ms == 0) {
+        return now.wall_ms;
+    }
+    return time_ms + (uint64_t)state_clock(replica->state)->unix_ahead_ms;
 }
 
 void timekeeper_close(struct timekeeper *timekeeper)
@@ -254,9 +267,9 @@ static void note_if_due(struct replica *replica, struct expiry_reading now,
     const uint64_t time_ms = expiry_clock_now(clock, now), machine = machine_of(replica);
     const int64_t ahead_ms =
         expiry_clock_unix_ahead(clock, now, voters->witnesses, voters->n_witnesses, voters->n);
-    const bool is_old = time_ms >= note->time_ms + NOTE_EVERY_MS &&
-                        state_expires_first_ms(replica->state) > time_ms &&
-                        state_expires_first_ms(replica->state) != UINT64_MAX;
+    const uint64_t expires_ms = state_expires_first_ms(replica->state);
+    const uint64_t every_ms = expires_ms != UINT64_MAX ? NOTE_EVERY_MS : NOTE_IDLE_EVERY_MS;
+    const bool is_old = time_ms >= note->time_ms + every_ms && expires_ms > time_ms;
     if (replica->driver.applied < timekeeper->noting ||
         replica_now_ms(replica) < timekeeper->note_ms ||
         !(ahead_ms != note->unix_ahead_ms || ahead_ms != clock->unix_ahead_ms || is_old ||

@@ -10,7 +10,7 @@
  *
  * - when the last record is from another machine or boot;
  * - when the wall clocks of most voters were changed;
- * - once a minute while any key has a TTL.
+ * - once a minute while any key has a TTL, and otherwise once an hour.
  *
  * Failure: lost messages and commands are repeated. Runs on the Raft loop.
  */
@@ -73,6 +73,10 @@ void timekeeper_receive(struct replica *replica, const struct forward_frame *fra
  * not keep the cluster's time, and reports only its wall clock. */
 void timekeeper_answer_bare(struct forward_batch *batch, struct driver *driver,
                             const struct forward_frame *frame);
+
+/* Returns the cluster's time as Unix time, on any member. A node that does not know it yet returns
+ * its wall clock. */
+uint64_t timekeeper_unix_ms(struct replica *replica);
 
 /* Whether this node has started its clock as the leader of the current term. timekeeper_now() and
  * timekeeper_stamp() require this. */
