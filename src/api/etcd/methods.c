@@ -8,6 +8,7 @@
 #include "api/etcd/methods.h"
 
 #include "api/etcd/auth.h"
+#include "api/etcd/range_stream.h"
 #include "api/etcd/rpc.h"
 #include "api/etcd/watch.h"
 #include "front/loop/defragment.h"
@@ -275,6 +276,9 @@ const struct etcd_method etcd_methods[] = {
     {RPC_CALL(SERVER "KV/DeleteRange"), .verb = KV_DELETE,
      CALL("kv/deleterange", &etcd_delete_request, op_begin, op_result, &etcd_op_responses[KV_DELETE])},
     {RPC_CALL(SERVER "KV/Compact"), CALL("kv/compaction", &etcd_compact_request, compact_begin, NULL, NULL)},
+    {RPC(SERVER "KV/RangeStream", .unary = true, .own_bytes = sizeof(struct range_stream),
+         .message = rpc_call_message, .sent = range_stream_sent, .closed = rpc_call_closed),
+     .request = &etcd_range_request, .begin = range_stream_begin, .rpc_respond = range_stream_respond},
     {RPC(RPC_WATCH_PATH), .rpc_stream = &rpc_watch, .route = "watch", .json_stream = etcd_watch},
 
     {RPC(RPC_KEEP_ALIVE_PATH), .rpc_stream = &rpc_keep_alive, .json_repeats = true,

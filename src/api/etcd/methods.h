@@ -12,6 +12,8 @@
 #include "front/grpc/call.h"
 #include "front/loop/loop.h"
 
+struct rpc;
+
 /* Storage for a response whose fields cannot be encoded directly from the call. */
 union etcd_response {
     struct kv_result result;
@@ -64,6 +66,8 @@ struct etcd_method {
 
     /* The remaining fields are for streaming methods. */
     const struct grpc_method *rpc_stream; /* If set, its handlers replace those of `rpc` */
+    /* If set, sends the result of a successful call over gRPC, in place of `result`. */
+    void (*rpc_respond)(struct rpc *rpc);
     void (*json_stream)(h2o_req_t *req, struct loop *loop);
     bool json_repeats; /* The body may have several requests, and each gets its response */
 };

@@ -74,6 +74,7 @@ static const struct route json_rows[] = {
 static const struct route rpc_rows[] = {
     CALLS(RPC_ROW)
     ETCD_AUTH_CALLS(RPC_AUTH_ROW)
+    ROW(SERVER "KV/RangeStream", GRANTS_RIGHT_READ),
     ROW(ELECTION "Observe", GRANTS_RIGHT_WATCH),
     ROW(SERVER "Cluster/MemberAdd", GRANTS_RIGHT_ADMIN),
     ROW(SERVER "Cluster/MemberUpdate", GRANTS_RIGHT_ADMIN),

@@ -134,6 +134,10 @@ static void done(struct runner *runner)
         request_take(runner->request);
         return;
     }
+    if (method_of(rpc->call)->rpc_respond != NULL) {
+        method_of(rpc->call)->rpc_respond(rpc);
+        return;
+    }
     const struct etcd_header header = etcd_header_of(runner->loop, call->revision);
     struct text *out = grpc_message_begin(rpc->call);
     proto_write_header(out, &header);

@@ -84,6 +84,7 @@ static const struct probed calls[] = {
     {RPC "KV/Range", "kv/range", "{'key#1': <k>}", .needs = {KEY(GRANTS_RIGHT_READ, "k")}},
     {RPC "KV/Range", "kv/range", "{'key#1': <absent>, 'serializable#7': true}", .needs = {KEY(GRANTS_RIGHT_READ, "absent")}},
     {RPC "KV/Range", "kv/range", "{'key#1': <p/>, 'range_end#2': <p0>, 'count_only#9': true}", .needs = {PREFIX(GRANTS_RIGHT_READ, "p/")}},
+    {RPC "KV/RangeStream", NULL, "{'key#1': <p/>, 'range_end#2': <p0>}", .needs = {PREFIX(GRANTS_RIGHT_READ, "p/")}},
     {RPC "KV/Put", "kv/put", "{'key#1': <k>}", .needs = {KEY(GRANTS_RIGHT_WRITE, "k")}},
     {RPC "KV/Put", "kv/put", "{'key#1': <k>, 'prev_kv#4': true}", .needs = BOTH},
     {RPC "KV/Put", "kv/put", "{'key#1': <k>, 'ignore_value#5': true}", .needs = BOTH, 0, keys_put},

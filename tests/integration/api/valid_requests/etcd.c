@@ -46,6 +46,7 @@ const struct word etcd_words[] = {
 
 const struct generator etcd_generators[] = {
     CALL(25, "kv/range", "KV/Range", "$range"),
+    CALL(5, "kv/range", "KV/RangeStream", "$range"),
     CALL(40, "kv/put", "KV/Put", "$put"),
     CALL(8, "kv/deleterange", "KV/DeleteRange", "$delete"),
     CALL(25, "kv/txn", "KV/Txn", "$txn"),
