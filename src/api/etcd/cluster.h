@@ -21,9 +21,10 @@ struct cluster_state {
     const char *version;
     const char *error; /* The error that Status reports; or NULL */
     uint64_t db_bytes, db_bytes_in_use;
-    uint32_t hash;     /* Hash of the data; equal on members at the same log index */
-    int64_t compacted; /* The revision of the last compaction; -1: there was none */
-    unsigned alarm;    /* 1 (etcd's NOSPACE) if the disk is full; else 0 */
+    uint32_t hash;          /* Hash of the data; equal on members at the same log index */
+    uint64_t hash_revision; /* The revision of `hash`. cluster_state() does not set it */
+    int64_t compacted;      /* The revision of the last compaction; -1: there was none */
+    unsigned alarm;         /* 1 (etcd's NOSPACE) if the disk is full; else 0 */
     bool is_learner;
     uint64_t health; /* An enum cluster_health. cluster_state() does not set it */
     struct replica_status replica;

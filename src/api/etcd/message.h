@@ -6,7 +6,8 @@
 #include "core/kv/request.h"
 
 /* All errors, as X(identifier, gRPC status code, message). Clients recognize errors by their exact
- * messages. */
+ * messages. For a message of etcd, clientv3 even takes the code from its own table, and retries a
+ * read only if that code is 14. So an error has etcd's message only together with etcd's code. */
 #define ETCD_ERRORS(X)                                                                             \
     X(ETCD_EMPTY_KEY, 3, "etcdserver: key is not provided")                                        \
     X(ETCD_KEY_NOT_FOUND, 3, "etcdserver: key not found")                                          \
@@ -97,7 +98,7 @@
       "etcdserver: the index of this member is damaged: ask another member, or see tierkv health " \
       "if there is none")                                                                          \
     X(ETCD_STOPPED, 14, "etcdserver: server stopped")                                              \
-    X(ETCD_UNAVAILABLE, 14, "etcdserver: not capable")
+    X(ETCD_UNAVAILABLE, 14, "etcdserver: this member cannot serve the request now")
 
 enum etcd_error {
     ETCD_OK,
@@ -126,7 +127,7 @@ struct etcd_numbers {
  * The caller needs one of the rights. */
 #define ETCD_AUTH_CALLS(X)                                                                         \
     X(AUTH_AUTHENTICATE, "Authenticate", "authenticate", ROUTE_RIGHTS_PUBLIC)                      \
-    X(AUTH_STATUS, "AuthStatus", "status", RIGHTS_ANY)                                             \
+    X(AUTH_STATUS, "AuthStatus", "status", ROUTE_RIGHTS_PUBLIC)                                    \
     X(AUTH_ENABLE, "AuthEnable", "enable", GRANTS_RIGHT_ADMIN)                                     \
     X(AUTH_DISABLE, "AuthDisable", "disable", GRANTS_RIGHT_ADMIN)                                  \
     X(AUTH_USER_LIST, "UserList", "user/list", GRANTS_RIGHT_ADMIN)                                 \

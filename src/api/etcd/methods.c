@@ -206,6 +206,7 @@ static void hash_kv_answer(struct loop *loop, const union etcd_request *request,
         return;
     }
     state_tell(loop, &etcd_hash_response, answer);
+    answer->state.hash_revision = answer->state.header.revision;
     answer->refusal = cluster_hash_refusal(&answer->state, request->numbers.revision);
     answer->code = answer->refusal != NULL ? GRPC_OUT_OF_RANGE : GRPC_OK;
 }

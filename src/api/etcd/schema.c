@@ -282,12 +282,14 @@ static const struct etcd_enum alarms = {{"NONE", "NOSPACE"}, ETCD_OK};
 static const struct etcd_message alarm_member = {FIELDS(
     FIELD("memberID", 1, UINT64, header.member_id),
     FIELD("alarm", 2, ENUM, alarm, .values = &alarms))};
+static const struct etcd_message no_downgrade = {0};
 const struct etcd_message
     etcd_alarm_response = {FIELDS(INNER("alarms", 2, &alarm_member, .form = ETCD_FORM_BRACKETS))},
     etcd_health_response = {FIELDS(FIELD(NULL, 1, UINT64, health))},
     etcd_hash_response = {FIELDS(
         FIELD("hash", 2, UINT32, hash),
-        FIELD("compact_revision", 3, INT64, compacted))},
+        FIELD("compact_revision", 3, INT64, compacted),
+        FIELD("hash_revision", 4, UINT64, hash_revision))},
     etcd_status_response = {FIELDS(
         FIELD("version", 2, STRING, version),
         FIELD("dbSize", 3, UINT64, db_bytes),
@@ -298,6 +300,7 @@ const struct etcd_message
         FIELD(NULL, 8, STRING, error),
         FIELD("dbSizeInUse", 9, UINT64, db_bytes_in_use),
         FIELD("isLearner", 10, BOOL, is_learner),
+        INNER("downgradeInfo", 13, &no_downgrade, .form = ETCD_FORM_ONE),
         FIELD("errors", 0, STRING, error, .form = ETCD_FORM_BRACKETS))};
 #undef STRUCT
 

@@ -89,7 +89,7 @@ static int etcd_version_check(struct config_objection *objection, const struct c
         return 0;
     }
     return refuse(objection, CONFIG_SETTING_etcd_version,
-                  "\"%s\" must be 3.MINOR.PATCH, such as 3.5.26", config->etcd_version);
+                  "\"%s\" must be 3.MINOR.PATCH, such as 3.7.1", config->etcd_version);
 }
 
 /* Checks the address of an optional listener. A wildcard is allowed, since this address is not

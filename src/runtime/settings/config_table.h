@@ -58,7 +58,7 @@
       "HOST:PORT that this node tells clients of etcd; if empty, etcd-listen.",                    \
       "Set it if clients reach etcd-listen by another address. In place of 0.0.0.0 they are told " \
       "the host of http-address.")                                                                 \
-    X(text, etcd_version, "3.5.26", 5, 15, NETWORK, MORE,                                          \
+    X(text, etcd_version, "3.7.1", 5, 15, NETWORK, MORE,                                           \
       "Version of etcd that this node reports to clients. It changes no behaviour.",               \
       "Raise it if kubeadm or another client asks for a later one.")                               \
     X(text, dns_listen, "", 0, 255, NETWORK, MORE,                                                 \

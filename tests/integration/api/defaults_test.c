@@ -101,10 +101,10 @@ static void expect_version(size_t node, const char *server, const char *whole)
     assert_string_equal(etcd_ask(addresses[node], NULL, "/version", "{}").bytes, text);
 }
 
-/* kubeadm 1.34 needs 3.5.24. */
+/* kubeadm 1.34 needs 3.5.24, and clientv3 3.7 with RejectOldCluster needs 3.6.0. */
 TEST(the_version_of_etcd_is_recent_and_a_setting)
 {
-    expect_version(0, "3.5.26", "3.5.0");
+    expect_version(0, "3.7.1", "3.7.0");
     expect_version(1, "3.10.1", "3.10.0");
 }
 

@@ -138,7 +138,7 @@ static const struct probed calls[] = {
     {NULL, "/version", "{}", .needs = PUBLIC},
 
     {RPC "Auth/Authenticate", "auth/authenticate", "{'name#1': 'ann', 'password#2': 'right'}", .needs = PUBLIC},
-    {RPC "Auth/AuthStatus", "auth/status", "{}", .needs = ANY(GRANTS_RIGHT_SELF)},
+    {RPC "Auth/AuthStatus", "auth/status", "{}", .needs = PUBLIC},
     {RPC "Auth/AuthEnable", "auth/enable", "{}", .needs = ADMIN},
     {RPC "Auth/AuthDisable", "auth/disable", "{}", .needs = ADMIN, 0, NULL, enable},
     {RPC "Auth/UserList", "auth/user/list", "{}", .needs = ADMIN},

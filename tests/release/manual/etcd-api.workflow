@@ -2,10 +2,10 @@
 
 $ curl -sf $node/version | jq -c .
 exit 0
-output {"etcdserver":"3.5.26","etcdcluster":"3.5.0"}
+output {"etcdserver":"3.7.1","etcdcluster":"3.7.0"}
 $ curl -sf $node/v3/maintenance/status -d {} | jq -c keys
 exit 0
-output ["dbSize","dbSizeInUse","header","leader","raftAppliedIndex","raftIndex","raftTerm","version"]
+output ["dbSize","dbSizeInUse","downgradeInfo","header","leader","raftAppliedIndex","raftIndex","raftTerm","version"]
 $ curl -sf $node/v3/cluster/member/list -d {} | jq -c '.members[] | keys'
 exit 0
 output ["ID","clientURLs","name","peerURLs"]

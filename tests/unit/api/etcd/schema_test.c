@@ -76,9 +76,9 @@ TEST(each_form_has_the_error_of_a_status_in_its_own_place)
     struct text text = {0};
 
     json_write(&text, &etcd_status_response, &status);
-    TEXT_EXPECT(&text, "\"isLearner\":true,\"errors\":[\"e\"]");
+    TEXT_EXPECT(&text, "\"isLearner\":true,\"downgradeInfo\":{},\"errors\":[\"e\"]");
     proto_write(&text, &etcd_status_response, &status);
-    TEXT_EXPECT(&text, "\x42\x01\x65\x50\x01");
+    TEXT_EXPECT(&text, "\x42\x01\x65\x50\x01\x6a\x00");
 }
 
 TEST(an_alarm_is_a_list_of_one)
