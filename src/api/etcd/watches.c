@@ -148,7 +148,7 @@ static int watch_check(struct watch *watch)
         return refusal;
     }
     const enum grants_verdict verdict =
-        previous_check(watch, watcher_keys(&watch->subscriber.watcher));
+        previous_check(watch, &watcher_keys(&watch->subscriber.watcher)->span);
     return verdict == GRANTS_VERDICT_ALLOWED   ? 0
            : verdict == GRANTS_VERDICT_UNKNOWN ? SUBSCRIBER_UNKNOWN
                                                : SUBSCRIBER_DENIED;

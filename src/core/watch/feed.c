@@ -189,17 +189,24 @@ static struct feed_changes *changes_new(const struct tiers_record *const *record
     return changes;
 }
 
-size_t feed_changes_find(const struct feed_changes *changes, const struct range_keys *keys,
+/* Skips ahead in the records and in the ranges by turns, so the cost follows the shorter list. */
+size_t feed_changes_find(const struct feed_changes *changes, const struct range_set *keys,
                          uint32_t *ret_numbers)
 {
-    size_t n = 0;
-    for (size_t first = key_find(changes, keys->from, keys->from_len); first < changes->n;
-         first++) {
-        const struct tiers_record *record = changes->records[changes->by_key[first]];
-        if (!range_contains(keys, tiers_record_key(record), record->key_len)) {
+    const struct range_keys *part = keys->parts;
+    size_t n = 0, at = key_find(changes, part->from, part->from_len);
+    while (at < changes->n) {
+        const struct tiers_record *record = changes->records[changes->by_key[at]];
+        if (range_ends_after(part, tiers_record_key(record), record->key_len)) {
+            ret_numbers[n++] = changes->by_key[at++];
+            continue;
+        }
+        const size_t next = range_set_seek(keys, tiers_record_key(record), record->key_len);
+        if (next == keys->n) {
             break;
         }
-        ret_numbers[n++] = changes->by_key[first];
+        part = &keys->parts[next];
+        at = key_find(changes, part->from, part->from_len);
     }
     if (n > 1) {
         qsort(ret_numbers, n, sizeof(*ret_numbers), numbers_compare);

@@ -10,6 +10,7 @@
 
 #include "core/watch/erased.h"
 #include "core/watch/interest.h"
+#include "core/watch/range_set.h"
 #include "tiers/tiers.h"
 
 #include <stdatomic.h>
@@ -74,9 +75,9 @@ bool feed_has_entries(const struct feed *feed, size_t port);
  * sets *ret_lost to the revision up to which entries may have been dropped. */
 struct feed_changes *feed_take(struct feed *feed, size_t port, uint64_t *ret_lost);
 
-/* Writes the indexes of the records in the range `keys` to `ret_numbers`, in ascending order, and
+/* Writes the indexes of the records in `keys` to `ret_numbers`, in ascending order, and
  * returns their number. `ret_numbers` needs room for changes->n elements. */
-size_t feed_changes_find(const struct feed_changes *changes, const struct range_keys *keys,
+size_t feed_changes_find(const struct feed_changes *changes, const struct range_set *keys,
                          uint32_t *ret_numbers);
 void feed_changes_retain(struct feed_changes *changes);
 void feed_changes_release(struct feed_changes *changes);

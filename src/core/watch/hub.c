@@ -30,19 +30,21 @@
 /* The maximum number of concurrent history queries. Further watchers wait. */
 #define READINGS_MAX 4
 
-/* A watched key range, shared by all watchers of exactly that range. */
+/* The keys of a watcher. A subject of one range is shared by all watchers of exactly that range. A
+ * subject of several ranges has one watcher, and borrows them. */
 struct subject {
-    struct range range; /* Must be first: a struct range is cast to its subject */
+    struct range_set keys;
     struct watcher_link watchers;
     struct subject *next, **link; /* Links in the list hub->subjects */
     struct subject *touched;      /* Next subject that the current log entry changes */
     bool is_touched;
-    unsigned char keys[];
+    struct hub_part parts[]; /* One for each range. The bounds of a single range follow */
 };
 
 struct hub {
     struct hub_options options;
-    struct ranges ranges;
+    /* The parts of the subjects with one range, and of those with several. */
+    struct ranges shared, unshared;
     struct subject *subjects;
     size_t n_watchers, n_readings;
     uint64_t position; /* The latest revision received from the feed */
@@ -169,7 +171,7 @@ static size_t previous_add(struct hub *hub, const struct watch_event *event,
 
 /* Appends to the page an entry's events that are in `keys` and newer than `after`. Returns their
  * size, or SIZE_MAX if out of memory. */
-static size_t page_add(struct hub *hub, const struct range_keys *keys, uint64_t after,
+static size_t page_add(struct hub *hub, const struct range_set *keys, uint64_t after,
                        const struct feed_changes *changes)
 {
     size_t bytes = 0;
@@ -206,7 +208,7 @@ static bool page_make(struct hub *hub, const struct subject *subject, uint64_t a
     size_t bytes = 0, i = recent_find(&hub->recent, after);
     for (; i < hub->recent.n && bytes < PAGE_BYTES; i++) {
         const struct feed_changes *changes = recent_at(&hub->recent, i);
-        size_t more = page_add(hub, &subject->range.keys, after, changes);
+        size_t more = page_add(hub, &subject->keys, after, changes);
         if (more == SIZE_MAX) {
             return false;
         }
@@ -225,29 +227,47 @@ static bool page_make(struct hub *hub, const struct subject *subject, uint64_t a
 
 /* ---- Adding, removing and serving watchers ---- */
 
-static struct subject *subject_get(struct hub *hub, const struct range_keys *keys)
+static struct ranges *ranges_of(struct hub *hub, const struct subject *subject)
 {
-    struct subject *subject = (struct subject *)ranges_find(&hub->ranges, keys);
-    if (subject != NULL ||
-        (subject = malloc(sizeof(*subject) + keys->from_len + keys->to_len)) == NULL) {
-        return subject;
-    }
-    *subject = (struct subject){.next = hub->subjects, .link = &hub->subjects};
-    subject->range.keys = (struct range_keys){.from = subject->keys,
-                                              .from_len = keys->from_len,
-                                              .to = subject->keys + keys->from_len,
-                                              .to_len = keys->to_len};
-    memcpy(subject->keys, keys->from, keys->from_len);
-    memcpy(subject->keys + keys->from_len, keys->to_len > 0 ? keys->to : keys->from, keys->to_len);
+    return subject->keys.n == 1 ? &hub->shared : &hub->unshared;
+}
+
+/* Initializes a subject that has room for the parts of `keys`, and adds it to the hub. */
+static void subject_open(struct hub *hub, struct subject *subject, const struct range_set *keys)
+{
+    *subject = (struct subject){.keys = *keys, .next = hub->subjects, .link = &hub->subjects};
     ring_open(&subject->watchers);
     if (subject->next != NULL) {
         subject->next->link = &subject->next;
     }
     hub->subjects = subject;
-    ranges_add(&hub->ranges, &subject->range);
-    if (hub->options.interest != NULL) {
-        interest_change(hub->options.interest, &subject->range.keys, true);
+    for (size_t i = 0; i < keys->n; i++) {
+        subject->parts[i] = (struct hub_part){.range.keys = keys->parts[i], .subject = subject};
+        ranges_add(ranges_of(hub, subject), &subject->parts[i].range);
+        if (hub->options.interest != NULL) {
+            interest_change(hub->options.interest, &keys->parts[i], true);
+        }
     }
+}
+
+/* Finds or creates the subject of one range. Returns NULL if out of memory. */
+static struct subject *subject_get(struct hub *hub, const struct range_keys *keys)
+{
+    const struct hub_part *found = (struct hub_part *)ranges_find(&hub->shared, keys);
+    if (found != NULL) {
+        return found->subject;
+    }
+    struct subject *subject =
+        malloc(sizeof(*subject) + sizeof(struct hub_part) + keys->from_len + keys->to_len);
+    if (subject == NULL) {
+        return NULL;
+    }
+    unsigned char *from = (unsigned char *)(subject->parts + 1);
+    unsigned char *to = mempcpy(from, keys->from, keys->from_len);
+    memcpy(to, keys->to_len > 0 ? keys->to : keys->from, keys->to_len);
+    struct range_keys copy = {from, to, keys->from_len, keys->to_len};
+    subject_open(hub, subject, &(struct range_set){.span = copy, .parts = &copy, .n = 1});
+    subject->keys.parts = &subject->keys.span;
     return subject;
 }
 
@@ -256,15 +276,26 @@ static void subject_free(struct hub *hub, struct subject *subject)
     if (hub->page_subject == subject) {
         hub->page_subject = NULL; /* A new subject at the same address must not get this page */
     }
-    ranges_remove(&hub->ranges, &subject->range);
-    if (hub->options.interest != NULL) {
-        interest_change(hub->options.interest, &subject->range.keys, false);
+    for (size_t i = 0; i < subject->keys.n; i++) {
+        ranges_remove(ranges_of(hub, subject), &subject->parts[i].range);
+        if (hub->options.interest != NULL) {
+            interest_change(hub->options.interest, &subject->keys.parts[i], false);
+        }
     }
     *subject->link = subject->next;
     if (subject->next != NULL) {
         subject->next->link = subject->link;
     }
     free(subject);
+}
+
+static void watcher_open(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
+                         struct subject *subject, uint64_t after)
+{
+    *watcher =
+        (struct watcher){.type = type, .subject = subject, .position = after, .behind = true};
+    ring_add(&subject->watchers, &watcher->fellows);
+    hub->n_watchers++;
 }
 
 bool watcher_add(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
@@ -274,10 +305,22 @@ bool watcher_add(struct hub *hub, struct watcher *watcher, const struct watcher_
     if (subject == NULL) {
         return false;
     }
-    *watcher =
-        (struct watcher){.type = type, .subject = subject, .position = after, .behind = true};
-    ring_add(&subject->watchers, &watcher->fellows);
-    hub->n_watchers++;
+    watcher_open(hub, watcher, type, subject, after);
+    return true;
+}
+
+bool watcher_add_set(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
+                     const struct range_set *keys, uint64_t after)
+{
+    if (keys->n == 1) {
+        return watcher_add(hub, watcher, type, keys->parts, after);
+    }
+    struct subject *subject = malloc(sizeof(*subject) + keys->n * sizeof(struct hub_part));
+    if (subject == NULL) {
+        return false;
+    }
+    subject_open(hub, subject, keys);
+    watcher_open(hub, watcher, type, subject, after);
     return true;
 }
 
@@ -301,9 +344,9 @@ void watcher_ready(struct hub *hub, struct watcher *watcher)
     watcher_queue(hub, watcher);
 }
 
-const struct range_keys *watcher_keys(const struct watcher *watcher)
+const struct range_set *watcher_keys(const struct watcher *watcher)
 {
-    return &watcher->subject->range.keys;
+    return &watcher->subject->keys;
 }
 
 void watcher_pause(struct watcher *watcher)
@@ -355,7 +398,7 @@ static void watcher_read(struct hub *hub, struct watcher *watcher)
     }
     *reading = (struct hub_reading){.hub = hub,
                                     .watcher = watcher,
-                                    .keys = &watcher->subject->range.keys,
+                                    .keys = &watcher->subject->keys.span,
                                     .after = watcher->position};
     watcher->reading = reading;
     hub->n_readings++;
@@ -366,7 +409,7 @@ static bool needs_history(const struct hub *hub, const struct watcher *watcher)
 {
     return watcher->position < hub->recent.begin ||
            (hub->options.erased != NULL &&
-            erased_touches(hub->options.erased, watcher_keys(watcher), watcher->position));
+            erased_touches(hub->options.erased, &watcher_keys(watcher)->span, watcher->position));
 }
 
 /* Serves a watcher that is ready and behind. It gets its next page from `recent` or from the
@@ -421,7 +464,7 @@ void hub_run(struct hub *hub)
 static void subject_touch(void *context, struct range *range)
 {
     struct hub *hub = context;
-    struct subject *subject = (struct subject *)range;
+    struct subject *subject = ((struct hub_part *)range)->subject;
     if (!subject->is_touched) {
         subject->is_touched = true;
         subject->touched = hub->touched;
@@ -464,7 +507,9 @@ void hub_put(struct hub *hub, struct feed_changes *changes)
     recent_add(&hub->recent, changes);
     for (size_t i = 0; i < changes->n; i++) {
         const struct tiers_record *record = changes->records[i];
-        ranges_visit(&hub->ranges, tiers_record_key(record), record->key_len, subject_touch, hub);
+        const void *key = tiers_record_key(record);
+        ranges_visit(&hub->shared, key, record->key_len, subject_touch, hub);
+        ranges_visit(&hub->unshared, key, record->key_len, subject_touch, hub);
     }
     for (struct subject *subject = hub->touched; subject != NULL; subject = subject->touched) {
         subject->is_touched = false;

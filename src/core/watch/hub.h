@@ -81,8 +81,8 @@ struct watcher_link {
 /* One watcher. Its owner embeds the struct, but the fields are private to the hub. */
 struct watcher {
     const struct watcher_type *type;
-    struct subject *subject;     /* The watched key range */
-    struct watcher_link fellows; /* Link in the list of watchers of the same range */
+    struct subject *subject;     /* The watched keys */
+    struct watcher_link fellows; /* Link in the list of watchers of the same subject */
     struct watcher_link queue;   /* Link in a queue of the hub; `newer` is NULL if not queued */
     struct hub_reading *reading; /* The history query in progress, or NULL */
     uint64_t position;           /* The watcher has seen everything up to this revision */
@@ -90,11 +90,17 @@ struct watcher {
     bool ready;  /* The watcher can accept a page */
 };
 
+/* One range of a subject. It is private to the hub; owners need only its size, to count memory. */
+struct hub_part {
+    struct range range; /* Must be first: a struct range is cast to its part */
+    struct subject *subject;
+};
+
 /* A history query for the changes that one watcher has missed. */
 struct hub_reading {
     struct hub *hub;
-    struct watcher *watcher; /* NULL if the watcher has been removed meanwhile */
-    const struct range_keys *keys;
+    struct watcher *watcher;       /* NULL if the watcher has been removed meanwhile */
+    const struct range_keys *keys; /* The span of watcher_keys() */
     uint64_t after;
 };
 
@@ -123,8 +129,11 @@ void hub_free(struct hub *hub);
  * before watcher_ready(). Returns false if out of memory. */
 bool watcher_add(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
                  const struct range_keys *keys, uint64_t after);
+/* Like watcher_add(), for any number of ranges. If there are several, they are borrowed until watcher_remove(). */
+bool watcher_add_set(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
+                     const struct range_set *keys, uint64_t after);
 void watcher_remove(struct hub *hub, struct watcher *watcher);
-const struct range_keys *watcher_keys(const struct watcher *watcher);
+const struct range_set *watcher_keys(const struct watcher *watcher);
 /* Marks the watcher as ready for its next page. Returns at once; hub_run() delivers the page. */
 void watcher_ready(struct hub *hub, struct watcher *watcher);
 /* Stops deliveries to the watcher until watcher_ready() is called. */
@@ -153,7 +162,7 @@ bool hub_is_due(const struct hub *hub);
 size_t hub_watchers(const struct hub *hub);
 
 /* These two functions complete a history query, and free `reading`. `page` must have all changes
- * after reading->after, up to page->revision. */
+ * of watcher_keys() after reading->after, up to page->revision, and no others. */
 void hub_read_done(struct hub_reading *reading, struct watch_page *page);
 void hub_read_failed(struct hub_reading *reading, int reason, uint64_t oldest);
 

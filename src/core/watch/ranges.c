@@ -22,7 +22,7 @@ static int keys_compare(const struct range_keys *a, const struct range_keys *b)
     return order != 0 ? order : ends_compare(a, b);
 }
 
-static bool ends_after(const struct range_keys *keys, const void *key, size_t key_len)
+bool range_ends_after(const struct range_keys *keys, const void *key, size_t key_len)
 {
     return keys->to_len == 0 || key_compare(key, key_len, keys->to, keys->to_len) < 0;
 }
@@ -58,7 +58,7 @@ bool range_begins_after(const struct range_keys *keys, const void *key, size_t k
 
 bool range_contains(const struct range_keys *keys, const void *key, size_t key_len)
 {
-    return !range_begins_after(keys, key, key_len) && ends_after(keys, key, key_len);
+    return !range_begins_after(keys, key, key_len) && range_ends_after(keys, key, key_len);
 }
 
 /* ---- Inserting, removing and finding ranges in the tree ---- */
@@ -177,14 +177,14 @@ void ranges_visit(const struct ranges *ranges, const void *key, size_t key_len,
                   void (*visit)(void *context, struct range *range), void *context)
 {
     struct ranges below = *ranges;
-    while (below.root != NULL && ends_after(&below.root->latest->keys, key, key_len)) {
+    while (below.root != NULL && range_ends_after(&below.root->latest->keys, key, key_len)) {
         struct range *range = below.root;
         below.root = range->left;
         ranges_visit(&below, key, key_len, visit, context);
         if (range_begins_after(&range->keys, key, key_len)) {
             break; /* The ranges in the right subtree begin even later */
         }
-        if (ends_after(&range->keys, key, key_len)) {
+        if (range_ends_after(&range->keys, key, key_len)) {
             visit(context, range);
         }
         below.root = range->right;

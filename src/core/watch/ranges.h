@@ -43,6 +43,8 @@ size_t range_prefix_end(const void *prefix, size_t n, unsigned char *ret_end);
 size_t range_key_end(const void *key, size_t n, size_t key_bytes_max, unsigned char *ret_end);
 /* Returns whether the range's lower bound is greater than `key`. */
 bool range_begins_after(const struct range_keys *keys, const void *key, size_t key_len);
+/* Returns whether the range's upper bound is greater than `key`, or is absent. */
+bool range_ends_after(const struct range_keys *keys, const void *key, size_t key_len);
 bool range_contains(const struct range_keys *keys, const void *key, size_t key_len);
 
 #endif

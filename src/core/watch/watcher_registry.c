@@ -5,8 +5,6 @@
  */
 #include "core/watch/watcher_registry.h"
 
-#include "base/key.h"
-
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -28,6 +26,7 @@ struct seat {
     /* This long poll is still open, but the client process that sent it has started a newer poll or
      * has exited. */
     bool is_replaced;
+    const struct range_set *parts; /* As in struct watcher_description */
     /* Hash of all fields below, and of the report's host and command. Seats with equal hashes count
      * as the same watcher. */
     uint64_t hash;
@@ -114,6 +113,7 @@ static struct seat *seat_new(const struct watcher_description *description)
     if (seat == NULL) {
         return NULL;
     }
+    seat->parts = description->parts;
     seat->source = description->source;
     seat->bytes = (uint32_t)bytes;
     seat->from_len = (uint32_t)keys->from_len;
@@ -241,7 +241,8 @@ void watcher_registry_leave(struct watcher_registry *registry, struct seat *seat
     struct row *row = &registry->rows[seat->hash % ROWS];
     pthread_mutex_lock(&row->mutex);
     TAILQ_REMOVE(&row->taken, seat, link);
-    if (seat->polls && now_ms != 0 && (!seat->is_replaced || is_last(seat))) {
+    if (seat->polls && seat->parts == NULL && now_ms != 0 &&
+        (!seat->is_replaced || is_last(seat))) {
         seat->left_ms = now_ms;
         TAILQ_INSERT_HEAD(&row->vacant, seat, link);
         atomic_fetch_add(&registry->vacant_bytes, seat->bytes);
@@ -282,11 +283,6 @@ void watcher_registry_sweep(struct watcher_registry *registry, uint64_t now_ms)
     }
 }
 
-static bool begins_before_end(const struct range_keys *a, const struct range_keys *b)
-{
-    return b->to_len == 0 || key_compare(a->from, a->from_len, b->to, b->to_len) < 0;
-}
-
 static void seats_visit(const struct seats *seats, const struct range_keys *keys, bool have_left,
                         void (*visit)(void *, const struct watcher_description *, uint64_t),
                         void *context)
@@ -294,15 +290,16 @@ static void seats_visit(const struct seats *seats, const struct range_keys *keys
     for (struct seat *seat = TAILQ_FIRST(seats); seat != NULL; seat = TAILQ_NEXT(seat, link)) {
         const struct range_keys own = {seat->texts, seat->texts + seat->from_len, seat->from_len,
                                        seat->to_len};
+        const struct range_set whole = {.span = own, .parts = &own, .n = 1};
         if ((is_last(seat) ? have_left : !have_left && !seat->is_replaced) &&
-            begins_before_end(&own, keys) && begins_before_end(keys, &own)) {
+            range_set_overlaps(seat->parts != NULL ? seat->parts : &whole, keys)) {
             const char *client = (const char *)own.to + own.to_len;
             const struct watcher_description description = {
                 client,         client + strlen(client) + 1,
                 seat->source,   seat->api,
                 seat->polls,    own,
                 seat->delivery, seat->left_ms,
-                seat->is_woken};
+                seat->is_woken, seat->parts};
             visit(context, &description,
                   atomic_load_explicit(&seat->revision, memory_order_relaxed));
         }

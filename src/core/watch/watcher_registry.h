@@ -9,7 +9,7 @@
 #ifndef TIERKV_CORE_WATCH_WATCHER_REGISTRY_H
 #define TIERKV_CORE_WATCH_WATCHER_REGISTRY_H
 
-#include "core/watch/ranges.h"
+#include "core/watch/range_set.h"
 #include "runtime/source.h"
 
 #define WATCHER_REGISTRY_VACANT_MS        60000
@@ -72,6 +72,9 @@ struct watcher_description {
     /* Set only for `visit` callbacks: when the last poll ended, or 0 if it is still waiting. */
     uint64_t left_ms;
     bool is_woken; /* Set only for `visit` callbacks: the last poll returned a change. */
+    /* If not NULL, only these parts of `keys` are watched. They are borrowed until the watcher
+     * leaves, so its seat never becomes vacant. */
+    const struct range_set *parts;
 };
 
 struct watcher_registry *watcher_registry_new(void); /* Returns NULL if out of memory */

@@ -24,6 +24,7 @@
 #include "runtime/log.h"
 #include "runtime/metrics.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -79,6 +80,23 @@ static bool build_page(struct told *told, const struct history_changes *changes,
     told->page = (struct watch_page){
         .events = told->events, .n = n, .revision = changes->upto < upto ? changes->upto : upto};
     return true;
+}
+
+/* Drops the events between the ranges of `keys`, which a query of their span has found too. */
+static void narrow_page(struct told *told, const struct range_set *keys)
+{
+    size_t n = 0;
+
+    if (keys->n == 1) {
+        return;
+    }
+    assert(told->previous == NULL);
+    for (size_t i = 0; i < told->page.n; i++) {
+        if (range_set_contains(keys, told->events[i].key, told->events[i].key_len)) {
+            told->events[n++] = told->events[i];
+        }
+    }
+    told->page.n = n;
 }
 
 static void free_page(struct told *told)
@@ -239,6 +257,9 @@ static void reading_done(struct query *query, int status, const struct history_c
     } else if (!build_page(&told, changes, UINT64_MAX)) {
         hub_read_failed(reading, REPLICA_NO_MEMORY, 0);
     } else {
+        if (reading->watcher != NULL) {
+            narrow_page(&told, watcher_keys(reading->watcher));
+        }
         watching->told = &told.page;
         watching->previous = told.previous;
         hub_read_done(reading, &told.page);

@@ -47,9 +47,12 @@ int subscriber_check(struct subscriber *subscriber)
     if (subscriber->rights == 0 || subscriber->allowed_version == version) {
         return 0;
     }
-    const enum grants_verdict verdict =
-        caller_check(subscriber->loop, subscriber->caller, subscriber->rights,
-                     subscriber_scope(watcher_keys(&subscriber->watcher)));
+    const struct range_set *keys = watcher_keys(&subscriber->watcher);
+    enum grants_verdict verdict = GRANTS_VERDICT_ALLOWED;
+    for (size_t i = 0; i < keys->n && verdict == GRANTS_VERDICT_ALLOWED; i++) {
+        verdict = caller_check(subscriber->loop, subscriber->caller, subscriber->rights,
+                               subscriber_scope(&keys->parts[i]));
+    }
     subscriber->allowed_version = verdict == GRANTS_VERDICT_ALLOWED ? version : 0;
     return verdict == GRANTS_VERDICT_ALLOWED   ? 0
            : verdict == GRANTS_VERDICT_UNKNOWN ? SUBSCRIBER_UNKNOWN
@@ -218,21 +221,25 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
         enable_previous_versions(loop->watching);
     }
     subscriber->began = subscriber_applied(loop);
-    return watcher_add(loop->watching->hub, &subscriber->watcher, &watcher_type, keys,
-                       after == UINT64_MAX ? subscriber->began : after);
+    const struct range_set whole = {.span = *keys, .parts = keys, .n = 1};
+    return watcher_add_set(loop->watching->hub, &subscriber->watcher, &watcher_type,
+                           subscriber->parts != NULL ? subscriber->parts : &whole,
+                           after == UINT64_MAX ? subscriber->began : after);
 }
 
 void subscriber_list(struct subscriber *subscriber, const char *client,
                      enum watcher_registry_api api, bool polls,
                      const struct watcher_delivery_report *delivery)
 {
+    const struct range_set *keys = watcher_keys(&subscriber->watcher);
     const struct watcher_description description = {.client = client,
                                                     .user = subscriber->caller->identity.name,
                                                     .source = subscriber->caller->source,
                                                     .api = api,
                                                     .polls = polls,
                                                     .delivery = delivery,
-                                                    .keys = *watcher_keys(&subscriber->watcher)};
+                                                    .keys = keys->span,
+                                                    .parts = keys->n > 1 ? keys : NULL};
 
     subscriber->seat = watcher_registry_enter(subscriber->loop->server->watcher_registry,
                                               &description, subscriber_revision(subscriber));

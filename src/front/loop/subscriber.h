@@ -38,6 +38,9 @@ struct subscriber {
     struct loop *loop;
     bool wants_previous; /* Deliver the key's previous version with each event */
     bool omits_values;
+    /* If not NULL, only these parts of the range are watched. They are borrowed until
+     * subscriber_remove(). Several parts exclude `wants_previous`, `crosses_gaps` and `kept`. */
+    const struct range_set *parts;
     /* The watch may start at a revision older than the history, if it has provably missed no change
      * (core/kv/watch_gap.h). */
     bool crosses_gaps;
@@ -45,7 +48,7 @@ struct subscriber {
      * page waits until the memory budget has room for its encoding. */
     enum { SUBSCRIBER_NO_TEXT, SUBSCRIBER_SHARED_TEXT, SUBSCRIBER_OWN_TEXT } text;
     /* The subscriber gets changes only while the session token of `caller` has not expired, and
-     * `caller` has one of `rights` on the whole range. `caller` is borrowed. If `rights` is 0, the
+     * `caller` has one of `rights` on all watched keys. `caller` is borrowed. If `rights` is 0, the
      * owner checks the rights itself. */
     const struct caller *caller;
     unsigned rights;
