@@ -1,11 +1,11 @@
-/* Serves GET /watch. This file parses the query and runs long polls; watch_stream.c runs streams.
+/* Serves GET /watch, and POST /watch, whose body continues the query. This file parses the query and runs long polls; watch_stream.c runs streams.
  * Runs on the loop's thread.
  *
  * Any node answers, from the changes that it has applied. A long poll ends with the first changes,
  * or with an empty list when it times out. A stream of server-sent events continues until the
  * client disconnects.
  *
- * The caller needs the right `watch` on the whole range, for as long as it watches. To get the
+ * The caller needs the right `watch` on all watched keys, for as long as it watches. To get the
  * existing keys first (?initial), it also needs the right `read`.
  *
  * Failure: a long poll gets an error response. A stream's last event says why it ends, and the
@@ -15,6 +15,7 @@
 
 #include "api/native/call.h"
 #include "api/native/value_answer.h"
+#include "api/native/watch_keys.h"
 #include "api/native/watch_state.h"
 #include "api/native/watch_stream.h"
 #include "api/native/watch_text.h"
@@ -41,7 +42,8 @@
 /* ---- Parsing the query parameters ---- */
 
 struct watch_query {
-    struct parameter_text key, prefix;
+    struct parameter_text key;
+    struct parameter_texts prefixes;
     uint64_t after, wait_ms;
     bool initial, values;
 };
@@ -50,7 +52,7 @@ enum { GIVEN_KEY = 1, GIVEN_PREFIX = 2, GIVEN_AFTER = 4, GIVEN_WAIT = 8 };
 
 static const struct parameter watch_parameters[] = {
     {"key", PARAMETER_TEXT, offsetof(struct watch_query, key), 1, TIERS_LONG_KEY_BYTES_MAX, NULL},
-    {"prefix", PARAMETER_TEXT, offsetof(struct watch_query, prefix), 0, TIERS_LONG_KEY_BYTES_MAX,
+    {"prefix", PARAMETER_TEXTS, offsetof(struct watch_query, prefixes), 0, TIERS_LONG_KEY_BYTES_MAX,
      NULL},
     {"after", PARAMETER_NUMBER, offsetof(struct watch_query, after), 0, UINT64_MAX - 1,
      "a revision"},
@@ -91,17 +93,39 @@ static bool last_id_read(const h2o_req_t *req, uint64_t *ret_after, uint64_t *gi
     return true;
 }
 
-static bool query_parse(h2o_req_t *req, struct loop *loop, struct watch_query *query,
-                        uint64_t *ret_given)
+/* Returns the request's parameters: its query, and then the form in the body of a POST. Allocates
+ * the arrays of `query` in `scratch`, as well as the result. */
+static h2o_iovec_t query_prepare(const h2o_req_t *req, h2o_mem_pool_t *scratch,
+                                 struct watch_query *query)
 {
+    h2o_iovec_t text = h2o_iovec_init("", 0);
+    size_t n_max = 1;
+
+    if (req->query_at != SIZE_MAX) {
+        text =
+            h2o_iovec_init(req->path.base + req->query_at + 1, req->path.len - req->query_at - 1);
+    }
+    if (req->entity.len > 0 && h2o_memis(req->method.base, req->method.len, H2O_STRLIT("POST"))) {
+        text = h2o_concat(scratch, text, h2o_iovec_init(H2O_STRLIT("&")), req->entity);
+    }
+    for (size_t i = 0; i < text.len && n_max < WATCH_KEYS_PREFIXES_MAX; i++) {
+        n_max += text.base[i] == '&';
+    }
+    query->prefixes.list = h2o_mem_alloc_pool(scratch, n_max * sizeof(*query->prefixes.list));
+    query->prefixes.n_max = n_max;
+    return text;
+}
+
+/* The texts of `query` are allocated in `scratch`. Returns false after sending an error response. */
+static bool query_parse(h2o_req_t *req, struct loop *loop, h2o_mem_pool_t *scratch,
+                        struct watch_query *query, uint64_t *ret_given)
+{
+    const h2o_iovec_t text = query_prepare(req, scratch, query);
     char error_text[URI_ERROR_BYTES];
 
-    *ret_given = 0;
-    if (req->query_at != SIZE_MAX &&
-        !parameters_parse_texts(&parameters, req->path.base + req->query_at + 1,
-                                req->path.len - req->query_at - 1,
-                                h2o_mem_alloc_pool(&req->pool, req->path.len - req->query_at),
-                                query, sizeof(*query), ret_given, error_text)) {
+    if (!parameters_parse_texts(&parameters, text.base, text.len,
+                                h2o_mem_alloc_pool(scratch, text.len + 1), query, sizeof(*query),
+                                ret_given, error_text)) {
         query_refuse(req, loop, error_text);
         return false;
     }
@@ -113,6 +137,12 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct watch_query *q
         query_refuse(req, loop, "initial begins with what is there: leave after out");
         return false;
     }
+    if (query->initial && query->prefixes.n > 1) {
+        query_refuse(req, loop,
+                     "initial takes one prefix: read several with POST /txn, and watch after its "
+                     "revision");
+        return false;
+    }
     if (!last_id_read(req, &query->after, ret_given)) {
         query_refuse(req, loop, "Last-Event-ID must be a revision");
         return false;
@@ -120,16 +150,39 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct watch_query *q
     return true;
 }
 
+/* Parses the request, and returns the keys to watch. The texts of `query` are not valid afterwards.
+ * Returns NULL after sending an error response. */
+static const struct range_set *keys_read(h2o_req_t *req, struct loop *loop,
+                                         struct watch_query *query, uint64_t *ret_given)
+{
+    const struct range_set *keys = NULL;
+    h2o_mem_pool_t scratch;
+
+    if (req->entity.len > loop->server->options.max_body_bytes) {
+        respond_error(req, loop, 413, "too_large", "the body is larger than max_body_bytes",
+                      RESPOND_OUTCOME_NONE);
+        return NULL;
+    }
+    h2o_mem_init_pool(&scratch);
+    if (query_parse(req, loop, &scratch, query, ret_given)) {
+        const bool is_key = *ret_given & GIVEN_KEY;
+        keys = watch_keys_new(req, loop, is_key ? &query->key : query->prefixes.list,
+                              is_key ? 1 : query->prefixes.n, !is_key);
+    }
+    h2o_mem_clear_pool(&scratch);
+    return keys;
+}
+
 /* ---- Long polls ---- */
 
 struct long_poll {
-    struct waiter waiter;   /* Must be the first field */
-    struct range_keys keys; /* The watched range; its bounds are copied to the request's pool */
+    struct waiter waiter; /* Must be the first field */
+    const struct range_set *keys;
     uint64_t after, until_ms;
     bool values;
 };
 
-static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
+static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_set *keys,
                        uint64_t after, uint64_t wait_ms, bool values);
 
 static void poll_answer(h2o_req_t *req, struct loop *loop, struct watch_page *page, bool values)
@@ -188,7 +241,7 @@ static void caught_up(struct runner *runner)
     if (poll->after > subscriber_applied(loop)) {
         poll_refuse(request_take(runner->request), loop, poll->after, 0);
     } else {
-        poll_watch(request_take(runner->request), loop, &poll->keys, poll->after,
+        poll_watch(request_take(runner->request), loop, poll->keys, poll->after,
                    poll->until_ms > now ? poll->until_ms - now : 0, poll->values);
     }
 }
@@ -234,7 +287,7 @@ static void poll_end(struct waiter *waiter, enum waiting_end end)
 
 /* Starts a long poll for the changes after revision `after`, and lists it among this node's
  * watchers. */
-static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
+static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_set *keys,
                        uint64_t after, uint64_t wait_ms, bool values)
 {
     static const struct waiter_type poll_type = {.deliver = poll_deliver, .end = poll_end};
@@ -247,15 +300,13 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_key
     if (poll == NULL) {
         return;
     }
-    poll->keys = *keys;
-    poll->keys.from = (void *)h2o_strdup(&req->pool, (const char *)keys->from, keys->from_len).base;
-    poll->keys.to = (void *)h2o_strdup(&req->pool, (const char *)keys->to, keys->to_len).base;
+    poll->keys = poll->waiter.subscriber.parts = keys;
     poll->after = after;
     poll->values = values;
     poll->waiter.subscriber.text = SUBSCRIBER_SHARED_TEXT;
     poll->waiter.subscriber.omits_values = !values;
     poll->until_ms = clock_now_ms() + wait_ms;
-    if (waiter_begin(&poll->waiter, &poll_type, keys, after, wait_ms)) {
+    if (waiter_begin(&poll->waiter, &poll_type, &keys->span, after, wait_ms)) {
         subscriber_list(&poll->waiter.subscriber, watcher_listing_client(req),
                         WATCHER_REGISTRY_NATIVE, true, delivery);
         waiter_ready(&poll->waiter);
@@ -295,14 +346,11 @@ static void poll_state(h2o_req_t *req, struct loop *loop, const struct range_key
 {
     struct runner *runner = native_call_new(
         req, loop, &(struct uri_query){.level = URI_LEVEL_STALE}, sizeof(*runner), state_read);
-    struct range_keys copy = *keys;
 
     if (runner == NULL) {
         return;
     }
-    copy.from = (void *)h2o_strdup(&req->pool, (const char *)keys->from, keys->from_len).base;
-    copy.to = (void *)h2o_strdup(&req->pool, (const char *)keys->to, keys->to_len).base;
-    struct kv_range range = watch_state_range(&copy);
+    struct kv_range range = watch_state_range(keys);
     range.keys_only = !values;
     range.limit = STATE_KEYS_MAX;
     kv_range(&runner->call, &range,
@@ -317,28 +365,21 @@ static void poll_state(h2o_req_t *req, struct loop *loop, const struct range_key
 void watch_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct watch_query query = {.wait_ms = WAIT_MS, .values = true};
-    unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
-    const struct parameter_text *text;
-    struct range_keys keys = {.to = end};
     uint64_t given, after;
     bool is_head = h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
 
-    if (!query_parse(req, loop, &query, &given)) {
+    const struct range_set *keys = keys_read(req, loop, &query, &given);
+    if (keys == NULL) {
         return;
-    }
-    text = given & GIVEN_KEY ? &query.key : &query.prefix;
-    keys.from = (const unsigned char *)text->bytes;
-    keys.from_len = text->n;
-    if (given & GIVEN_KEY) {
-        keys.to_len = range_key_end(text->bytes, text->n, TIERS_LONG_KEY_BYTES_MAX, end);
-    } else {
-        keys.to_len = range_prefix_end(text->bytes, text->n, end);
     }
     after = given & GIVEN_AFTER ? query.after : UINT64_MAX;
     query.initial = query.initial && !(given & GIVEN_AFTER);
-    if (!caller_may(req, loop, GRANTS_RIGHT_WATCH, subscriber_scope(&keys)) ||
-        (query.initial && !caller_may(req, loop, GRANTS_RIGHT_READ, subscriber_scope(&keys)))) {
-        return;
+    for (size_t i = 0; i < keys->n; i++) {
+        const struct grants_scope scope = subscriber_scope(&keys->parts[i]);
+        if (!caller_may(req, loop, GRANTS_RIGHT_WATCH, scope) ||
+            (query.initial && !caller_may(req, loop, GRANTS_RIGHT_READ, scope))) {
+            return;
+        }
     }
     if (query.initial && loop_state_age_ms(loop) > waiting_lag_ms_max(loop)) {
         respond_unavailable(req, loop, "no_leader",
@@ -348,9 +389,9 @@ void watch_endpoint(h2o_req_t *req, struct loop *loop)
     }
     if (!watch_stream_is_wanted(req)) {
         if (query.initial) {
-            poll_state(req, loop, &keys, query.values);
+            poll_state(req, loop, &keys->span, query.values);
         } else {
-            poll_watch(req, loop, &keys, after, is_head ? 0 : query.wait_ms, query.values);
+            poll_watch(req, loop, keys, after, is_head ? 0 : query.wait_ms, query.values);
         }
         return;
     }
@@ -358,8 +399,8 @@ void watch_endpoint(h2o_req_t *req, struct loop *loop)
     if (is_head) {
         watch_stream_head(req, loop);
     } else if (query.initial) {
-        watch_stream_begin_with_state(req, loop, &keys, query.wait_ms, query.values);
+        watch_stream_begin_with_state(req, loop, &keys->span, query.wait_ms, query.values);
     } else {
-        watch_stream_begin(req, loop, &keys, after, query.wait_ms, query.values);
+        watch_stream_begin(req, loop, keys, after, query.wait_ms, query.values);
     }
 }

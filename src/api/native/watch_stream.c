@@ -280,7 +280,7 @@ bool watch_stream_is_wanted(const h2o_req_t *req)
     return preferences_choose(req, "text/event-stream");
 }
 
-void watch_stream_begin(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
+void watch_stream_begin(h2o_req_t *req, struct loop *loop, const struct range_set *keys,
                         uint64_t after, uint64_t wait_ms, bool values)
 {
     struct stream *stream = waiter_new(req, loop, sizeof(*stream));
@@ -290,7 +290,8 @@ void watch_stream_begin(h2o_req_t *req, struct loop *loop, const struct range_ke
     }
     stream->wait_ms = wait_ms;
     stream->values = values;
-    if (stream_begin(stream, keys, after)) {
+    stream->waiter.subscriber.parts = keys;
+    if (stream_begin(stream, &keys->span, after)) {
         /* Send an event id at once, so that a client that is disconnected early can resume from
          * here. */
         stream_progress(stream);

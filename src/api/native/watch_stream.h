@@ -6,10 +6,10 @@
 
 bool watch_stream_is_wanted(const h2o_req_t *req);
 /* Streams the changes after revision `after`; UINT64_MAX means from now on. The stream ends after
- * `wait_ms`. If that is UINT64_MAX, it continues until the client disconnects. */
-void watch_stream_begin(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
+ * `wait_ms`. If that is UINT64_MAX, it continues until the client disconnects. `keys` must live as long as the request. */
+void watch_stream_begin(h2o_req_t *req, struct loop *loop, const struct range_set *keys,
                         uint64_t after, uint64_t wait_ms, bool values);
-/* Like watch_stream_begin(), but first sends all existing keys as put events. */
+/* Like watch_stream_begin(), but for one range, and first sends its existing keys as put events. */
 void watch_stream_begin_with_state(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
                                    uint64_t wait_ms, bool values);
 /* Answers a HEAD request with the headers that a stream would have. */

@@ -9,6 +9,7 @@
 #include "front/http/connection.h"
 #include "front/http/h2o/early_redirect.h"
 #include "front/http/h2o/framing.h"
+#include "front/http/h2o/guard_body.h"
 #include "front/loop/loop.h"
 #include "front/loop/tls_socket.h"
 
@@ -131,6 +132,12 @@ void intake_complete(h2o_req_t *req)
         struct room **hook = h2o_mem_alloc_shared(&req->pool, sizeof(*hook), body_disposed);
         *hook = &http_of(connection)->intake.body;
     }
+}
+
+void intake_release(h2o_req_t *req)
+{
+    room_leave(&http_of(connection_of(req))->intake.body);
+    guard_body_release(req);
 }
 
 bool intake_is_refused(const h2o_req_t *req)

@@ -31,6 +31,9 @@ size_t intake_allowance(struct loop_connection *connection);
 /* Call this when a request is completely received. The memory reserved for its body is then
  * released when the request ends. */
 void intake_complete(h2o_req_t *req);
+/* Releases the memory reserved for the request's body now, in any version of HTTP. A request that
+ * waits for long must not keep other bodies out. It charges its body to the budget by itself. */
+void intake_release(h2o_req_t *req);
 /* Whether the request was refused because its body got no room in the memory budget. It must not
  * reach an endpoint, because its body is missing. */
 bool intake_is_refused(const h2o_req_t *req);

@@ -121,6 +121,11 @@ static void describe_unknown(const struct parameter_list *parameters, const char
     }
 }
 
+static bool is_text(const struct parameter *parameter)
+{
+    return parameter->kind == PARAMETER_TEXT || parameter->kind == PARAMETER_TEXTS;
+}
+
 static void value_refuse(const struct parameter *parameter, const char *value,
                          char error_text[URI_ERROR_BYTES])
 {
@@ -133,7 +138,7 @@ static void value_refuse(const struct parameter *parameter, const char *value,
     };
     const char *allowed = parameter->allowed != NULL ? parameter->allowed : kinds[parameter->kind];
 
-    if (parameter->kind == PARAMETER_TEXT) {
+    if (is_text(parameter)) {
         snprintf(error_text, URI_ERROR_BYTES, "%s must have %" PRIu64 " to %" PRIu64 " bytes",
                  parameter->name, parameter->min, parameter->max);
     } else {
@@ -174,6 +179,7 @@ struct parsing {
     char *room; /* Where the next PARAMETER_TEXT value is stored */
     uint64_t given;
     bool has_repetition;
+    const char *repeatable[2]; /* The name of the PARAMETER_TEXTS, if it was given, and NULL */
     char *error_text;
 };
 
@@ -182,6 +188,21 @@ static bool malformed(char error_text[URI_ERROR_BYTES])
     snprintf(error_text, URI_ERROR_BYTES,
              "the query has a malformed percent escape or a NUL: send %% as %%25");
     return false;
+}
+
+static bool text_append(struct parsing *parsing, const struct parameter *parameter,
+                        struct parameter_text text)
+{
+    struct parameter_texts *texts = (void *)(parsing->values + parameter->at);
+
+    if (texts->n == texts->n_max) {
+        snprintf(parsing->error_text, URI_ERROR_BYTES, "%s is given more than %zu times",
+                 parameter->name, texts->n_max);
+        return false;
+    }
+    texts->list[texts->n++] = text;
+    parsing->repeatable[0] = parameter->name;
+    return true;
 }
 
 static bool text_take(struct parsing *parsing, const struct parameter *parameter, const char *text,
@@ -197,8 +218,11 @@ static bool text_take(struct parsing *parsing, const struct parameter *parameter
         value_refuse(parameter, "", parsing->error_text);
         return false;
     }
-    memcpy(parsing->values + parameter->at, &decoded, sizeof(decoded));
     parsing->room += decoded.n;
+    if (parameter->kind == PARAMETER_TEXTS) {
+        return text_append(parsing, parameter, decoded);
+    }
+    memcpy(parsing->values + parameter->at, &decoded, sizeof(decoded));
     return true;
 }
 
@@ -222,7 +246,7 @@ static bool parameter_read(struct parsing *parsing, const char *name, const char
         }
         parsing->has_repetition |= (parsing->given >> i & 1) != 0;
         parsing->given |= UINT64_C(1) << i;
-        if (parameter->kind == PARAMETER_TEXT) {
+        if (is_text(parameter)) {
             return text_take(parsing, parameter, text, n);
         }
         if (memchr(value, '\0', value_n) != NULL) {
@@ -282,7 +306,7 @@ bool parameters_parse_texts(const struct parameter_list *list, const char *text,
         }
         text = stop + 1;
     }
-    if (parsing.has_repetition && !parameters_agree(begin, n, NULL, error_text)) {
+    if (parsing.has_repetition && !parameters_agree(begin, n, parsing.repeatable, error_text)) {
         return false;
     }
     memcpy(ret_struct, values, struct_bytes);

@@ -12,6 +12,7 @@ enum parameter_kind {
     PARAMETER_NUMBER,   /* Stored as uint64_t, from `min` to `max` */
     PARAMETER_DURATION, /* Stored as uint64_t milliseconds, from `min` to `max` */
     PARAMETER_TEXT,     /* Stored as struct parameter_text: `min` to `max` arbitrary bytes */
+    PARAMETER_TEXTS,    /* A text that may be repeated, stored as struct parameter_texts */
 };
 
 #define PARAMETERS_STRUCT_BYTES 512 /* Size limit of the struct that is filled */
@@ -19,6 +20,12 @@ enum parameter_kind {
 struct parameter_text {
     size_t n;
     const char *bytes; /* Points into the buffer `room` of parameters_parse_texts() */
+};
+
+/* The caller provides the array. A parameter with more than `n_max` values is refused. */
+struct parameter_texts {
+    struct parameter_text *list;
+    size_t n, n_max;
 };
 
 struct parameter {
@@ -52,7 +59,7 @@ bool parameter_flag_read(const char *value, bool *ret_set);
 bool parameters_parse(const struct parameter_list *list, const char *text, size_t n,
                       void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
                       char error_text[URI_ERROR_BYTES]);
-/* Like parameters_parse(), for a list with parameters of the kind PARAMETER_TEXT. Their decoded
+/* Like parameters_parse(), for a list with parameters of the kind PARAMETER_TEXT or PARAMETER_TEXTS, at most one of the latter. Their decoded
  * values are stored in `room`, a buffer of `n` bytes. */
 bool parameters_parse_texts(const struct parameter_list *list, const char *text, size_t n,
                             char *room, void *ret_struct, size_t struct_bytes, uint64_t *ret_given,

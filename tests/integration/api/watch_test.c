@@ -332,7 +332,7 @@ TEST_WITH(answers_have_their_form, NULL, cluster_teardown)
     for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
         expect(AT(address), "GET %s", 400, "~'invalid_query'", refused[i]);
     }
-    expect(AT(address), "POST /watch?key=a", 405, "");
+    expect(AT(address), "PUT /watch?key=a", 405, "");
     /* The revision of another cluster */
     put(cluster, "/key/a", "1");
     expect(AT(address), "GET /key/a?after=1000000\n%s", 200, "={'a':'1'}\n", json);

@@ -144,7 +144,7 @@ SERVER_TEST(a_later_page_takes_no_other_delimiter_or_revision)
 
 SERVER_TEST(no_native_read_takes_two_values_of_a_parameter)
 {
-    static const char *const paths[] = {"/watch?prefix=a&prefix=b",
+    static const char *const paths[] = {"/watch?key=a&key=b",
                                         "/key?prefix=a&pre%66ix=b",
                                         "/key/a?level=consistent&level=stale",
                                         "/history/a?limit=1&limit=2",

@@ -34,6 +34,7 @@ struct guard {
     uint32_t cancelled; /* Wasted requests that still count against the rate limit */
     /* When the count `cancelled`, which decays over time, was last reduced. */
     uint64_t forgotten_ms;
+    struct guard_body *bodies; /* The list of the reservations for large request bodies */
 };
 
 /* Whether libh2o calls this program's overrides instead of its own functions. If not, the server

@@ -9,6 +9,7 @@
 #include "front/http/h2o/guard_body.h"
 
 #include "base/bytes.h"
+#include "front/http/connection.h"
 #include "front/http/h2o/grpc_refusal.h"
 #include "front/http/h2o/guard_frames.h"
 #include "front/http/h2o/guard_streams.h"
@@ -65,9 +66,10 @@ static void buffer_fit(h2o_http2_stream_t *stream, const h2o_http2_frame_t *fram
 /* ---- Holding a large body back by flow control until memory is reserved for it ---- */
 
 /* A request body's reservation in the memory budget. Allocated in the request's pool. */
-struct body {
+struct guard_body {
     struct room room; /* Must be the first field */
     h2o_http2_stream_t *stream;
+    struct guard_body *next, **link; /* Links in the list guard.bodies */
 };
 
 bool guard_body_greet(struct st_h2o_http2_conn_t *http2)
@@ -101,7 +103,7 @@ bool guard_body_greet(struct st_h2o_http2_conn_t *http2)
  * the room was granted, and otherwise refuses the stream. */
 static void body_wait_ended(struct room *room, bool is_granted)
 {
-    h2o_http2_stream_t *stream = ((struct body *)room)->stream;
+    h2o_http2_stream_t *stream = ((struct guard_body *)room)->stream;
     h2o_http2_conn_t *http2 = (h2o_http2_conn_t *)stream->req.conn;
 
     if (stream->state != H2O_HTTP2_STREAM_STATE_RECV_BODY ||
@@ -124,7 +126,25 @@ static void body_wait_ended(struct room *room, bool is_granted)
 
 static void body_disposed(void *pointer)
 {
-    room_leave(pointer);
+    struct guard_body *body = pointer;
+
+    *body->link = body->next;
+    if (body->next != NULL) {
+        body->next->link = body->link;
+    }
+    room_leave(&body->room);
+}
+
+void guard_body_release(h2o_req_t *req)
+{
+    struct guard_body *body = http_of(connection_of(req))->guard.bodies;
+
+    while (body != NULL && &body->stream->req != req) {
+        body = body->next;
+    }
+    if (body != NULL) {
+        room_leave(&body->room);
+    }
 }
 
 /* Asks for room for the whole body in the memory budget, if this frame is the one with which the
@@ -142,8 +162,14 @@ static void body_ask(h2o_http2_conn_t *http2, h2o_http2_stream_t *stream,
     }
     const size_t length = stream->_expected_content_length;
     const size_t most = http2->super.ctx->globalconf->max_request_entity_size;
-    struct body *body = h2o_mem_alloc_shared(&stream->req.pool, sizeof(*body), body_disposed);
-    *body = (struct body){.room.sender = connection, .stream = stream};
+    struct guard_body *body = h2o_mem_alloc_shared(&stream->req.pool, sizeof(*body), body_disposed);
+    struct guard_body **first = &http_of(connection)->guard.bodies;
+    *body = (struct guard_body){
+        .room.sender = connection, .stream = stream, .next = *first, .link = first};
+    if (body->next != NULL) {
+        body->next->link = &body->next;
+    }
+    *first = body;
     if (room_ask(&body->room, connection->loop,
                  length == SIZE_MAX || length == 0 ? intake_body_bytes_max(connection->loop->server)
                  : length < most                   ? length

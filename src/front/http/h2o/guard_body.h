@@ -19,6 +19,9 @@ const char *guard_body_at_least(const h2o_req_t *req);
  * truncated. */
 bool guard_body_may_be_cut(const h2o_req_t *req);
 
+/* The part of intake_release() for HTTP/2. */
+void guard_body_release(h2o_req_t *req);
+
 /* Whether libh2o calls this module's override instead of its own function. guard_is_linked()
  * includes this check. */
 bool guard_body_is_linked(void);
