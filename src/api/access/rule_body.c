@@ -95,6 +95,26 @@ static bool schema_read(const struct body *body, struct rule *rule)
     return true;
 }
 
+/* Returns why the rule can match no ordinary key, or NULL. Only requests are checked: the log and
+ * the stored rules may have such a rule. */
+static const char *mismatch_reason(const struct rule *rule)
+{
+    if (rule->suffix_len > 0 && rule->suffix[rule->suffix_len - 1] == '/') {
+        return "a suffix that ends with / matches only folder markers, and no key in a folder. No "
+               "rule stands for each folder: set one for all of them, or one for each prefix";
+    }
+    if (rule->suffix_len > 0 && rule->suffix[0] == '*') {
+        return "* is no wildcard in a suffix: give only the end of the keys, such as .json";
+    }
+    for (size_t i = 0; i < rule->prefix_len; i++) {
+        if (rule->prefix[i] == '*' && (i == 0 || rule->prefix[i - 1] == '/') &&
+            (i + 1 == rule->prefix_len || rule->prefix[i + 1] == '/')) {
+            return "* is no wildcard in a prefix: end the prefix before it";
+        }
+    }
+    return NULL;
+}
+
 bool rule_body_read(h2o_req_t *req, struct loop *loop, const char *name, struct rule *ret_rule)
 {
     const struct body body = {req, loop, form_body_by(req, loop, FIELDS, json_exact_load)};
@@ -130,6 +150,10 @@ bool rule_body_read(h2o_req_t *req, struct loop *loop, const char *name, struct 
         return form_refuse(req, loop,
                            "the rule says nothing: give it a format, bytes, keys, "
                            "write_bytes_per_second or secret");
+    }
+    const char *reason = mismatch_reason(&rule);
+    if (reason != NULL) {
+        return form_refuse(req, loop, "%s", reason);
     }
     *ret_rule = rule;
     return true;
