@@ -26,6 +26,9 @@ typedef void tiers_observer(void *context, const struct tiers_observed *read);
  * of user keys, including accesses that the caller reports with tiers_reader_touch. Reads of absent
  * keys are not sampled, nor are reads that count as no access (tiers_reader_peek). */
 void tiers_reader_observe(struct tiers_reader *reader, tiers_observer *observer, void *context);
+/* Sets a second observer, for the same share of the reads of absent user keys; NULL removes it. It
+ * works only beside the first one, and gets its context. `tier` is always TIERS_TIER_HOT. */
+void tiers_reader_observe_absent(struct tiers_reader *reader, tiers_observer *observer);
 
 /* Decides whether to sample a read that the caller's own cache has answered
  * (tiers_reader_hits_add). The engine cannot sample such a read itself, because it does not see the

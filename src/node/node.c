@@ -6,6 +6,7 @@
 #include "base/number.h"
 #include "cluster/replica/old_members.h"
 #include "cluster/replica/rebuild.h"
+#include "core/monitor/top.h"
 #include "core/storage/salvage.h"
 #include "node/boot_id.h"
 #include "node/restore.h"
@@ -256,6 +257,7 @@ struct replica_options node_replica_options(struct node *node)
         .restored_cluster_id = node->restored_cluster_id,
         .boot_id = boot_id_read(),
         .neighbour_ask = on_neighbour_ask,
+        .key_written = top_write_add,
         .election_timeout_ms = (uint32_t)config->election_timeout,
         .heartbeat_ms = (uint32_t)config->heartbeat,
         .operations_max = (uint32_t)config->operations_max,

@@ -10,6 +10,11 @@ void tiers_reader_observe(struct tiers_reader *reader, tiers_observer *observer,
     reader->observer.random = ~reader->sample;
 }
 
+void tiers_reader_observe_absent(struct tiers_reader *reader, tiers_observer *observer)
+{
+    reader->observer.tell_absent = observer;
+}
+
 bool tiers_reader_observer_draw(struct tiers_reader *reader)
 {
     return reader_observer_draw(reader, TIERS_OBSERVED_SHARE);

@@ -96,7 +96,8 @@ struct tiers_reader {
     unsigned residency_turn;
     enum tiers_tier tier; /* The tier that answered the last read, or refused it with TIERS_BUSY */
     struct {
-        tiers_observer *tell; /* The callback for sampled reads, or NULL */
+        tiers_observer *tell;        /* The callback for sampled reads, or NULL */
+        tiers_observer *tell_absent; /* The same for reads of absent keys */
         void *context;
         uint64_t random;
     } observer;

@@ -1,5 +1,5 @@
-/* Serves GET /tiers/top: lists the most read keys or prefixes, with their reads per second by tier.
- */
+/* Serves GET /tiers/top: lists the keys or prefixes with the most reads, reads of absent keys, and
+ * writes per second. */
 #include "api/ops/top.h"
 
 #include "base/base64.h"
@@ -14,7 +14,7 @@
 
 #define ROWS_MAX 50
 
-/* Whether the caller may see this entry of the list. The read counts of a prefix reveal something
+/* Whether the caller may see this entry of the list. The counts of a prefix reveal something
  * about all its keys, so the caller needs the right `read` on all of them. */
 static bool is_readable(struct loop *loop, const struct caller *caller, const struct top_row *row)
 {
@@ -28,7 +28,7 @@ static bool is_readable(struct loop *loop, const struct caller *caller, const st
     return caller_has(loop, caller, GRANTS_RIGHT_READ, scope);
 }
 
-static json_t *row_json(const struct top_row *row, double seconds)
+static json_t *row_json(enum top_load load, const struct top_row *row, double seconds)
 {
     char base64[BASE64_BYTES(TIERS_LONG_KEY_BYTES_MAX)];
     const bool is_text = utf8_prefix(row->name, row->name_len) == row->name_len;
@@ -39,29 +39,81 @@ static json_t *row_json(const struct top_row *row, double seconds)
     } else {
         name = json_stringn(base64, base64_encode(base64, row->name, row->name_len));
     }
-    return json_pack("{so sf sf sf sf}", is_text ? "key" : "key_base64", name, "reads",
-                     (double)row->reads / seconds, "hot",
-                     (double)row->reads_by_tier[TIERS_TIER_HOT] / seconds, "warm",
-                     (double)row->reads_by_tier[TIERS_TIER_WARM] / seconds, "cold",
-                     (double)row->reads_by_tier[TIERS_TIER_COLD] / seconds);
+    const char *field = is_text ? "key" : "key_base64";
+    const double rate = (double)row->count / seconds;
+    if (load != TOP_READS) {
+        return json_pack("{so sf}", field, name, load == TOP_WRITES ? "writes" : "reads", rate);
+    }
+    return json_pack("{so sf sf sf sf}", field, name, "reads", rate, "hot",
+                     (double)row->count_by_tier[TIERS_TIER_HOT] / seconds, "warm",
+                     (double)row->count_by_tier[TIERS_TIER_WARM] / seconds, "cold",
+                     (double)row->count_by_tier[TIERS_TIER_COLD] / seconds);
 }
 
-static json_t *top_json(struct loop *loop, const struct caller *caller, enum top_by by)
+static void unreadable_drop(const struct report *report, struct top_list *list)
 {
-    struct top_list *list = top_list(by);
+    size_t n = 0;
+
+    for (size_t i = 0; i < list->n; i++) {
+        if (is_readable(report->loop, report->caller, &list->rows[i])) {
+            list->rows[n++] = list->rows[i];
+        }
+    }
+    list->n = n;
+}
+
+/* Divides ROWS_MAX evenly among the depths of the list's rows. Otherwise the subfolders of one busy
+ * folder could crowd out all its neighbours. `places` must be zeros. */
+static void places_divide(const struct top_list *list, size_t places[TOP_DEPTH_MAX + 1])
+{
+    size_t wanted[TOP_DEPTH_MAX + 1] = {0};
+
+    for (size_t i = 0; i < list->n; i++) {
+        wanted[list->rows[i].depth]++;
+    }
+    size_t n_left = list->n < ROWS_MAX ? list->n : ROWS_MAX;
+    for (size_t depth = 0; n_left > 0; depth = (depth + 1) % (TOP_DEPTH_MAX + 1)) {
+        if (places[depth] < wanted[depth]) {
+            places[depth]++;
+            n_left--;
+        }
+    }
+}
+
+/* Returns the rows of one load, and sets *ret_seconds to the time that they cover. Returns NULL if
+ * out of memory. */
+static json_t *rows_json(const struct report *report, enum top_load load, enum top_by by,
+                         double *ret_seconds)
+{
+    struct top_list *list = top_list(load, by);
+    size_t places[TOP_DEPTH_MAX + 1] = {0};
 
     if (list == NULL) {
         return NULL;
     }
-    const double seconds = (double)(clock_now_ms() - list->since_ms + 1) / 1000;
+    *ret_seconds = (double)(clock_now_ms() - list->since_ms + 1) / 1000;
+    unreadable_drop(report, list);
+    places_divide(list, places);
     json_t *rows = json_array();
-    for (size_t i = 0; i < list->n && json_array_size(rows) < ROWS_MAX; i++) {
-        if (is_readable(loop, caller, &list->rows[i])) {
-            json_array_append_new(rows, row_json(&list->rows[i], seconds));
+    for (const struct top_row *row = list->rows; row < list->rows + list->n; row++) {
+        if (places[row->depth] > 0) {
+            places[row->depth]--;
+            json_array_append_new(rows, row_json(load, row, *ret_seconds));
         }
     }
     free(list);
-    return json_pack("{sf so}", "seconds", seconds, "top", rows);
+    return rows;
+}
+
+static json_t *top_json(const struct report *report, enum top_by by)
+{
+    double seconds = 0;
+    json_t *reads = rows_json(report, TOP_READS, by, &seconds);
+    json_t *absent = rows_json(report, TOP_ABSENT_READS, by, &seconds);
+    json_t *writes = rows_json(report, TOP_WRITES, by, &seconds);
+
+    return json_pack("{sf so so so}", "seconds", seconds, "top", reads, "absent", absent, "writes",
+                     writes);
 }
 
 void top_report(struct report *report)
@@ -78,7 +130,6 @@ void top_report(struct report *report)
         report_error(report, 400, "invalid_query", "by must be key or prefix");
         return;
     }
-    report_object(report,
-                  top_json(report->loop, report->caller, by_prefix ? TOP_BY_PREFIX : TOP_BY_KEY),
+    report_object(report, top_json(report, by_prefix ? TOP_BY_PREFIX : TOP_BY_KEY),
                   JSON_COMPACT | JSON_REAL_PRECISION(6));
 }

@@ -1,4 +1,4 @@
-/* GET /tiers/top: the most read keys or prefixes of the last minute, among those that the caller
+/* GET /tiers/top: the busiest keys or prefixes of the last minute, among those that the caller
  * may read. */
 #ifndef TIERKV_API_OPS_TOP_H
 #define TIERKV_API_OPS_TOP_H

@@ -1,4 +1,4 @@
-/* tierkv tiers and tierkv top: where one node keeps its data, and what is read there. */
+/* tierkv tiers: where one node keeps its data, and which tier answers its reads. */
 #include "client/cli/cli.h"
 
 #include "base/number.h"
@@ -72,8 +72,6 @@ static void size_print(const json_t *bytes)
 {
     printf("  %10s", bytes != NULL ? cli_size((uint64_t)json_integer_value(bytes)).text : "-");
 }
-
-/* ---- tierkv tiers ---- */
 
 #define CONTENT_HEADING "TIER        KEYS        SIZE"
 
@@ -260,36 +258,4 @@ int cli_run_tiers(struct cli *cli, char **arguments, int n)
     code = advised_print(cli, page);
     json_decref(page);
     return code;
-}
-
-/* ---- tierkv top ---- */
-
-static void top_print(const json_t *page)
-{
-    const json_t *top = json_object_get(page, "top"), *one;
-    size_t i;
-
-    puts("   READS/S         HOT        WARM        COLD  NAME");
-    json_array_foreach(top, i, one)
-    {
-        struct tierkv_row row;
-        if (row_read(one, &row) == 0) {
-            printf("%10.1f  %10.1f  %10.1f  %10.1f  ", figure(one, "reads"), figure(one, "hot"),
-                   figure(one, "warm"), figure(one, "cold"));
-            cli_print_line(row.key, row.key_len, SIZE_MAX);
-            putchar('\n');
-        }
-        row_close(&row);
-    }
-}
-
-int cli_run_top(struct cli *cli, char **arguments, int n)
-{
-    json_t *page = NULL;
-    const int code =
-        page_ask(cli, strdup(cli->keys ? "/tiers/top?by=key" : "/tiers/top?by=prefix"), &page);
-
-    (void)arguments;
-    (void)n;
-    return page_print(cli, code, page, top_print);
 }

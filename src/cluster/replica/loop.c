@@ -132,8 +132,14 @@ static void key_changed(void *context, const struct tiers_record *record, uint64
 {
     const struct replica *replica = context;
     recent_changes_add(replica->recent, record, is_unordered);
-    if (replica->loop.trace != NULL && !replica->loop.replays) {
+    if (replica->loop.replays) {
+        return;
+    }
+    if (replica->loop.trace != NULL) {
         access_lane_change(replica->loop.trace, record, time_ms);
+    }
+    if (replica->options.key_written != NULL) {
+        replica->options.key_written(tiers_record_key(record), record->key_len);
     }
 }
 

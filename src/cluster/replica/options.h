@@ -79,6 +79,9 @@ struct replica_options {
      * asked. */
     bool (*neighbour_ask)(void *context, const char *http_address,
                           struct replica_neighbour *ret_neighbour);
+    /* Called on the Raft loop for each user key that is put or deleted, except while the log is
+     * replayed at a start. May be NULL. */
+    void (*key_written)(const void *key, size_t key_len);
     uint64_t boot_id; /* Changes when the machine boots; 0: unknown */
     uint32_t election_timeout_ms;
     uint32_t heartbeat_ms;

@@ -1,18 +1,23 @@
-/* Tracks the most read keys and prefixes ("names") in two tables of fixed size.
+/* Tracks the busiest keys and prefixes ("names") in tables of fixed size, two for each kind of load.
  *
  * The tables use the Space-Saving algorithm (Metwally, Agrawal, El Abbadi, ICDT 2005). A new name
  * replaces the lowest-ranked entry and inherits its rank, so rare names evict only each other. The
  * tables are set-associative, so no heap is needed. The reported counts include only a name's own
  * samples, not its inherited rank.
  *
- * All event loops share the tables. The loops see the same keys, so a table for each loop would
- * track fewer names in the same memory. Only sampled reads take the mutex.
+ * A time slice takes all of its first samples, so that a light load is counted closely. It then
+ * takes one in `stride` at random, and weights it by the stride, which grows with the load. So the
+ * work grows only with the logarithm of the load.
+ *
+ * All threads share the tables. The event loops see the same keys, so a table for each loop would
+ * track fewer names in the same memory. Only a sample that is taken locks the mutex.
  */
 #include "core/monitor/top.h"
 
 #include "base/key.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
@@ -22,12 +27,14 @@
 /* Limit for the total size of the names in one table. At the limit, a new name can replace only an
  * entry that frees enough bytes. */
 #define NAMES_BYTES_MAX (192u << 10)
-#define PREFIX_DEPTH    2
+/* The stride grows by one whenever a slice has counted so many more samples. */
+#define STRIDE_SAMPLES 2048
 
 struct entry {
     char *name; /* NULL if the entry is unused */
     uint16_t name_len;
     uint16_t tag; /* Part of the name's hash */
+    uint8_t depth;
     uint32_t rank;
     uint32_t samples[TOP_SLICES][TIERS_TIER_COLD + 1];
 };
@@ -37,14 +44,20 @@ struct table {
     struct entry entries[ENTRIES];
 };
 
+struct load {
+    struct table tables[TOP_TABLES];
+    uint64_t n_samples;       /* Sum of the weights in the current slice */
+    _Atomic uint32_t skipped; /* The stride minus one. Read without the mutex */
+};
+
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-static struct table tables[TOP_TABLES];
+static struct load loads[TOP_LOADS];
 static uint64_t slices_began_ms[TOP_SLICES];
 /* Samples are counted separately for the last TOP_SLICES intervals of time, called slices. This is
  * the index of the current one. */
 static size_t slice;
 
-/* ---- Counting sampled reads ---- */
+/* ---- Counting samples ---- */
 
 static void entry_clear(struct table *table, struct entry *entry)
 {
@@ -85,47 +98,91 @@ static struct entry *entry_of(struct table *table, const char *name, size_t n)
     return lowest;
 }
 
-static void name_count(enum top_by by, const struct tiers_observed *read, size_t name_len)
+/* Counts the sample for the first `name_len` bytes of its key. */
+static void name_count(struct table *table, const struct tiers_observed *sample, size_t name_len,
+                       unsigned depth)
 {
-    struct entry *entry = entry_of(&tables[by], read->key, name_len);
+    struct entry *entry = entry_of(table, sample->key, name_len);
 
     if (entry != NULL) {
-        entry->rank += read->weight;
-        entry->samples[slice][read->tier] += read->weight;
+        entry->depth = (uint8_t)depth;
+        entry->rank += sample->weight;
+        entry->samples[slice][sample->tier] += sample->weight;
     }
 }
 
-void top_add(void *context, const struct tiers_observed *read)
+static void prefixes_count(struct table *table, const struct tiers_observed *sample)
 {
-    const char *key = read->key;
+    const char *key = sample->key, *last = memrchr(key, '/', sample->key_len);
     unsigned depth = 0;
 
-    (void)context;
-    pthread_mutex_lock(&mutex);
-    name_count(TOP_BY_KEY, read, read->key_len);
-    for (size_t i = 1; i < read->key_len && depth < PREFIX_DEPTH; i++) {
-        if (key[i] == '/') {
-            name_count(TOP_BY_PREFIX, read, i + 1);
-            depth++;
+    if (last == NULL || last == key) {
+        name_count(table, sample, sample->key_len, 0);
+        return;
+    }
+    for (const char *at = key + 1; at < last && depth < TOP_DEPTH_MAX - 1; at++) {
+        if (*at == '/') {
+            name_count(table, sample, (size_t)(at + 1 - key), ++depth);
         }
     }
-    if (depth == 0) {
-        name_count(TOP_BY_PREFIX, read, read->key_len);
+    name_count(table, sample, (size_t)(last + 1 - key), depth + 1);
+}
+
+/* Returns true once in `stride` calls, at random. */
+static bool is_drawn(uint32_t stride)
+{
+    static _Thread_local uint64_t random;
+
+    random = random * 6364136223846793005u + 1442695040888963407u;
+    return (random >> 32) * stride >> 32 == 0;
+}
+
+static void sample_offer(struct load *load, struct tiers_observed sample)
+{
+    const uint32_t stride = 1 + atomic_load_explicit(&load->skipped, memory_order_relaxed);
+
+    if (!is_drawn(stride)) {
+        return;
     }
+    sample.weight *= stride;
+    pthread_mutex_lock(&mutex);
+    name_count(&load->tables[TOP_BY_KEY], &sample, sample.key_len, 0);
+    prefixes_count(&load->tables[TOP_BY_PREFIX], &sample);
+    load->n_samples += sample.weight;
+    load->skipped = (uint32_t)(load->n_samples / STRIDE_SAMPLES);
     pthread_mutex_unlock(&mutex);
+}
+
+void top_read_add(void *context, const struct tiers_observed *read)
+{
+    (void)context;
+    sample_offer(&loads[TOP_READS], *read);
+}
+
+void top_absent_read_add(void *context, const struct tiers_observed *read)
+{
+    (void)context;
+    sample_offer(&loads[TOP_ABSENT_READS], *read);
+}
+
+void top_write_add(const void *key, size_t key_len)
+{
+    sample_offer(&loads[TOP_WRITES],
+                 (struct tiers_observed){.key = key, .key_len = key_len, .weight = 1});
 }
 
 /* ---- Expiring old samples ---- */
 
-static struct top_row row_of(const struct entry *entry)
+/* Each of the entry's samples counts as `share` reads or writes. */
+static struct top_row row_of(const struct entry *entry, uint64_t share)
 {
-    struct top_row row = {.name_len = entry->name_len};
+    struct top_row row = {.name_len = entry->name_len, .depth = entry->depth};
 
     for (size_t tier = 0; tier <= TIERS_TIER_COLD; tier++) {
         for (size_t i = 0; i < TOP_SLICES; i++) {
-            row.reads_by_tier[tier] += (uint64_t)entry->samples[i][tier] * TIERS_OBSERVED_SHARE;
+            row.count_by_tier[tier] += entry->samples[i][tier] * share;
         }
-        row.reads += row.reads_by_tier[tier];
+        row.count += row.count_by_tier[tier];
     }
     return row;
 }
@@ -139,7 +196,7 @@ static void slice_forget(struct table *table)
             continue;
         }
         memset(entry->samples[slice], 0, sizeof(entry->samples[slice]));
-        entry->rank = (uint32_t)(row_of(entry).reads / TIERS_OBSERVED_SHARE);
+        entry->rank = (uint32_t)row_of(entry, 1).count;
         if (entry->rank == 0) {
             entry_clear(table, entry);
         }
@@ -151,8 +208,12 @@ void top_advance(uint64_t now_ms)
     pthread_mutex_lock(&mutex);
     slice = (slice + 1) % TOP_SLICES;
     slices_began_ms[slice] = now_ms;
-    slice_forget(&tables[TOP_BY_KEY]);
-    slice_forget(&tables[TOP_BY_PREFIX]);
+    for (struct load *load = loads; load < loads + TOP_LOADS; load++) {
+        slice_forget(&load->tables[TOP_BY_KEY]);
+        slice_forget(&load->tables[TOP_BY_PREFIX]);
+        load->n_samples = 0;
+        load->skipped = 0;
+    }
     pthread_mutex_unlock(&mutex);
 }
 
@@ -163,11 +224,11 @@ void top_reset(uint64_t now_ms)
     }
 }
 
-/* ---- Building the sorted list of the most read names ---- */
+/* ---- Building the sorted list of the busiest names ---- */
 
-static struct top_list *list_copy(enum top_by by)
+static struct top_list *list_copy(enum top_load load, enum top_by by)
 {
-    const struct table *table = &tables[by];
+    const struct table *table = &loads[load].tables[by];
     struct top_list *list =
         malloc(sizeof(*list) + ENTRIES * sizeof(struct top_row) + table->names_bytes);
 
@@ -178,7 +239,7 @@ static struct top_list *list_copy(enum top_by by)
     char *names = (char *)&list->rows[ENTRIES];
     for (const struct entry *entry = table->entries; entry < table->entries + ENTRIES; entry++) {
         if (entry->name != NULL) {
-            struct top_row row = row_of(entry);
+            struct top_row row = row_of(entry, load == TOP_WRITES ? 1 : TIERS_OBSERVED_SHARE);
             row.name = memcpy(names, entry->name, row.name_len);
             row.is_prefix = by == TOP_BY_PREFIX && row.name[row.name_len - 1] == '/';
             names += row.name_len;
@@ -192,22 +253,22 @@ static int rows_compare(const void *left, const void *right)
 {
     const struct top_row *a = left, *b = right;
 
-    if (a->reads != b->reads) {
-        return a->reads > b->reads ? -1 : 1;
+    if (a->count != b->count) {
+        return a->count > b->count ? -1 : 1;
     }
     return key_compare(a->name, a->name_len, b->name, b->name_len);
 }
 
 static bool is_repeated_by(const struct top_row *row, const struct top_row *next)
 {
-    return row->is_prefix && row->reads == next->reads && row->name_len < next->name_len &&
+    return row->is_prefix && row->count == next->count && row->name_len < next->name_len &&
            memcmp(row->name, next->name, row->name_len) == 0;
 }
 
-struct top_list *top_list(enum top_by by)
+struct top_list *top_list(enum top_load load, enum top_by by)
 {
     pthread_mutex_lock(&mutex);
-    struct top_list *list = list_copy(by);
+    struct top_list *list = list_copy(load, by);
     pthread_mutex_unlock(&mutex);
     if (list == NULL) {
         return NULL;

@@ -585,7 +585,8 @@ int server_loop_open(struct loop *loop, struct front_server *server,
         snprintf(error_text, error_text_size, "reader of the tiers: %s", tiers_strerror(rv));
         goto fail;
     }
-    tiers_reader_observe(loop->reader, top_add, NULL);
+    tiers_reader_observe(loop->reader, top_read_add, NULL);
+    tiers_reader_observe_absent(loop->reader, top_absent_read_add);
     tiers_reader_await_repairs(loop->reader);
     if (server->options.trace != NULL &&
         (loop->trace = access_lane_open(server->options.trace)) == NULL) {
