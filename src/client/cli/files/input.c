@@ -19,6 +19,7 @@
 #include "client/cli/options.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/row.h"
+#include "state/backup/format.h"
 
 #include <malloc.h>
 #include <stdlib.h>
@@ -276,6 +277,23 @@ static int settings_read(const char *path, const struct format *format, struct s
     return code;
 }
 
+/* Fails if input->file is a backup, which may be too large to read into memory. */
+static int backup_refuse(const char *path, struct input *input)
+{
+    unsigned char head[BACKUP_HEAD_BYTES];
+    if (input->file.n < sizeof(head)) {
+        return CLI_OK;
+    }
+    const int code = spool_read(&input->file, 0, head, sizeof(head));
+    if (code != CLI_OK || backup_head_decode(head, &(struct backup_head){0}) != NULL) {
+        return code;
+    }
+    return cli_file_fail(path,
+                         "is a backup. Start a spare node with tierkvd --restore FILE, export "
+                         "the prefix there, and import that: see \"Restore one prefix\" in "
+                         "docs/operating/backup.md");
+}
+
 static int path_read(const struct cli *cli, const char *path, struct settings *settings,
                      struct input *input)
 {
@@ -291,6 +309,10 @@ static int path_read(const struct cli *cli, const char *path, struct settings *s
         return tree_read(path, choice, settings, &input->skipped);
     }
     int code = spool_open(&input->file, path);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = backup_refuse(path, input);
     if (code != CLI_OK) {
         return code;
     }

@@ -1,0 +1,128 @@
+"""Operates three nodes with many tenants: finds the load, notices backups, and follows the manual's steps for
+restoring one prefix and for coming from Redis. The last test needs redis-server and Python's package redis."""
+import base64
+import http.client
+import importlib.util
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import unittest
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+from harness import PATIENT, ROOT, WAIT_S_MAX, Cluster, Node, Stage, send
+
+TIERKVD = Path(sys.argv.pop(1)).resolve()
+N_READS = 1500  # A sample of one in 64 misses them all once in 10^10 runs
+
+
+def blocks(page: str, heading: str) -> list[str]:
+    section = (ROOT / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return re.findall(r"(?ms)^```\w+\n(.*?)^```$", section)
+
+
+def read_often(node: Node, path: str, body: Any = None) -> None:
+    with closing(http.client.HTTPConnection(node.address, timeout=WAIT_S_MAX)) as connection:
+        for _ in range(N_READS):
+            assert send(connection, "POST" if body else "GET", path, body, {})[0] in (200, 404)
+
+
+class Tenants(unittest.TestCase):
+    stage: Stage
+    cluster: Cluster
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.stage = cls.enterClassContext(Stage("tenants", TIERKVD.parent))
+        cls.cluster = Cluster(cls.stage, str(TIERKVD), *PATIENT)
+        cls.stage.environment["TIERKV_ENDPOINTS"] = ",".join(node.address for node in cls.cluster.nodes)
+
+    def setUp(self) -> None:
+        self.cluster.heal()
+        self.leader = self.cluster.leader()
+
+    def tierkv(self, *arguments: str) -> str:
+        return self.stage.run("tierkv", "-t", "1m", *arguments)
+
+    def refusal(self, *arguments: str) -> str:
+        result = subprocess.run(["tierkv", *arguments], cwd=self.stage.folder, env=self.stage.environment,
+                                capture_output=True, text=True, timeout=WAIT_S_MAX)
+        self.assertNotEqual(result.returncode, 0)
+        return result.stderr
+
+    def test_top_names_six_busy_tenants_among_40000(self) -> None:
+        for first in range(0, 40000, 4000):
+            self.leader.api("POST", "/key", {f"app/eu/{i:05}/k": "v" for i in range(first, first + 4000)})
+        one, two, three = self.cluster.nodes
+        self.stage.wait("all nodes have the keys", lambda: all(
+            node.request("GET", "/key/app/eu/39999/k?level=stale")[0] == 200 for node in self.cluster.nodes))
+        for node in self.cluster.nodes:
+            read_often(node, "/key/app/eu/00001/k?level=stale")
+        read_often(two, "/v1/kv/app/eu/00002/k?stale")
+        read_often(one, "/key/app/eu/00003/absent?level=stale")
+        read_often(two, "/v1/kv/app/eu/00004/absent?stale")
+        read_often(three, "/v3/kv/range",
+                   {"key": base64.b64encode(b"app/eu/00005/absent").decode(), "serializable": True})
+        self.leader.api("POST", "/key", {f"app/eu/00006/{i % 100}/{i}": "v" for i in range(2000)})
+
+        page = json.loads(self.tierkv("top", "--json"))
+        tenants = {load: [row["key"][7:12] for row in page[load] if row["key"].count("/") == 3]
+                   for load in ("top", "absent", "writes")}
+        self.assertEqual(set(tenants["top"][:2]), {"00001", "00002"})
+        self.assertEqual(set(tenants["absent"]), {"00003", "00004", "00005"})
+        self.assertEqual(tenants["writes"][0], "00006")
+        self.assertRegex(self.tierkv("top"), r"(?s)READS/S.*00002/.*ABSENT/S.*00005/.*WRITES/S.*00006/\n")
+
+        alone = json.loads(self.tierkv("top", "--json", "--node", one.name))
+        self.assertEqual([row["key"] for row in alone["absent"]], ["app/eu/00003/"])
+        self.assertLess(page["writes"][0]["writes"], 2.9 * max(
+            node.api("GET", "/tiers/top?by=prefix")["writes"][0]["writes"] for node in self.cluster.nodes))
+        gone = self.cluster.followers()[0]
+        gone.kill()
+        self.assertRegex(self.tierkv("top"), rf"(?s)the reads of {gone.name} are missing.*00006/\n")
+
+    def test_one_prefix_is_restored(self) -> None:
+        self.leader.api("POST", "/key", {"tenants/4711/a": "good", "tenants/4711/b": "good", "tenants/4712/a": "old"})
+        self.tierkv("backup", "today.tierkv")
+        self.leader.api("POST", "/key", {"tenants/4711/a": "bad", "tenants/4711/c": "bad", "tenants/4712/a": "new"})
+        self.leader.api("DELETE", "/key/tenants/4711/b")
+        self.assertIn("Restore one prefix", self.refusal("import", "today.tierkv"))
+        steps = "".join(blocks("docs/operating/backup.md", "Restore one prefix"))
+        for address in set(re.findall(r"127\.0\.0\.1:\d+", steps)):
+            steps = steps.replace(address, self.stage.free_address())
+        self.stage.run("bash", "-ec", f"trap 'jobs -p | xargs -r kill' EXIT\n{steps}")
+        self.assertEqual(json.loads(self.tierkv("export", "tenants/", "--format", "json")),
+                         {"4711": {"a": "good", "b": "good"}, "4712": {"a": "new"}})
+
+    def test_a_rule_that_matches_no_ordinary_key_is_refused(self) -> None:
+        self.assertIn("only folder markers", self.refusal("rule", "set", "tenants/*/", "--keys", "100"))
+        for rule, status in (({"prefix": "t/*/"}, 400), ({"prefix": "*"}, 400), ({"prefix": "", "suffix": "*.a"}, 400),
+                             ({"prefix": "dns/*.example/"}, 200), ({"prefix": "t/", "suffix": "/plan"}, 200)):
+            self.assertEqual(self.leader.request("PUT", "/rules/r", {**rule, "keys": 1})[0], status, rule)
+
+    @unittest.skipUnless(shutil.which("redis-server") and importlib.util.find_spec("redis"), "needs Redis")
+    def test_keys_come_from_redis(self) -> None:
+        address = self.stage.free_address()
+        host, port = address.split(":")
+        self.stage.environment |= {name: os.environ[name] for name in ("LD_LIBRARY_PATH", "PYTHONPATH")
+                                   if name in os.environ}
+        self.stage.start("redis", str(shutil.which("redis-server")), "--bind", host, "--port", port)
+        self.stage.wait("Redis listens", lambda: "Ready to accept" in self.stage.tail("redis"))
+        source = importlib.import_module("redis").Redis(host, int(port))
+        source.mset({"r:plan": b"\xff\0", **{f"many:{i}": i for i in range(5000)}})
+        source.hset("r:flags", mapping={"beta": "on"})
+        source.set("r:session", "x", ex=1000)
+        source.rpush("r:queue", "x")
+        script, steps = blocks("docs/guides/key-layout.md", "Come from Redis")
+        self.stage.write("from_redis.py", script)
+        said = self.stage.run("bash", "-ec", steps.replace("127.0.0.1:6379", address))
+        self.assertEqual(sorted(re.findall("left out: (.*)", said)), ["r:queue", "r:session"])
+        for key, value in ("r/plan", b"\xff\0"), ("r/flags/beta", b"on"), ("many/4999", b"4999"):
+            self.assertEqual(self.leader.request("GET", f"/key/{key}?raw"), (200, value))
+
+
+unittest.main()
