@@ -91,6 +91,7 @@ TEST_WITH(a_check_must_open_the_candidate, set_up, tear_down)
         "grep good a.yaml; grep good tree/sub/a");
     run("", "t render web --to a.yaml --check 'grep new $TIERKV_CANDIDATE' --candidate-beside\n"
             "t sync web tree --check 'grep new $TIERKV_CANDIDATE/sub/a'");
+    run("", "t put web/sub/b more; t sync web tree --check 'test -s $TIERKV_CANDIDATE/sub/b'");
 }
 
 TEST_WITH(a_failed_reload_puts_back_the_files_and_the_cache, set_up, tear_down)

@@ -30,7 +30,8 @@ struct sync {
     char trees[PATH_MAX];
     char previous[PATH_MAX]; /* Name of the tree before the last switch; empty if unknown */
     char kept[PATH_MAX];     /* Name of the tree that sync_put_back() returns to; may be empty */
-    int observer;            /* Tells whether --check opens something in the candidate; or -1 */
+    /* Tell whether --check opens something in the candidate, and in the present tree; or -1. */
+    int candidate_observer, present_observer;
     /* A struct stat for each path in the last tree, so that a file that someone has deleted is
      * restored with its owner and mode. */
     struct settings seen;
@@ -253,29 +254,38 @@ static bool folder_observe(const FTSENT *entry, const void *context)
     return entry->fts_info != FTS_DP || inotify_add_watch(*observer, entry->fts_path, IN_OPEN) >= 0;
 }
 
-static void observer_close(struct sync *sync)
+static void observer_close(int *observer)
 {
-    if (sync->observer >= 0) {
-        close(sync->observer);
+    if (*observer >= 0) {
+        close(*observer);
     }
-    sync->observer = -1;
+    *observer = -1;
 }
 
-/* Begins to observe the candidate, if the system has inotify watches to spare. The walk visits a
- * folder after it has opened it, and after its subfolders, so it causes no event itself. */
-static void candidate_observe(struct sync *sync)
+/* Returns an observer of the tree, or -1 if the system has no inotify watches to spare. The walk
+ * visits a folder after it has opened it, and after its subfolders, so it causes no event itself. */
+static int observer_open(char *tree)
 {
-    sync->observer = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-    if (walk(sync->output.candidate, folder_observe, &sync->observer) < 0) {
-        observer_close(sync);
+    int observer = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+    if (walk(tree, folder_observe, &observer) < 0) {
+        observer_close(&observer);
     }
+    return observer;
 }
 
+static bool observer_has_seen(int observer)
+{
+    char event[sizeof(struct inotify_event) + NAME_MAX + 1];
+    return observer >= 0 && read(observer, event, sizeof(event)) > 0;
+}
+
+/* A check of a folder need not open anything: it may only test that files exist. But one that has
+ * read the present tree instead of the candidate has judged the wrong state. */
 static enum delivery_review sync_review_check(struct delivery_output *output, bool has_passed)
 {
     const struct sync *sync = (struct sync *)output;
-    char event[sizeof(struct inotify_event) + NAME_MAX + 1];
-    if (has_passed && sync->observer >= 0 && read(sync->observer, event, sizeof(event)) <= 0) {
+    if (has_passed && sync->candidate_observer >= 0 &&
+        !observer_has_seen(sync->candidate_observer) && observer_has_seen(sync->present_observer)) {
         return DELIVERY_REVIEW_BLIND;
     }
     return DELIVERY_REVIEW_STANDS;
@@ -337,7 +347,10 @@ static int sync_prepare(struct delivery_output *output, const struct snapshot *s
         settings_sort(&sync->seen);
     }
     if (*ret_differs && cli_delivery_options.check_command != NULL) {
-        candidate_observe(sync);
+        sync->candidate_observer = observer_open(output->candidate);
+        if (present >= 0) {
+            sync->present_observer = observer_open(path);
+        }
     }
 done:
     if (present >= 0) {
@@ -399,7 +412,8 @@ static bool sync_put_back(struct delivery_output *output)
 static void sync_clean(struct delivery_output *output)
 {
     struct sync *sync = (struct sync *)output;
-    observer_close(sync);
+    observer_close(&sync->candidate_observer);
+    observer_close(&sync->present_observer);
     DIR *trees = trees_open(sync);
     if (trees == NULL) {
         return;
@@ -442,7 +456,8 @@ int cli_run_sync(struct cli *cli, char **arguments, int n)
                                    .path = path,
                                    .has_state = exists && S_ISLNK(status.st_mode)},
                         .prefix = arguments[0],
-                        .observer = -1};
+                        .candidate_observer = -1,
+                        .present_observer = -1};
     if (!disk_name_alike(path, "trees", sync.trees)) {
         return cli_report_errno(path);
     }
