@@ -103,18 +103,32 @@ static bool key_passes(const struct kv_compare *compare, const struct kv_row *kv
     case KV_COMPARE_LEASE:
         number = (int64_t)kv->claims.lease;
         break;
+    case KV_COMPARE_PREFIX:
     case KV_COMPARE_TOKEN:
     case KV_COMPARE_HOLDER:
     case KV_COMPARE_IS_DATA:
-        assert(!"only the state machine knows it");
+        assert(!"the row of a key does not tell it");
     }
     return result_holds(compare->result, (number > compare->number) - (number < compare->number));
 }
 
-static bool compare_holds(const struct kv_compare *compare, const struct kv_read *read)
+/* If no key was written since the named revision, each key existed then. So a key was deleted if
+ * and only if there were more keys. */
+static bool prefix_is_unchanged(const struct branch_compare *compare)
+{
+    return compare->read->rows.n == 0 &&
+           (compare->past == NULL || compare->past->count == compare->read->count);
+}
+
+static bool compare_holds(const struct branch_compare *evaluated)
 {
     static const struct kv_row absent;
+    const struct kv_compare *compare = evaluated->request;
+    const struct kv_read *read = evaluated->read;
 
+    if (compare->target == KV_COMPARE_PREFIX) {
+        return result_holds(compare->result, !prefix_is_unchanged(evaluated));
+    }
     if (read->rows.n == 0) {
         return compare->target == KV_COMPARE_VALUE ? compare->holds_if_absent
                                                    : key_passes(compare, &absent);
@@ -130,7 +144,7 @@ static bool compare_holds(const struct kv_compare *compare, const struct kv_read
 static const struct branch_compare *first_failed(const struct branch_op *op)
 {
     for (size_t i = 0; i < op->request->txn.n_compares; i++) {
-        if (!compare_holds(op->compares[i].request, op->compares[i].read)) {
+        if (!compare_holds(&op->compares[i])) {
             return &op->compares[i];
         }
     }
@@ -138,6 +152,26 @@ static const struct branch_compare *first_failed(const struct branch_op *op)
 }
 
 /* ---- Choosing the operations that run ---- */
+
+/* Requests the number of keys that a compared prefix had at the named revision, if the outcome
+ * depends on it. Returns false if out of memory. */
+static bool request_past_count(struct kv_call *call, struct branch_compare *compare)
+{
+    const struct kv_compare *request = compare->request;
+
+    compare->past = NULL;
+    if (request->target != KV_COMPARE_PREFIX || request->number == 0 || !compare->read->is_known ||
+        compare->read->rows.n > 0) {
+        return true;
+    }
+    compare->past = kv_txn_read(
+        call, &(struct kv_read){.span = compare->span, .at = (uint64_t)request->number});
+    if (compare->past == NULL) {
+        return false;
+    }
+    call->txn.is_undecided |= !compare->past->is_known;
+    return true;
+}
 
 /* Requests the reads for all comparisons, and sets txn.is_undecided if any of them is still
  * pending. Returns false if out of memory. */
@@ -150,8 +184,9 @@ static bool request_compare_reads(struct kv_call *call)
         compare->read = kv_txn_read(
             call, &(struct kv_read){.span = compare->span,
                                     .keep = SIZE_MAX,
+                                    .search = compare->newer,
                                     .values = compare->request->target == KV_COMPARE_VALUE});
-        if (compare->read == NULL) {
+        if (compare->read == NULL || !request_past_count(call, compare)) {
             return false;
         }
         call->txn.is_undecided |= !compare->read->is_known;
@@ -295,9 +330,9 @@ static bool options_complete(struct kv_call *call)
         options->uses[options->n_uses++] =
             (struct kv_lease_use){.lease = (uint64_t)request->put.lease, .key = request->put.key};
     }
-    options->reads_max = branching->n_compares + n_ops;
+    options->reads_max = 2 * branching->n_compares + n_ops;
     options->ops_max = branching->n_compares + 3 * n_ops;
-    options->is_read_only = is_serializable;
+    options->is_read_only |= is_serializable;
     if (is_serializable) {
         call->freshness = (struct kv_freshness){.level = KV_STALE};
     }

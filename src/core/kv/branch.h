@@ -9,6 +9,10 @@ struct branch_compare {
     const struct kv_compare *request;
     struct kv_span span;
     struct kv_read *read;
+    /* For KV_COMPARE_PREFIX, `read` counts the keys, and uses `newer` to find one that was written
+     * after the named revision. If there is none, `past` counts the keys at that revision. */
+    struct kv_range *newer;
+    struct kv_read *past;
 };
 
 /* One operation of the transaction. All operations of a request are in one array. Each KV_BRANCH is

@@ -46,6 +46,27 @@ static enum kv_error span_check(struct kv_call *call, struct kv_bytes key,
     return span_make(&call->arena, key, range_end, ret_span) ? KV_OK : KV_NO_ROOM;
 }
 
+static enum kv_error prefix_check(struct kv_call *call, struct kv_bytes prefix,
+                                  struct kv_span *ret_span)
+{
+    return span_of_prefix(&call->arena, prefix, ret_span) ? KV_OK : KV_NO_ROOM;
+}
+
+static enum kv_error compare_add(struct kv_call *call, const struct kv_compare *request,
+                                 struct branch_compare *compare)
+{
+    *compare = (struct branch_compare){.request = request};
+    if (request->target != KV_COMPARE_PREFIX) {
+        return span_check(call, request->key, request->range_end, &compare->span);
+    }
+    const struct kv_range newer = {.limit = 1, .min_mod_revision = request->number + 1};
+    compare->newer = arena_copy(&call->arena, &newer, sizeof(newer));
+    if (compare->newer == NULL) {
+        return KV_NO_ROOM;
+    }
+    return prefix_check(call, request->key, &compare->span);
+}
+
 static enum kv_error op_add(struct kv_call *call, const struct kv_op *request,
                             struct branch_op *parent);
 
@@ -57,10 +78,7 @@ static enum kv_error branch_add(struct kv_call *call, struct branch_op *op)
     op->compares = &branching->compares[branching->n_compares];
     branching->n_compares += request->n_compares;
     for (size_t i = 0; i < request->n_compares; i++) {
-        const struct kv_compare *compare = &request->compares[i];
-        op->compares[i] = (struct branch_compare){.request = compare};
-        const enum kv_error error =
-            span_check(call, compare->key, compare->range_end, &op->compares[i].span);
+        const enum kv_error error = compare_add(call, &request->compares[i], &op->compares[i]);
         if (error != KV_OK) {
             return error;
         }
@@ -97,11 +115,13 @@ static enum kv_error op_add(struct kv_call *call, const struct kv_op *request,
         }
         return put_check(call, &request->put);
     case KV_RANGE:
+        if (request->range.is_prefix) {
+            return prefix_check(call, request->range.key, &op->span);
+        }
         return span_check(call, request->range.key, request->range.range_end, &op->span);
     case KV_DELETE:
         if (request->delete_range.is_prefix) {
-            return span_of_prefix(&call->arena, request->delete_range.key, &op->span) ? KV_OK
-                                                                                      : KV_NO_ROOM;
+            return prefix_check(call, request->delete_range.key, &op->span);
         }
         return span_check(call, request->delete_range.key, request->delete_range.range_end,
                           &op->span);

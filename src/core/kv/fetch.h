@@ -53,6 +53,7 @@ struct fetch {
     /* Output. */
     bool is_lost; /* There is no result, because the history lacks the needed changes */
     bool is_unreadable;
+    bool is_cached;      /* See cached_rows.h */
     bool is_inexact;     /* The rows or the count may not match `revision` */
     bool is_cut;         /* More rows were counted or matched than `rows` holds */
     struct kv_rows rows; /* Sorted by key */
@@ -62,6 +63,8 @@ struct fetch {
     struct kv_bytes next; /* The key at which to continue the list; empty at its end */
     uint64_t revision;    /* The rows are as of this revision */
     uint64_t present;     /* The store's current revision */
+
+    kv_resume *then_cached; /* Private to cached_rows.c, which saves `then` here */
 
     /* Private to fetch.c and fetch_key.c. */
     kv_resume *found;

@@ -86,7 +86,7 @@ struct kv_branch_options {
     /* Reject a request that could put a key twice, or both put and delete it. */
     bool refuses_duplicates;
     /* Read nothing, and let the state machine evaluate the comparisons. The transaction must have
-     * no `failure` operations, no range, and no comparison of a value. Only such a transaction may
+     * no `failure` operations, no range, and no comparison of a value or a prefix. Only such a transaction may
      * compare a fencing token. */
     bool is_direct;
     /* Dry run: check only the rights and the outermost comparisons, and run no operation. If

@@ -121,6 +121,9 @@ enum kv_compare_target {
     KV_COMPARE_MOD,
     KV_COMPARE_VALUE,
     KV_COMPARE_LEASE,
+    /* Compares the prefix `key` with its state at the revision `number`. The two are equal if they
+     * have the same versions of the same keys. At revision 0 there are no keys. */
+    KV_COMPARE_PREFIX,
     /* Only the state machine can evaluate the following targets, because they depend on whether a
      * lease is still alive. */
     KV_COMPARE_TOKEN,

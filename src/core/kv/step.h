@@ -27,7 +27,7 @@ enum kv_step {
     /* Wait for the change that call->watch describes. Set watch.end and watch.after. */
     KV_STEP_WATCH,
     /* Look for another call's response with the cache key call->question that is at least as new as
-     * page.present. Wait if such a response is being read. Store it in `page`, or set `error` if it
+     * page.present. Wait if such a response is being read, unless call->work is in use. Store it in `page`, or set `error` if it
      * is too large. If page.blob stays NULL, the call reads the list itself. */
     KV_STEP_SHARE,
     KV_STEP_PUBLISH, /* Offer call->page to other calls, under the cache key call->question */

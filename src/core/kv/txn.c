@@ -30,6 +30,7 @@
  */
 #include "core/kv/txn.h"
 
+#include "core/kv/cached_rows.h"
 #include "core/kv/kv.h"
 #include "core/kv/lease.h"
 #include "core/kv/list_accesses.h"
@@ -236,6 +237,9 @@ static enum kv_step read_fetch(struct kv_call *call, uint64_t at, kv_resume *the
                                  .tolerates_damage = read->tolerates_damage,
                                  .ignores_changes = at == 0 && call->losses > 1,
                                  .then = then};
+    if (txn->options.is_read_only && read->may_be_folder) {
+        return cached_rows_fetch(call);
+    }
     return fetch_begin(call);
 }
 
@@ -250,6 +254,7 @@ static void read_take(struct kv_txn *txn, const struct fetch *fetch)
         fetch->wants_absence || fetch->avoids_value || fetch->count > 0 || !read->span.single;
     read->is_inexact = fetch->is_inexact && fetch->ignores_changes;
     read->is_cut = fetch->is_cut;
+    read->is_counted = fetch->is_cached;
     read->is_unreadable = fetch->is_unreadable;
     read->is_known = true;
     txn->shown_bytes += read->is_shown ? fetch->bytes : 0;
@@ -322,7 +327,7 @@ static enum kv_step answer_end(struct kv_call *call, enum kv_error error)
     }
     for (size_t i = 0; i < call->txn.n_reads; i++) {
         const struct kv_read *read = call->txn.reads[i];
-        if (read->may_be_folder && read->is_shown && read->values) {
+        if (read->may_be_folder && read->is_shown && read->values && !read->is_counted) {
             const struct list_accesses_answer answer = {.span = &read->span,
                                                         .rows = &read->rows,
                                                         .count = read->count,
@@ -642,9 +647,8 @@ static enum kv_step reads_answer(struct kv_call *call)
         return stale_continue(call);
     }
     /* The history lacks the changes for a rebase, so verify the reads with a command that has only
-     * guards. A request with the read level KV_STALE skips this, because it must work without a
-     * leader. */
-    if (stale_find(txn) && call->stale.index == 0) {
+     * guards. A stale read skips this unless it needs a snapshot, and so works without a leader. */
+    if (stale_find(txn) && (call->stale.index == 0 || txn->options.needs_snapshot)) {
         return command_send(call);
     }
     return answer_end(call, answer_note(call));
@@ -656,7 +660,7 @@ static enum kv_step reads_answer(struct kv_call *call)
 static enum kv_step decide(struct kv_call *call)
 {
     struct kv_txn *txn = &call->txn;
-    bool reads_past = false;
+    uint64_t past = 0; /* The highest revision that the client has named */
 
     if (kv_grants_changed(call)) {
         /* Start again, because the rows read so far may be newer than the change of rights. */
@@ -672,12 +676,16 @@ static enum kv_step decide(struct kv_call *call)
         return plan_failed(call, error);
     }
     for (size_t i = 0; i < txn->n_reads; i++) {
-        reads_past = reads_past || txn->reads[i]->at != 0;
+        past = txn->reads[i]->at > past ? txn->reads[i]->at : past;
     }
     /* Wait for a read index if no write will verify the reads, or if the client has named a
      * revision. Afterwards this node has every revision that the client can know. */
-    if (!txn->is_fresh && !txn->is_undecided && (!txn->writes || reads_past)) {
+    if (!txn->is_fresh && (past != 0 || (!txn->is_undecided && !txn->writes))) {
         return kv_confirm(call, attempt_fresh);
+    }
+    if (call->freshness.confirms_future && past > kv_applied(call) && call->stale.index != 0) {
+        call->freshness.level = KV_CONFIRMED;
+        return kv_fresh(call, attempt_fresh);
     }
     txn->next = 0;
     if (read_find(txn)) {

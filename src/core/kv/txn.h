@@ -42,6 +42,8 @@ struct kv_txn_options {
     /* The plan never writes, and reads at the level in call->freshness. Other transactions are
      * always linearizable. */
     bool is_read_only;
+    /* Even a stale read shows one revision, though it may then need the leader. */
+    bool needs_snapshot;
 };
 
 /* One read of a transaction: the key range that the plan asks for, and the result. */
@@ -75,6 +77,7 @@ struct kv_read {
     struct kv_view view;
     bool has_moment; /* `revision` is exact, even for an absent key */
     bool is_inexact;
+    bool is_counted; /* The rows were reported to the tiers when they came from the cache */
 };
 
 struct kv_txn {

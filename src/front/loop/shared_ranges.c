@@ -155,6 +155,10 @@ bool runner_shared_range_ask(struct runner *runner)
     if (is_given) {
         return true;
     }
+    if (range != NULL && call->work.bytes > 0) {
+        /* A transaction reads by itself. If it waited, it could hold memory that the reader needs. */
+        return true;
+    }
     if (range != NULL) {
         runner_queue(runner, &range->waiting);
         return false;

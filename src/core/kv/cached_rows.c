@@ -1,0 +1,152 @@
+/* Keeps the rows of a range in the cache of lists, unencoded. See cached_rows.h.
+ *
+ * The cache holds them as a page whose blob has one part: the array of struct kv_row, and then the
+ * key and the value of each row. The pointers in that array are meaningless. A reader copies the
+ * part, because a transaction may change its rows.
+ */
+#include "core/kv/cached_rows.h"
+
+#include "core/kv/call.h"
+#include "core/kv/list_accesses.h"
+
+#include <string.h>
+
+static enum kv_step page_drop(struct kv_call *call)
+{
+    blob_release(call->page.blob);
+    blob_release(call->page.keys);
+    call->page = (struct kv_page){0};
+    return kv_go(call, call->fetch.then, KV_STEP_AGAIN);
+}
+
+/* Sets the output of call->fetch from call->page. Returns false if out of memory. */
+static bool rows_unpack(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+    const struct kv_page *page = &call->page;
+    const size_t rows_bytes = page->n * sizeof(struct kv_row);
+
+    fetch->is_cached = true;
+    fetch->count = page->n;
+    fetch->bytes = page->blob->bytes - rows_bytes;
+    call->revision = fetch->revision = fetch->present = page->revision;
+    if (page->n == 0) {
+        return true;
+    }
+    const char *part = page->blob->parts->bytes;
+    struct kv_row *rows = arena_copy(&call->work, part, rows_bytes);
+    const char *at = arena_copy(&call->read, part + rows_bytes, fetch->bytes);
+    if (rows == NULL || at == NULL) {
+        return false;
+    }
+    for (struct kv_row *row = rows; row < rows + page->n; row++) {
+        row->key.at = at;
+        row->value.at = at + row->key.n;
+        at += row->key.n + row->value.n;
+    }
+    fetch->rows = (struct kv_rows){rows, page->n, page->n};
+    return true;
+}
+
+/* Builds call->page from the output of call->fetch. Returns false if out of memory. */
+static bool rows_pack(struct kv_call *call)
+{
+    const struct fetch *fetch = &call->fetch;
+    const struct kv_rows *rows = &fetch->rows;
+    const struct list_accesses_answer answer = {
+        .span = &fetch->span, .rows = rows, .count = fetch->count};
+    struct text text = {0};
+
+    call->page = (struct kv_page){.blob = blob_new(&call->account),
+                                  .n = rows->n,
+                                  .next.at = "",
+                                  .revision = fetch->revision,
+                                  .is_exact = true};
+    if (call->page.blob == NULL) {
+        return false;
+    }
+    if (rows->n > 0) {
+        (void)text_room(&text, rows->n * sizeof(*rows->rows) + fetch->bytes);
+        text_add(&text, (const char *)rows->rows, rows->n * sizeof(*rows->rows));
+    }
+    for (size_t i = 0; i < rows->n; i++) {
+        text_add(&text, rows->rows[i].key.at, rows->rows[i].key.n);
+        text_add(&text, rows->rows[i].value.at, rows->rows[i].value.n);
+    }
+    if (!blob_add(call->page.blob, &text)) {
+        return false;
+    }
+    blob_complete(call->page.blob);
+    return list_accesses_keys_note(call, &answer);
+}
+
+/* Offers the fetched rows to the cache. For rows that are lost or large, it offers an empty page
+ * that is not exact, which the cache drops. */
+static enum kv_step rows_fetched(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+    const bool fits = !fetch->is_lost && !fetch->is_inexact &&
+                      fetch->rows.n * sizeof(struct kv_row) + fetch->bytes <= BLOB_PART_BYTES;
+
+    fetch->then = fetch->then_cached;
+    if (fits && !rows_pack(call)) {
+        return kv_fail_memory(call);
+    }
+    return kv_go(call, page_drop, KV_STEP_PUBLISH);
+}
+
+static enum kv_step cache_asked(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+
+    if (call->page.blob == NULL) {
+        fetch->then_cached = fetch->then;
+        fetch->then = rows_fetched;
+        return fetch_begin(call);
+    }
+    if (!rows_unpack(call)) {
+        return kv_fail_memory(call);
+    }
+    if (fetch->bytes + fetch->rows.n * ROW_OVERHEAD_BYTES > fetch->bytes_max) {
+        return kv_fail(call, KV_ANSWER_TOO_LARGE);
+    }
+    return page_drop(call);
+}
+
+/* Builds call->question, the cache key. That of a list begins with the address of its encoder, so
+ * the two never collide. Returns false if out of memory. */
+static bool question_make(struct kv_call *call, const struct kv_span *span)
+{
+    const uint64_t numbers[] = {0, span->from.n};
+    const size_t n = sizeof(numbers) + span->from.n + span->to.n;
+    char *question = arena_take(&call->work, n);
+
+    if (question == NULL) {
+        return false;
+    }
+    char *to = mempcpy(mempcpy(question, numbers, sizeof(numbers)), span->from.at, span->from.n);
+    if (span->to.n > 0) {
+        memcpy(to, span->to.at, span->to.n);
+    }
+    call->question = (struct kv_bytes){question, n};
+    return true;
+}
+
+enum kv_step cached_rows_fetch(struct kv_call *call)
+{
+    const struct fetch *fetch = &call->fetch;
+    const bool is_whole = !fetch->span.single && !fetch->span.empty && fetch->values &&
+                          fetch->keep == SIZE_MAX && fetch->view == NULL && fetch->search == NULL;
+
+    /* A call that has waited for memory bypasses the cache, whose steps would give that memory
+     * back. */
+    if (!is_whole || fetch->at != 0 || call->account.ticket != 0) {
+        return fetch_begin(call);
+    }
+    if (!question_make(call, &fetch->span)) {
+        return kv_fail_memory(call);
+    }
+    call->span = fetch->span;
+    call->page = (struct kv_page){.present = kv_applied(call)};
+    return kv_go(call, cache_asked, KV_STEP_SHARE);
+}
