@@ -293,6 +293,10 @@ struct tierkv_list_options {
     const char *next;  /* `next` of the previous page; NULL for the first page */
     int peek;          /* 1: the read counts as no access, and moves no value to a faster tier */
     int details;       /* 1: rows have tier, size and heat. Implies `peek` */
+    /* The list starts at this key, which need not exist, and must begin with the prefix. NULL: at
+     * the first key. */
+    const void *start;
+    size_t start_len;
 };
 
 struct tierkv_rows {
@@ -311,6 +315,21 @@ int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *
                 struct tierkv_rows **ret_rows);
 /* Frees the result of tierkv_list(). `rows` may be NULL. */
 void tierkv_rows_free(struct tierkv_rows *rows);
+/* Counts the keys of a prefix. Of the options, only `prefix`, `start`, `level` and `revision`
+ * apply. The count is as of *ret_revision; `ret_revision` may be NULL. */
+int tierkv_count(struct tierkv_client *client, const struct tierkv_list_options *options,
+                 uint64_t *ret_count, uint64_t *ret_revision);
+
+struct tierkv_prefix {
+    const void *prefix; /* Must not be empty */
+    size_t prefix_len;
+};
+
+/* Reads all keys of 1 to 4096 prefixes in one request, at one revision. The keys and values may
+ * have 32 MiB together. ret_rows[i] gets the keys of prefixes[i]; its `next` and `json` are NULL.
+ * Call tierkv_rows_free() on each of the `n` results. */
+int tierkv_list_prefixes(struct tierkv_client *client, const struct tierkv_prefix *prefixes,
+                         size_t n, enum tierkv_level level, struct tierkv_rows **ret_rows);
 
 /* Sets a key to the value that it had at an earlier revision. The key keeps its lease and its
  * expiry. If the key is absent because its lease or TTL has ended, the server refuses.
@@ -330,7 +349,10 @@ enum tierkv_field {
     TIERKV_FIELD_LEASE,
     TIERKV_FIELD_TOKEN, /* Fencing token of a lock */
     /* Compared with the condition's `value`. All other fields are compared with its `number`. */
-    TIERKV_FIELD_VALUE
+    TIERKV_FIELD_VALUE,
+    /* `key` is a prefix, which has the same versions of the same keys as at the revision `number`.
+     * If the history no longer has that revision, the transaction may fail with TIERKV_GONE. */
+    TIERKV_FIELD_UNCHANGED_SINCE
 };
 
 struct tierkv_condition {
@@ -364,9 +386,13 @@ int tierkv_txn(struct tierkv_client *client, const struct tierkv_condition *cond
                size_t n_conditions, const struct tierkv_operation *operations, size_t n_operations,
                uint64_t *ret_revision);
 /* Sends a transaction as JSON to POST /txn (docs/reference/transactions.md), which offers more than
- * tierkv_txn(). A transaction with `else`, `get` or a condition on a value is not retried if it may
+ * tierkv_txn(). A transaction that writes, and has `else`, `get` or a condition on a value, is not retried if it may
  * have been executed. *ret_json is the NUL-terminated response. The caller must free() it. */
 int tierkv_txn_json(struct tierkv_client *client, const char *body, char **ret_json);
+/* Like tierkv_txn_json(), for a transaction without put, delete and token, at a read level. Another
+ * transaction fails with TIERKV_INVALID, unless the level is the default one. */
+int tierkv_txn_read_json(struct tierkv_client *client, const char *body, enum tierkv_level level,
+                         char **ret_json);
 
 /* ---- Leases, which expire unless they are renewed, and locks that are held by leases ---- */
 

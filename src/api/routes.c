@@ -69,6 +69,12 @@ static const struct parameter
         {"prefix", PARAMETER_TEXT, MEMBER(prefix), 0, TIERS_LONG_KEY_BYTES_MAX, NULL},
         {"all",    PARAMETER_FLAG, MEMBER(all),    0, 0, NULL}},
     dry_run_list[] = {DRY_RUN},
+    txn_list[] = {
+        /* The order is that of TXN_GIVEN_MAX_STALE and TXN_GIVEN_READ. */
+        {"max_stale", PARAMETER_DURATION, MEMBER(read.stale_ms_max), 0, UINT64_MAX, NULL},
+        {"level",     PARAMETER_LEVEL,    MEMBER(read.level),        0, 0, NULL},
+        {"peek",      PARAMETER_FLAG,     MEMBER(read.peek),         0, 0, NULL},
+        DRY_RUN},
     unlock_list[] = {LEASE},
     member_list[] = {FORCE};
 
@@ -78,6 +84,7 @@ static const struct parameter_list
     of_post = LIST("rows", post_list),
     of_prefix = LIST("prefix and all", prefix_list),
     of_dry_run = LIST("dry_run", dry_run_list),
+    of_txn = LIST("level, max_stale, peek and dry_run", txn_list),
     of_unlock = LIST("lease", unlock_list),
     of_member = LIST("force", member_list);
 
@@ -96,7 +103,7 @@ static const struct route rows[] = {
     {ROUTE_AT("/key"),                     .methods = READS,    .rights = GRANTS_RIGHT_READ,    .handler = list_endpoint, .reads_query = true},
     {ROUTE_LIKE("/key", ""),               .methods = "POST",   .rights = GRANTS_RIGHT_WRITE,   .write = keys_post_endpoint, .parameters = &of_post, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_AT("/key"),                     .methods = "DELETE", .rights = GRANTS_RIGHT_WRITE,   .write = list_delete_endpoint, .parameters = &of_prefix, .headers = ROUTE_HEADER_ORIGIN},
-    {ROUTE_AT("/txn"),                     .methods = "POST",   .rights = TXN_RIGHTS,           .write = txn_endpoint, .parameters = &of_dry_run, .headers = ROUTE_HEADER_ORIGIN},
+    {ROUTE_AT("/txn"),                     .methods = "POST",   .rights = TXN_RIGHTS,           .write = txn_endpoint, .parameters = &of_txn, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_AT("/watch"),                   .methods = READS,    .rights = GRANTS_RIGHT_WATCH,   .handler = watch_endpoint, .reads_query = true, .report = watchers_sign_off_report},
     {ROUTE_AT("/history"),                 .methods = READS,    .rights = GRANTS_RIGHT_READ,    .handler = history_prefix_endpoint, .reads_query = true},
     {ROUTE_BELOW("/history/"),             .methods = READS,    .rights = GRANTS_RIGHT_READ,    .rest_handler = history_endpoint, .reads_query = true},

@@ -230,7 +230,7 @@ static bool type_fits(h2o_req_t *req, struct loop *loop)
     return false;
 }
 
-bool native_json_is_taken(h2o_req_t *req, struct loop *loop)
+bool native_json_fits(h2o_req_t *req, struct loop *loop)
 {
     uint64_t bytes_max = loop->server->options.max_body_bytes;
 
@@ -241,7 +241,12 @@ bool native_json_is_taken(h2o_req_t *req, struct loop *loop)
         too_large(req, loop, "body", bytes_max, "max_body_bytes");
         return false;
     }
-    return write_is_taken_here(req, loop);
+    return true;
+}
+
+bool native_json_is_taken(h2o_req_t *req, struct loop *loop)
+{
+    return native_json_fits(req, loop) && write_is_taken_here(req, loop);
 }
 
 void key_patch_endpoint(const struct write_request *write)

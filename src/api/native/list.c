@@ -1,4 +1,4 @@
-/* Lists the keys of a prefix with kv_range(), or deletes them. Runs on the loop's thread.
+/* Lists or counts the keys of a prefix with kv_range(), or deletes them. Runs on the loop's thread.
  *
  * A page of a list ends after `limit` entries or about BYTES_MAX. The response then has a cursor,
  * which fully describes the rest of the list. A cursor grants no access: each page is checked
@@ -35,6 +35,25 @@ static bool is_search(const struct list_query *query)
     return query->contains.n > 0 || query->in.n > 0;
 }
 
+/* Returns why `start` or `count` does not fit the other parameters, or NULL if they fit. */
+static const char *misfit_find(const struct list_query *query, uint64_t given)
+{
+    const struct parameter_text *start = &query->start, *prefix = &query->prefix;
+
+    if ((start->n > 0 || query->count) && (is_search(query) || (given & GIVEN_NEXT) != 0)) {
+        return "start and count go with neither next, contains nor in";
+    }
+    if (start->n > 0 &&
+        (start->n < prefix->n || memcmp(start->bytes, prefix->bytes, prefix->n) != 0)) {
+        return "start is a whole key, and must begin with the prefix";
+    }
+    if (query->count &&
+        ((given & (GIVEN_LIMIT | GIVEN_VALUES)) != 0 || query->delimiter.n > 0 || query->details)) {
+        return "count lists no keys, and goes with neither limit, values, delimiter nor details";
+    }
+    return NULL;
+}
+
 static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *query,
                         uint64_t *ret_given)
 {
@@ -51,9 +70,12 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *qu
         {"contains", PARAMETER_TEXT, LIST_MEMBER(contains), 1, TIERS_CONTAINS_BYTES_MAX, NULL},
         {"in", PARAMETER_TEXT, LIST_MEMBER(in), 1, 64, NULL},
         {.name = "details", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(details)},
+        {"start", PARAMETER_TEXT, LIST_MEMBER(start), 1, TIERS_LONG_KEY_BYTES_MAX, NULL},
+        {.name = "count", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(count)},
     };
     static const struct parameter_list parameters = {
-        "prefix, next, limit, values, delimiter, revision, details, contains, in, peek, "
+        "prefix, start, next, count, limit, values, delimiter, revision, details, contains, in, "
+        "peek, "
         "level and max_stale",
         list, sizeof(list) / sizeof(list[0])};
 
@@ -66,6 +88,11 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *qu
                       has_cursor ? "next knows its prefix: send /key?next=CURSOR without prefix"
                                  : "name a prefix: /key?prefix=P. An empty one stands for all keys",
                       RESPOND_OUTCOME_NONE);
+        return false;
+    }
+    const char *misfit = misfit_find(query, *ret_given);
+    if (misfit != NULL) {
+        respond_error(req, loop, 400, "invalid_query", misfit, RESPOND_OUTCOME_NONE);
         return false;
     }
     return true;
@@ -86,12 +113,13 @@ static bool cursor_of(h2o_req_t *req, struct loop *loop, const struct list_query
                       uint64_t given, struct list_cursor *cursor)
 {
     if (!(given & GIVEN_NEXT)) {
+        const struct parameter_text *from = query->start.n > 0 ? &query->start : &query->prefix;
         *cursor = (struct list_cursor){.revision = query->revision,
                                        .limit = LIMIT_DEFAULT,
                                        .values = true,
                                        .prefix_len = query->prefix.n,
-                                       .from = query->prefix.bytes,
-                                       .from_len = query->prefix.n,
+                                       .from = from->bytes,
+                                       .from_len = from->n,
                                        .delimiter_len = query->delimiter.n};
         memcpy(cursor->delimiter, query->delimiter.bytes, query->delimiter.n);
     } else if (!list_cursor_read(&query->next, h2o_mem_alloc_pool(&req->pool, query->next.n),
@@ -117,6 +145,7 @@ static bool cursor_of(h2o_req_t *req, struct loop *loop, const struct list_query
 struct list {
     struct runner runner; /* Must be the first field */
     struct list_cursor cursor;
+    bool counts; /* The response has only the number of keys */
 };
 
 /* Writes one entry of a list as JSON. A row with mod_revision 0 is a common prefix, which stands
@@ -176,6 +205,17 @@ static row_encoder *encoder_of(const struct list_cursor *cursor)
     return cursor->values ? value_write : key_write;
 }
 
+static void count_answer(struct runner *runner)
+{
+    const struct kv_page *page = &runner->call.page;
+    char text[96];
+    const int n = snprintf(text, sizeof(text),
+                           "{\"revision\":%" PRIu64 ",\"keys\":[],\"count\":%" PRIu64 "}\n",
+                           page->revision, page->count);
+
+    respond_json(request_take(runner->request), runner->loop, 200, text, (size_t)n);
+}
+
 static void list_answer(struct runner *runner)
 {
     struct list_cursor *cursor = &((struct list *)runner)->cursor;
@@ -199,6 +239,10 @@ static void list_answer(struct runner *runner)
         return;
     }
     if (native_call_failed(runner, false)) {
+        return;
+    }
+    if (((struct list *)runner)->counts) {
+        count_answer(runner);
         return;
     }
     const char *begin =
@@ -248,13 +292,15 @@ void list_endpoint(h2o_req_t *req, struct loop *loop)
     /* With ?details, do not count this list as a read of its keys: that would change the tiers and
      * read counts that it reports. */
     list->runner.call.peeks |= cursor->details;
+    list->counts = query.count;
     kv_range(&list->runner.call,
              &(struct kv_range){.key = {from, cursor->prefix_len},
                                 .is_prefix = true,
                                 .limit = (int64_t)cursor->limit,
                                 .revision = cursor->revision < INT64_MAX ? (int64_t)cursor->revision
                                                                          : INT64_MAX,
-                                .keys_only = !cursor->values},
+                                .keys_only = !cursor->values,
+                                .count_only = query.count},
              &(struct kv_list){.encode = encoder_of(cursor),
                                .details = cursor->details,
                                .from = {from, cursor->from_len},
@@ -262,7 +308,8 @@ void list_endpoint(h2o_req_t *req, struct loop *loop)
                                .folds_last = true,
                                .bytes_enough = BYTES_MAX,
                                .bytes_max = SIZE_MAX,
-                               .skips_hidden = true,
+                               .counts = query.count,
+                               .skips_hidden = !query.count,
                                .relists = true});
     runner_run(&list->runner);
 }

@@ -13,9 +13,9 @@
 
 struct list_query {
     struct uri_query usual;
-    struct parameter_text prefix, except, next, delimiter, contains, in;
+    struct parameter_text prefix, except, next, delimiter, contains, in, start;
     uint64_t limit, revision, lease;
-    bool values, details;
+    bool values, details, count;
 };
 
 #define LIST_MEMBER(name) offsetof(struct list_query, name)

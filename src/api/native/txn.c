@@ -1,5 +1,6 @@
 /* Serves POST /txn: parses a transaction, runs it with kv_branch(), and sends the results as JSON.
- * Runs on the loop's thread. */
+ * A transaction that cannot write is a read like any other, which followers serve too. Runs on the
+ * loop's thread. */
 #include "api/native/txn.h"
 
 #include "api/native/call.h"
@@ -8,6 +9,7 @@
 #include "api/native/txn_body.h"
 #include "base/json/text.h"
 #include "base/json/writer.h"
+#include "front/http/forward.h"
 #include "front/http/respond.h"
 #include "front/loop/write_gate.h"
 
@@ -26,18 +28,34 @@ enum mode {
 struct run {
     struct runner runner; /* Must be the first field */
     enum mode mode;
+    bool is_read_only;
 };
 
 /* ---- Encoding and sending the transaction's results ---- */
 
+static void prefix_write(struct text *text, const struct kv_range *range,
+                         const struct kv_result *result)
+{
+    json_put_u64(text, "count", result->count);
+    json_array_begin(text, "keys");
+    for (size_t i = 0; i < result->kvs.n; i++) {
+        json_object_begin(text, NULL);
+        row_write(text, &result->kvs.rows[i], !range->keys_only);
+        json_object_end(text);
+    }
+    json_array_end(text);
+}
+
 static void result_write(struct text *text, const struct kv_op *op, const struct kv_result *result)
 {
-    if (op->type == KV_RANGE && result->kvs.n == 0) {
+    if (op->type == KV_RANGE && !op->range.is_prefix && result->kvs.n == 0) {
         json_put_raw(text, NULL, H2O_STRLIT("null"));
         return;
     }
     json_object_begin(text, NULL);
-    if (op->type == KV_RANGE) {
+    if (op->type == KV_RANGE && op->range.is_prefix) {
+        prefix_write(text, &op->range, result);
+    } else if (op->type == KV_RANGE) {
         row_write(text, &result->kvs.rows[0], true);
     } else if (op->type == KV_PUT) {
         json_put_u64(text, "revision", result->revision);
@@ -88,11 +106,16 @@ static void done(struct runner *runner)
         respond_error(request_take(runner->request), runner->loop, 413, "too_large",
                       "the values that were asked for have more than 32 MiB",
                       RESPOND_OUTCOME_NOT_APPLIED);
+    } else if (call->error == KV_DUPLICATE_KEY) {
+        respond_error(request_take(runner->request), runner->loop, 400, "invalid_body",
+                      "a transaction that gets a prefix cannot put a key twice, or both put and "
+                      "delete it",
+                      RESPOND_OUTCOME_NOT_APPLIED);
     } else if (call->error == KV_TOO_MANY_OPS) {
         respond_error(request_take(runner->request), runner->loop, 413, "too_many_operations",
                       "the conditions and gets of a transaction name at most 4096 different keys",
                       RESPOND_OUTCOME_NOT_APPLIED);
-    } else if (!native_call_failed(runner, true)) {
+    } else if (!native_call_failed(runner, !((struct run *)runner)->is_read_only)) {
         answer((struct run *)runner);
     }
 }
@@ -110,22 +133,70 @@ static size_t encoded_bytes(const struct kv_row *row)
                                                  : row->value.n + row->value.n / 3);
 }
 
-/* Whether the state machine can execute the transaction without any prior read: it has no `else`,
- * no `get`, and no condition on a value. *ret_has_token tells whether a condition checks a lock's
- * fencing token. */
-static bool is_direct(const struct kv_branch *branch, bool *ret_has_token)
-{
-    bool direct = branch->failure.n == 0;
+/* What a transaction contains, in its conditions and in both branches. */
+struct contents {
+    bool has_token;  /* A condition on a lock's fencing token */
+    bool needs_rows; /* Anything that the state machine cannot do without a prior read */
+    bool gets_prefix;
+    bool changes_keys;
+};
 
-    *ret_has_token = false;
+static void ops_survey(const struct kv_ops *ops, struct contents *contents)
+{
+    for (size_t i = 0; i < ops->n; i++) {
+        const struct kv_op *op = &ops->ops[i];
+        contents->needs_rows |= op->type == KV_RANGE;
+        contents->gets_prefix |= op->type == KV_RANGE && op->range.is_prefix;
+        contents->changes_keys |= op->type != KV_RANGE;
+    }
+}
+
+static struct contents contents_of(const struct kv_branch *branch)
+{
+    struct contents contents = {.needs_rows = branch->failure.n > 0};
+
     for (size_t i = 0; i < branch->n_compares; i++) {
-        direct = direct && branch->compares[i].target != KV_COMPARE_VALUE;
-        *ret_has_token = *ret_has_token || branch->compares[i].target == KV_COMPARE_TOKEN;
+        const enum kv_compare_target target = branch->compares[i].target;
+        contents.needs_rows |= target == KV_COMPARE_VALUE || target == KV_COMPARE_PREFIX;
+        contents.has_token |= target == KV_COMPARE_TOKEN;
     }
-    for (size_t i = 0; i < branch->success.n; i++) {
-        direct = direct && branch->success.ops[i].type != KV_RANGE;
+    ops_survey(&branch->success, &contents);
+    ops_survey(&branch->failure, &contents);
+    return contents;
+}
+
+/* Chooses how the transaction runs. Returns false and fills `error` if its parts do not fit
+ * together, or do not fit the query. */
+static bool options_choose(const struct kv_branch *branch, bool has_read_parameters,
+                           struct kv_branch_options *options, struct body_error *error)
+{
+    const struct contents contents = contents_of(branch);
+
+    options->txn.is_read_only = !contents.changes_keys && !contents.has_token;
+    options->is_direct = !options->txn.is_read_only && !contents.needs_rows;
+    options->refuses_duplicates = contents.gets_prefix;
+    if (contents.has_token && contents.needs_rows) {
+        return body_refuse(error, 400, "invalid_body",
+                           "a condition on a lock's token goes with neither `else`, `get`, `value` "
+                           "nor a condition on a prefix");
     }
-    return direct;
+    if (!options->txn.is_read_only && has_read_parameters) {
+        return body_refuse(error, 400, "invalid_query",
+                           "level, max_stale and peek are for reads: this transaction has a put, a "
+                           "delete or a token");
+    }
+    return true;
+}
+
+static void body_error_respond(struct run *run, const struct body_error *error)
+{
+    struct loop *loop = run->runner.loop;
+    char field[64];
+
+    snprintf(field, sizeof(field), RESPOND_FIELD("place", "%s"), error->place);
+    respond_error_with(request_take(run->runner.request), loop, error->status, error->code,
+                       error->message, RESPOND_OUTCOME_NOT_APPLIED,
+                       *error->place != '\0' ? field : "");
 }
 
 /* Parses the body, and starts the transaction. Sends an error response if the body is invalid. */
@@ -133,13 +204,20 @@ static void run_new(const struct write_request *write, enum mode mode)
 {
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
+    const uint64_t given = mode != MODE_ROWS ? write->query.given : 0;
+    struct uri_query read = write->query.read;
+    char error_text[URI_ERROR_BYTES];
     struct kv_branch_options options = {.txn = {.origin = write->origin,
                                                 .bytes_max = ANSWER_BYTES_MAX,
-                                                .encoded_bytes = encoded_bytes}};
+                                                .encoded_bytes = encoded_bytes,
+                                                .needs_snapshot = true}};
     struct body_error error = {0};
-    struct run *run = native_call_new(req, loop, NULL, sizeof(*run), done);
-    bool has_token = false;
 
+    if ((given & TXN_GIVEN_MAX_STALE) != 0 && !uri_staleness_bound(&read, error_text)) {
+        respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NOT_APPLIED);
+        return;
+    }
+    struct run *run = native_call_new(req, loop, &read, sizeof(*run), done);
     if (run == NULL) {
         return;
     }
@@ -152,21 +230,17 @@ static void run_new(const struct write_request *write, enum mode mode)
         branch = txn_body_read(&call->arena, req->entity.base, req->entity.len,
                                call->value_bytes_max, &error);
     }
-    if (branch != NULL) {
-        options.is_direct = is_direct(branch, &has_token);
+    if (branch == NULL ||
+        !options_choose(branch, (given & TXN_GIVEN_READ) != 0, &options, &error)) {
+        body_error_respond(run, &error);
+        return;
     }
-    if (has_token && !options.is_direct) {
-        branch = NULL;
-        (void)body_refuse(
-            &error, 400, "invalid_body",
-            "a condition on a lock's token goes with neither `else`, `get` nor `value`");
-    }
-    if (branch == NULL) {
-        char field[64];
-        snprintf(field, sizeof(field), RESPOND_FIELD("place", "%s"), error.place);
-        respond_error_with(request_take(run->runner.request), loop, error.status, error.code,
-                           error.message, RESPOND_OUTCOME_NOT_APPLIED,
-                           *error.place != '\0' ? field : "");
+    if (options.txn.is_read_only) {
+        /* A read is safe to repeat, so its Idempotency-Key needs no entry in the log. */
+        run->runner.request->id = NULL;
+        call->request_id = (struct kv_bytes){0};
+    } else if (!forward_confirms(req, loop)) {
+        respond_redirect(request_take(run->runner.request), loop);
         return;
     }
     if (mode == MODE_DRY_RUN) {
@@ -175,6 +249,7 @@ static void run_new(const struct write_request *write, enum mode mode)
         options.txn.origin = (struct kv_origin){0};
     }
     run->mode = mode;
+    run->is_read_only = options.txn.is_read_only;
     call->context = branch;
     kv_branch(call, branch, &options);
     runner_run(&run->runner);
@@ -182,7 +257,7 @@ static void run_new(const struct write_request *write, enum mode mode)
 
 void txn_endpoint(const struct write_request *write)
 {
-    if (native_json_is_taken(write->req, write->loop)) {
+    if (native_json_fits(write->req, write->loop)) {
         run_new(write, write->query.dry_run ? MODE_DRY_RUN : MODE_TXN);
     }
 }

@@ -6,6 +6,7 @@
 #include "base/base64.h"
 #include "base/json/body_fault.h"
 #include "base/json/body_list.h"
+#include "base/number.h"
 #include "front/http/body.h"
 #include "tiers/tiers.h"
 
@@ -154,11 +155,37 @@ static bool has_only_fields(const struct place *place, const struct body_object 
     return true;
 }
 
-static bool condition_read(const struct place *place, const struct body_object *object, void *item)
+/* Parses a condition that has "prefix": true. A prefix without keys is as it was at revision 0. */
+static bool prefix_condition_read(const struct place *place, const struct body_object *object,
+                                  struct kv_compare *compare)
 {
-    static const char *const names[] = {"key",          "key_base64", "not",      "value",
-                                        "value_base64", "exists",     "revision", "created",
-                                        "version",      "lease",      "token",    NULL};
+    static const char *const names[] = {"key",    "key_base64",      "prefix", "not",
+                                        "exists", "unchanged_since", NULL};
+    bool is_not = false, exists = false;
+    uint64_t revision = 0;
+
+    if ((body_object_find(object, "unchanged_since") != NULL) ==
+        (body_object_find(object, "exists") != NULL)) {
+        return refuse(place,
+                      "a condition on a prefix has exactly one of unchanged_since and exists");
+    }
+    if (!has_only_fields(place, object, names) || !flag_find(place, object, "not", &is_not) ||
+        !flag_find(place, object, "exists", &exists) ||
+        !number_find(place, object, "unchanged_since", &revision)) {
+        return false;
+    }
+    compare->target = KV_COMPARE_PREFIX;
+    compare->result = is_not != exists ? KV_NOT_EQUAL : KV_EQUAL;
+    compare->number = (int64_t)number_least(revision, INT64_MAX - 1);
+    return true;
+}
+
+static bool key_condition_read(const struct place *place, const struct body_object *object,
+                               struct kv_compare *compare)
+{
+    static const char *const names[] = {
+        "key",     "key_base64", "prefix", "not",   "value", "value_base64", "exists", "revision",
+        "created", "version",    "lease",  "token", NULL};
     static const struct {
         const char *name;
         enum kv_compare_target target;
@@ -167,14 +194,15 @@ static bool condition_read(const struct place *place, const struct body_object *
                    {"version", KV_COMPARE_VERSION},
                    {"lease", KV_COMPARE_LEASE},
                    {"token", KV_COMPARE_TOKEN}};
-    struct kv_compare *compare = item;
     bool is_not = false, exists = false;
     uint64_t number = 0;
     unsigned n = 0;
 
-    if (!has_only_fields(place, object, names) ||
-        !bytes_find(place, object, "key", true, &compare->key) || !key_valid(place, compare->key) ||
-        !flag_find(place, object, "not", &is_not) || !flag_find(place, object, "exists", &exists)) {
+    if (body_object_find(object, "unchanged_since") != NULL) {
+        return refuse(place, "unchanged_since needs \"prefix\": true. For one key, use revision");
+    }
+    if (!has_only_fields(place, object, names) || !flag_find(place, object, "not", &is_not) ||
+        !flag_find(place, object, "exists", &exists)) {
         return false;
     }
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
@@ -205,6 +233,41 @@ static bool condition_read(const struct place *place, const struct body_object *
         return refuse(place, "a condition has exactly one of revision, created, version, "
                              "lease, token, exists and value");
     }
+    return true;
+}
+
+static bool condition_read(const struct place *place, const struct body_object *object, void *item)
+{
+    struct kv_compare *compare = item;
+    bool is_prefix = false;
+
+    if (!bytes_find(place, object, "key", true, &compare->key) || !key_valid(place, compare->key) ||
+        !flag_find(place, object, "prefix", &is_prefix)) {
+        return false;
+    }
+    if (is_prefix) {
+        return prefix_condition_read(place, object, compare);
+    }
+    return key_condition_read(place, object, compare);
+}
+
+static bool get_read(const struct place *place, const struct body_object *object,
+                     struct kv_range *range)
+{
+    static const char *const key_names[] = {"get", "get_base64", "prefix", NULL};
+    static const char *const prefix_names[] = {"get",   "get_base64", "prefix",
+                                               "limit", "values",     NULL};
+    uint64_t limit = UINT64_MAX;
+    bool values = false;
+
+    if (!has_only_fields(place, object, range->is_prefix ? prefix_names : key_names) ||
+        !key_valid(place, range->key) || !number_find(place, object, "limit", &limit) ||
+        !flag_find(place, object, "values", &values)) {
+        return false;
+    }
+    range->keys_only = !values && body_object_find(object, "values") != NULL;
+    range->count_only = limit == 0;
+    range->limit = limit <= INT64_MAX ? (int64_t)limit : 0;
     return true;
 }
 
@@ -242,7 +305,6 @@ static bool put_read(const struct place *place, const struct body_object *object
 static bool operation_read(const struct place *place, const struct body_object *object, void *item)
 {
     static const char *const delete_names[] = {"delete", "delete_base64", "prefix", NULL};
-    static const char *const get_names[] = {"get", "get_base64", NULL};
     struct kv_op *op = item;
     struct kv_bytes key = {0};
     bool is_prefix = false;
@@ -266,11 +328,11 @@ static bool operation_read(const struct place *place, const struct body_object *
     if (!bytes_find(place, object, "get", true, &key)) {
         return false;
     }
-    *op = (struct kv_op){.type = KV_RANGE, .range.key = key};
+    *op = (struct kv_op){.type = KV_RANGE, .range = {.key = key, .is_prefix = is_prefix}};
     if (key.at == NULL) {
         return refuse(place, "an operation is one of put, delete and get");
     }
-    return has_only_fields(place, object, get_names) && key_valid(place, key);
+    return get_read(place, object, &op->range);
 }
 
 /* Parses one key of a list response (GET /key?prefix=) into a put. Only key, value and flags are

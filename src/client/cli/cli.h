@@ -82,8 +82,8 @@ extern struct cli_key_options { /* Options of get, put and patch */
     uint64_t lease;
 } cli_key_options;
 extern struct cli_list_options { /* Options of list and export */
-    const char *delimiter;
-    bool details;
+    const char *delimiter, *start;
+    bool details, counts;
 } cli_list_options;
 extern struct cli_watch_options {
     const char *exec;

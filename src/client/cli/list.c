@@ -160,14 +160,35 @@ static int damage_advise(const struct cli *cli, int code)
     return code;
 }
 
+static int count_print(struct cli *cli, const struct tierkv_list_options *options)
+{
+    uint64_t count, revision;
+    const int status = tierkv_count(cli->client, options, &count, &revision);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    if (cli->json) {
+        printf("{\"revision\":%" PRIu64 ",\"count\":%" PRIu64 "}\n", revision, count);
+    } else {
+        printf("%" PRIu64 "\n", count);
+    }
+    return cli_print_finish();
+}
+
 static int list_print(struct cli *cli, char **arguments, int n, bool peeks)
 {
     struct rows rows;
     const char *prefix = n > 0 ? arguments[0] : "";
     rows_open(&rows, cli, prefix, strlen(prefix), cli->revision);
     rows.options.peek = peeks;
+    if (cli_list_options.start != NULL) {
+        rows.options.start = cli_list_options.start;
+        rows.options.start_len = strlen(cli_list_options.start);
+    }
     int code;
-    if (cli->json) {
+    if (cli_list_options.counts) {
+        code = count_print(cli, &rows.options);
+    } else if (cli->json) {
         code = document_print(&rows);
     } else {
         code = lines_print(&rows);

@@ -50,8 +50,9 @@ static const struct need {
 static const struct exclusion {
     const char *verbs, *modes, *options;
 } exclusions[] = {
-    {"get list history backup export diff", "level", "stale"},
+    {"get list txn history backup export diff", "level", "stale"},
     {"list", "long", "keys"},
+    {"list", "count", "keys long delimiter"},
     {"watch", "initial", "after"},
     {"history", "prefix", "show-secrets"},
     {"diff", "revision", "into format include-hidden skip"},

@@ -14,7 +14,7 @@ int cli_run_txn(struct cli *cli, char **arguments, int n)
     if (code != CLI_OK) {
         return code;
     }
-    int status = tierkv_txn_json(cli->client, body, &answer);
+    int status = tierkv_txn_read_json(cli->client, body, cli->level, &answer);
     free(body);
     if (status != 0) {
         return cli_report(cli, status);

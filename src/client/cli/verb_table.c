@@ -169,6 +169,9 @@ static const char txn_details[] =
     "   \"then\": [{\"put\": \"mode\", \"value\": \"green\"}, {\"delete\": \"old\"}],\n"
     "   \"else\": [{\"get\": \"mode\"}]}\n"
     "\n"
+    "{\"get\": \"app/\", \"prefix\": true} reads a whole prefix. A transaction that only reads\n"
+    "takes --level.\n"
+    "\n"
     "The exit code is 1 if a condition does not hold. See docs/reference/transactions.md.\n";
 
 static const char lock_details[] =
@@ -438,7 +441,7 @@ const struct cli_verb cli_verbs[] = {
          "Keep one file, in a format or by a template.", .details = render_details),
     VERB("exec", "PREFIX... -- CMD", 1, INT_MAX, cli_run_exec,
          "Run a command with keys as environment variables.", .details = exec_details),
-    VERB("txn", "[FILE]", 0, 1, cli_run_txn, "Change several keys at once if conditions hold.",
+    VERB("txn", "[FILE]", 0, 1, cli_run_txn, "Read or change several keys if conditions hold.",
          .details = txn_details),
     VERB("lock", "KEY [COMMAND]...", 1, INT_MAX, cli_run_lock,
          "Run a command while nobody else holds the lock.", .details = lock_details,

@@ -1,4 +1,4 @@
-/* Implements tierkv_list() and tierkv_get_row(), which read keys with their metadata. */
+/* Reads keys with their metadata: one key, a page of a list, or several prefixes. Also counts keys. */
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -170,6 +170,22 @@ static int answer_read(struct tierkv_client *client, struct exchange_answer *ans
     return 0;
 }
 
+/* Returns the path and query for the keys that `options` selects, followed by `query`. Returns NULL
+ * if out of memory. */
+static char *selection_make(const struct tierkv_list_options *options, const char *query)
+{
+    char *target = endpoint_key_target("/key?prefix=", options->prefix, options->prefix_len, query);
+    if (options->start != NULL) {
+        target = endpoint_parameter_add(target, "start", options->start, options->start_len);
+    }
+    if (options->revision == 0) {
+        return target;
+    }
+    char number[24];
+    const int n = snprintf(number, sizeof(number), "%" PRIu64, options->revision);
+    return endpoint_parameter_add(target, "revision", number, (size_t)n);
+}
+
 /* Returns the path and query of a list request, or NULL if out of memory. The caller frees it. */
 static char *target_make(const struct tierkv_list_options *options)
 {
@@ -181,15 +197,12 @@ static char *target_make(const struct tierkv_list_options *options)
                      options->keys_only ? "&values=false" : "", peeks ? "&peek" : "",
                      options->details ? "&details" : "");
     if (options->limit != 0) {
-        n += snprintf(query + n, sizeof(query) - (size_t)n, "&limit=%u", options->limit);
-    }
-    if (options->revision != 0 && options->next == NULL) {
-        snprintf(query + n, sizeof(query) - (size_t)n, "&revision=%" PRIu64, options->revision);
+        snprintf(query + n, sizeof(query) - (size_t)n, "&limit=%u", options->limit);
     }
     if (options->next != NULL) {
         return endpoint_key_target("/key?next=", options->next, strlen(options->next), query);
     }
-    char *target = endpoint_key_target("/key?prefix=", options->prefix, options->prefix_len, query);
+    char *target = selection_make(options, query);
     if (options->delimiter == NULL) {
         return target;
     }
@@ -219,4 +232,111 @@ int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *
         return status;
     }
     return answer_read(client, &answer, ret_rows);
+}
+
+int tierkv_count(struct tierkv_client *client, const struct tierkv_list_options *options,
+                 uint64_t *ret_count, uint64_t *ret_revision)
+{
+    char query[40];
+    json_t *root = NULL;
+
+    if ((unsigned)options->level > TIERKV_LEVEL_STALE) {
+        return call_fail(client, TIERKV_INVALID, "no such level");
+    }
+    snprintf(query, sizeof(query), "&count&level=%s", call_levels[options->level]);
+    char *target = selection_make(options, query);
+    if (target == NULL) {
+        return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
+    }
+    int status = call_write(client,
+                            &(struct call){.method = "GET",
+                                           .target = target,
+                                           .anywhere = options->level == TIERKV_LEVEL_STALE},
+                            &root);
+    free(target);
+    if (status == 0 && !json_is_integer(json_object_get(root, "count"))) {
+        status = call_fail(client, TIERKV_PROTOCOL, "the answer has no count");
+    }
+    if (status == 0) {
+        *ret_count = row_number(root, "count");
+    }
+    if (status == 0 && ret_revision != NULL) {
+        *ret_revision = row_number(root, "revision");
+    }
+    json_decref(root);
+    return status;
+}
+
+/* ---- Reading several prefixes in one transaction ---- */
+
+/* Returns the body of a transaction that gets the prefixes, or NULL if out of memory. */
+static char *gets_make(const struct tierkv_prefix *prefixes, size_t n)
+{
+    json_t *root = json_pack("{s:[]}", "then");
+    json_t *gets = json_object_get(root, "then");
+    char *body = NULL;
+
+    for (size_t i = 0; i < n; i++) {
+        json_t *get = json_pack("{s:b}", "prefix", true);
+        if (json_array_append_new(gets, get) != 0 ||
+            !row_compact_set(get, "get", prefixes[i].prefix, prefixes[i].prefix_len)) {
+            goto done;
+        }
+    }
+    body = json_dumps(root, JSON_COMPACT);
+done:
+    json_decref(root);
+    return body;
+}
+
+/* Parses the `n` results of a transaction into `lists`, which is zeroed. Returns 0 or a TIERKV_
+ * code. The caller frees the lists even after a failure. */
+static int results_read(const json_t *root, struct tierkv_rows **lists, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        lists[i] = calloc(1, sizeof(*lists[i]));
+        if (lists[i] == NULL) {
+            return TIERKV_NO_MEMORY;
+        }
+        const int status = rows_read(json_array_get(json_object_get(root, "results"), i), lists[i]);
+        if (status != 0) {
+            return status;
+        }
+        lists[i]->revision = row_number(root, "revision");
+    }
+    return 0;
+}
+
+int tierkv_list_prefixes(struct tierkv_client *client, const struct tierkv_prefix *prefixes,
+                         size_t n, enum tierkv_level level, struct tierkv_rows **ret_rows)
+{
+    struct tierkv_rows **lists = calloc(n + 1, sizeof(*lists));
+    char *body = gets_make(prefixes, n), *answer = NULL;
+    json_t *root = NULL;
+    int status;
+
+    if (lists == NULL || body == NULL) {
+        status = call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
+        goto done;
+    }
+    status = tierkv_txn_read_json(client, body, level, &answer);
+    if (status != 0) {
+        goto done;
+    }
+    root = row_json_load(answer, strlen(answer));
+    status = results_read(root, lists, n);
+    if (status != 0) {
+        call_fail(client, status, tierkv_strerror(status));
+        for (size_t i = 0; i < n; i++) {
+            tierkv_rows_free(lists[i]);
+        }
+        goto done;
+    }
+    memcpy(ret_rows, lists, n * sizeof(*lists));
+done:
+    json_decref(root);
+    free(answer);
+    free(body);
+    free(lists);
+    return status;
 }

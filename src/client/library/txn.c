@@ -83,40 +83,70 @@ static bool has_member(const json_t *list, const char *name)
 /* Whether the server remembers this transaction's result under its idempotency key, so that a retry
  * is safe. The server does not remember transactions with "else", a "get", or a condition on a
  * value. */
-static bool is_remembered(const char *body)
+static bool is_remembered(const json_t *root)
 {
-    json_t *root = row_json_load(body, strlen(body));
-    bool remembered = root != NULL && json_object_get(root, "else") == NULL &&
-                      !has_member(json_object_get(root, "then"), "get") &&
-                      !has_member(json_object_get(root, "if"), "value");
-    json_decref(root);
-    return remembered;
+    return root != NULL && json_object_get(root, "else") == NULL &&
+           !has_member(json_object_get(root, "then"), "get") &&
+           !has_member(json_object_get(root, "if"), "value");
+}
+
+static bool has_change(const json_t *operations)
+{
+    return has_member(operations, "put") || has_member(operations, "delete");
+}
+
+/* Whether the server treats this transaction as a read. */
+static bool is_read_only(const json_t *root)
+{
+    return !has_change(json_object_get(root, "then")) &&
+           !has_change(json_object_get(root, "else")) &&
+           !has_member(json_object_get(root, "if"), "token");
 }
 
 /* `n_operations` matters only together with `options`. */
-static int body_send(struct tierkv_client *client, const char *body, unsigned options,
-                     size_t n_operations, char **ret_json)
+static int body_send(struct tierkv_client *client, const char *body, enum tierkv_level level,
+                     unsigned options, size_t n_operations, char **ret_json)
 {
     const bool is_dry = (options & CALL_DRY) != 0;
-    bool remembered = !is_dry && is_remembered(body);
+    json_t *root = row_json_load(body, strlen(body));
+    const bool writes = !is_dry && (root == NULL || !is_read_only(root));
+    const bool remembered = is_remembered(root);
+    char target[32];
+
+    json_decref(root);
+    if ((unsigned)level > TIERKV_LEVEL_STALE) {
+        return call_fail(client, TIERKV_INVALID, "no such level");
+    }
+    if (level != TIERKV_LEVEL_DEFAULT) {
+        snprintf(target, sizeof(target), "/txn?level=%s", call_levels[level]);
+    } else {
+        strcpy(target, is_dry ? "/txn?dry_run" : "/txn");
+    }
     return call_text(
         client,
         &(struct call){.method = "POST",
-                       .target = is_dry ? "/txn?dry_run" : "/txn",
+                       .target = target,
                        .body = body,
                        .body_len = strlen(body),
                        .content_type = "application/json",
                        .checks_values = n_operations > 0,
                        .may_split = (options & CALL_MAY_SPLIT) != 0 && n_operations > 1,
-                       .write = !is_dry,
-                       .once = remembered,
-                       .fragile = !remembered},
+                       .anywhere = level == TIERKV_LEVEL_STALE,
+                       .write = writes,
+                       .once = writes && remembered,
+                       .fragile = writes && !remembered},
         ret_json);
 }
 
 int tierkv_txn_json(struct tierkv_client *client, const char *body, char **ret_json)
 {
-    return body_send(client, body, 0, 0, ret_json);
+    return body_send(client, body, TIERKV_LEVEL_DEFAULT, 0, 0, ret_json);
+}
+
+int tierkv_txn_read_json(struct tierkv_client *client, const char *body, enum tierkv_level level,
+                         char **ret_json)
+{
+    return body_send(client, body, level, 0, 0, ret_json);
 }
 
 /* ---- Building the request body ---- */
@@ -132,11 +162,10 @@ static bool number_set(json_t *object, const char *name, uint64_t number)
 /* Stores the fields of a condition in `object`. Returns false if out of memory. */
 static bool condition_encode(json_t *object, const struct tierkv_condition *condition)
 {
-    static const char *const names[] = {[TIERKV_FIELD_REVISION] = "revision",
-                                        [TIERKV_FIELD_CREATED] = "created",
-                                        [TIERKV_FIELD_VERSION] = "version",
-                                        [TIERKV_FIELD_LEASE] = "lease",
-                                        [TIERKV_FIELD_TOKEN] = "token"};
+    static const char *const names[] = {
+        [TIERKV_FIELD_REVISION] = "revision", [TIERKV_FIELD_CREATED] = "created",
+        [TIERKV_FIELD_VERSION] = "version",   [TIERKV_FIELD_LEASE] = "lease",
+        [TIERKV_FIELD_TOKEN] = "token",       [TIERKV_FIELD_UNCHANGED_SINCE] = "unchanged_since"};
     if (!row_compact_set(object, "key", condition->key, condition->key_len)) {
         return false;
     }
@@ -145,6 +174,10 @@ static bool condition_encode(json_t *object, const struct tierkv_condition *cond
             return false;
         }
     } else if (!number_set(object, names[condition->field], condition->number)) {
+        return false;
+    }
+    if (condition->field == TIERKV_FIELD_UNCHANGED_SINCE &&
+        json_object_set_new(object, "prefix", json_true()) != 0) {
         return false;
     }
     if (condition->differs) {
@@ -250,7 +283,7 @@ int call_txn(struct tierkv_client *client, const struct tierkv_condition *condit
     if (body == NULL) {
         return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
     }
-    int status = body_send(client, body, options, n_operations, &answer);
+    int status = body_send(client, body, TIERKV_LEVEL_DEFAULT, options, n_operations, &answer);
     free(body);
     if (status != 0) {
         return status;

@@ -43,7 +43,7 @@ static const struct write {
      "'succeeded':false", "POST /key {'t':'2','a':'latest'}"},
     {"POST /txn {'if':[{'key':'t','value':'3'}],'then':[{'put':'wrong','value':'1'}],'else':[{'delete':'none'}]}", 200,
      "{'existed':false}", "PUT /key/t 3"},
-    {"POST /txn {'then':[{'get':'t'}]}", 200, "'value':'3'", "DELETE /key/t"},
+    {"POST /txn {'then':[{'get':'t'},{'delete':'none'}]}", 200, "'value':'3'", "DELETE /key/t"},
 
     {"POST /lease {'ttl':'1h'}", 200, "lease", NULL},
     {"POST /lease {'ttl':'1h','lease':7}", 200, "'7'", NULL},
@@ -189,7 +189,7 @@ static bool takes_all_ids(size_t node)
 {
     struct http_answer answer;
 
-    line_send(node, "POST /txn {'then':[{'get':'none'}]}", "probe", &answer);
+    line_send(node, "POST /txn {'then':[{'get':'none'},{'delete':'none'}]}", "probe", &answer);
     const bool takes = answer.status == 200;
     http_free(&answer);
     return takes;

@@ -76,7 +76,8 @@ TEST(a_write_is_repeated_only_with_an_id)
     struct story story = {.answers = {page, page, page, done}, .n_answers = 4};
     char *text = NULL;
     story_open(&story);
-    assert_int_equal(tierkv_txn_json(client, "{\"else\":[]}", &text), TIERKV_OUTCOME_UNKNOWN);
+    assert_int_equal(tierkv_txn_json(client, "{\"else\":[{\"delete\":\"a\"}]}", &text),
+                     TIERKV_OUTCOME_UNKNOWN);
     assert_int_equal(tierkv_transfer(client, NULL), TIERKV_OUTCOME_UNKNOWN);
     assert_int_equal(stub_requests(stub), 2);
     assert_int_equal(tierkv_lease_end(client, 5), 0);
