@@ -46,7 +46,7 @@ def check(method: str, target: str, status: int, content_type: str, body: bytes)
     assert set(re.findall(r"[?&](\w+)", target)) <= set(query_of(operation)), target
     if "content" in response:
         schema = response["content"][content_type.partition(";")[0]]["schema"]
-        if content_type == "application/json":
+        if content_type == "application/json" and "pointer=" not in target:  # That JSON is the user's
             validate(schema, json.loads(body))
 
 

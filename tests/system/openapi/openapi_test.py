@@ -93,6 +93,15 @@ class OpenApi(unittest.TestCase):
         self.assertGreater(len(integers), 100)
         self.assertEqual([part for part in integers if part.get("format") != "int64"], [])
 
+    def test_each_read_has_a_type(self) -> None:
+        """reads.ts shows what a generated client makes of these types."""
+        for (method, path), operation in OPERATIONS.items():
+            if set(operation["tags"]) & {"keys", "watches", "history"}:
+                content = resolve(operation["responses"]["200"])["content"]
+                schema = resolve(content["application/json"]["schema"])
+                for kind in map(resolve, schema.get("anyOf", [schema])):
+                    self.assertEqual(kind.get("type"), "object", f"{method} {path}")
+
     def test_each_operation_has_one_tag(self) -> None:
         self.assertEqual({tuple(operation["tags"]) for operation in OPERATIONS.values()},
                          {(tag["name"],) for tag in FILE["tags"]})
@@ -167,6 +176,10 @@ class OpenApi(unittest.TestCase):
                        "watch?key=app/color&after=1"):
             self.call(f"GET /{target}")
         self.call("GET /key/never", status=404)
+        self.call("GET /key/l?meta")
+        self.call("GET /key?prefix=app/&start=app/d&count")
+        self.call("POST /txn?level=stale", {"if": [{"key": "no/", "prefix": True, "unchanged_since": 1}],
+                                            "then": [{"get": "app/", "prefix": True, "limit": 1}]})
         self.call("POST /txn", {"if": [{"key": "app/db", "exists": True}], "then": [
             {"put": "t", "value": 1}, {"get": "l"}, {"get": "no"}, {"delete": "u"},
             {"delete": "v", "prefix": True}]})
