@@ -61,8 +61,10 @@ static const char tiers_details[] =
     "before compression. That needs the right read on PREFIX, and moves no data.\n";
 
 static const char top_details[] =
-    "Prints reads a second in the last minute on one node, estimated from a sample. Needs the\n"
-    "right monitor, and shows only names that you may read.\n";
+    "Prints reads, reads of absent keys, and writes a second. They are those of the last minute\n"
+    "on all nodes, estimated from a sample. Each table has the ten busiest names of each depth,\n"
+    "and --json has more. A member that does not answer is named, and its reads are missing.\n"
+    "Needs the right monitor, and shows only names that you may read.\n";
 
 static const char defragment_details[] =
     "The node rewrites the files of its SSD and its hard disk, and serves meanwhile. It also does\n"
@@ -469,7 +471,7 @@ const struct cli_verb cli_verbs[] = {
          .details = health_details),
     VERB("tiers", "[PREFIX]", 0, 1, cli_run_tiers, "Print where data lies and reads are answered.",
          .details = tiers_details),
-    VERB("top", "", 0, 0, cli_run_top, "Print the most read prefixes or keys.",
+    VERB("top", "", 0, 0, cli_run_top, "Print the busiest prefixes or keys.",
          .details = top_details),
     VERB("defragment", "", 0, 0, cli_run_defragment, "Give unused disk space back.",
          .details = defragment_details),
