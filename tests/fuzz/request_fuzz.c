@@ -69,13 +69,13 @@ static void fuzz_query(const char *text, size_t n)
     } else {
         assert(error[0] != '\0' && memchr(error, '\0', sizeof(error)) != NULL);
     }
-    free(room);
     error[0] = '\0';
-    if (uri_history_query_parse(text, n, &query, error)) {
+    if (uri_history_query_parse(text, n, room, &query, error)) {
         assert(query.limit <= URI_LIMIT_MAX);
     } else {
         assert(error[0] != '\0' && memchr(error, '\0', sizeof(error)) != NULL);
     }
+    free(room);
 }
 
 static void fuzz_puts(const char *bytes, size_t n)

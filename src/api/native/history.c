@@ -99,8 +99,7 @@ static void part_open(struct answer *answer, size_t part)
         if (answer->versions.lacks_delete) {
             json_put_bool(head, "deleted", true);
         }
-        history_text_reach(head, found->more ? found->versions[found->n - 1].revision : 0,
-                           found->oldest, found->oldest_ms);
+        history_text_reach(head, answer->versions.next, found->oldest, found->oldest_ms);
     }
     answer->part = part;
     json_stream_open(&answer->stream, head->bytes, head->n, value, value_len, tail);
@@ -157,6 +156,7 @@ static void answer_rewind(struct runner *runner, struct answer *answer)
     *versions = (struct kv_versions){.key = versions->key,
                                      .before = versions->before,
                                      .limit = versions->limit,
+                                     .author = versions->author,
                                      .values = versions->values};
     answer->left = 0;
     kv_versions(&runner->call, versions);
@@ -194,8 +194,7 @@ static void answer_send(struct runner *runner, struct answer *answer)
 
 /* ---- Starting the read of the versions, and handling its result ---- */
 
-/* Sends the versions that were found, or 404 if the first page has none. A later page may be empty,
- * because the history may have dropped its versions since the previous page. */
+/* Sends the versions that were found, or 404 if the key has none. A page may be empty, because its versions are of other authors, or because the history has dropped them since the previous page. */
 static void done(struct runner *runner)
 {
     struct kv_versions *versions = runner->call.context;
@@ -205,7 +204,7 @@ static void done(struct runner *runner)
         return;
     }
     kv_call_answered(&runner->call);
-    if (versions->found.n > 0 || versions->before != 0) {
+    if (versions->is_known || versions->before != 0) {
         answer_send(runner, H2O_STRUCT_FROM_MEMBER(struct answer, versions, versions));
         return;
     }
@@ -232,6 +231,7 @@ void history_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_
         .versions = {.key = key,
                      .before = query.before,
                      .limit = query.limit != 0 ? query.limit : HISTORY_LIMIT_DEFAULT,
+                     .author = {query.author, query.author_len},
                      .values = query.values}};
     kv_versions(&runner->call, &answer->versions);
     runner_run(runner);

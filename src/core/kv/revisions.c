@@ -4,6 +4,7 @@
 #include "core/kv/revisions.h"
 
 #include "core/kv/secret.h"
+#include "core/kv/versions.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -42,7 +43,8 @@ static struct replica_operation *operation_new(const struct kv_revisions *asked,
         return NULL;
     }
     *back = (struct history_revisions){.before = asked->before,
-                                       .n_max = asked->limit,
+                                       .n_max = asked->author.n > 0 ? KV_AUTHOR_SEARCH_MAX
+                                                                    : asked->limit,
                                        .with_values = asked->values,
                                        .n_spans = view->n};
     char *room = (char *)&back->spans[view->n];
@@ -102,6 +104,25 @@ static void secrets_hide(struct kv_call *call, struct history_changes *found)
     }
 }
 
+/* Keeps only the revisions of the wanted author, up to the limit. */
+static void author_keep(const struct kv_revisions *asked, struct history_revisions *back)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < back->n; i++) {
+        if (!history_authorship_is(&back->revisions[i].authorship, asked->author.at,
+                                   asked->author.n)) {
+            continue;
+        }
+        if (n == asked->limit) {
+            back->next = back->revisions[n - 1].revision;
+            break;
+        }
+        back->revisions[n++] = back->revisions[i];
+    }
+    back->n = n;
+}
+
 /* Encodes the history's reply into call->page.blob, or starts again if users or roles have changed.
  */
 static enum kv_step replied(struct kv_call *call)
@@ -114,6 +135,9 @@ static enum kv_step replied(struct kv_call *call)
     }
     if (kv_grants_changed(call)) {
         return kv_go(call, attempt, KV_STEP_AGAIN);
+    }
+    if (asked->author.n > 0) {
+        author_keep(asked, call->reply->changes->back);
     }
     if (asked->values) {
         secrets_hide(call, call->reply->changes);

@@ -8,6 +8,7 @@
 struct kv_revisions {
     struct kv_bytes prefix;
     struct kv_bytes except; /* If not empty, keys with this prefix are omitted */
+    struct kv_bytes author; /* As in struct kv_versions */
     uint64_t before;        /* List only revisions below this one; UINT64_MAX for all */
     size_t limit;           /* Most revisions to list; at least 1 */
     bool values;

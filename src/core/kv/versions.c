@@ -18,6 +18,38 @@ static bool permit(struct kv_call *call)
     return kv_permit(call, GRANTS_RIGHT_READ, grants_scope_key(versions->key.at, versions->key.n));
 }
 
+/* Returns how many versions the call looks at. */
+static size_t search_limit(const struct kv_versions *versions)
+{
+    return versions->author.n > 0 ? KV_AUTHOR_SEARCH_MAX : versions->limit;
+}
+
+/* Ends the call: keeps the wanted versions of those found, and notes where the next page begins. */
+static enum kv_step page_end(struct kv_versions *versions)
+{
+    struct history_versions *found = &versions->found;
+    size_t n = 0;
+
+    versions->is_known = found->n > 0;
+    versions->next = found->more && found->n > 0 ? found->versions[found->n - 1].revision : 0;
+    for (size_t i = 0; i < found->n; i++) {
+        const struct history_version *version = &found->versions[i];
+        const bool is_wanted =
+            versions->author.n == 0 ||
+            history_authorship_is(&version->authorship, versions->author.at, versions->author.n);
+        if (is_wanted && n < versions->limit) {
+            found->versions[n++] = *version;
+            continue;
+        }
+        if (is_wanted) {
+            versions->next = found->versions[n - 1].revision;
+        }
+        free(version->value);
+    }
+    found->n = n;
+    return KV_STEP_DONE;
+}
+
 /* Inserts the engine's current version at the front of the list, and drops the oldest version if
  * the list is at its limit. Returns false if out of memory. */
 static bool present_add(struct kv_versions *versions, const struct kv_row *row)
@@ -32,7 +64,7 @@ static bool present_add(struct kv_versions *versions, const struct kv_row *row)
         free(value);
         return false;
     }
-    if (found->n == versions->limit) {
+    if (found->n == search_limit(versions)) {
         free(found->versions[--found->n].value);
         found->more = true;
     }
@@ -112,7 +144,7 @@ static enum kv_step present_taken(struct kv_call *call)
     if (is_listed && !present_add(versions, &row)) {
         return kv_fail_memory(call);
     }
-    return KV_STEP_DONE;
+    return page_end(versions);
 }
 
 static enum kv_step history_replied(struct kv_call *call)
@@ -128,7 +160,7 @@ static enum kv_step history_replied(struct kv_call *call)
     versions->found = call->reply->history->versions;
     call->reply->history->versions = (struct history_versions){0};
     if (versions->found.n > 0 && !versions->found.may_lack_newest && !has_secrets(call)) {
-        return KV_STEP_DONE;
+        return page_end(versions);
     }
     call->key = versions->key;
     return kv_go(call, present_taken, KV_STEP_GET);
@@ -139,7 +171,7 @@ static enum kv_step history_ask(struct kv_call *call)
     struct kv_versions *versions = call->context;
     struct replica_operation *operation = replica_history_new(
         versions->key.at, versions->key.n, versions->before != 0 ? versions->before : UINT64_MAX,
-        versions->limit, versions->values ? VALUES_BYTES_MAX : 0);
+        search_limit(versions), versions->values ? VALUES_BYTES_MAX : 0);
 
     kv_attempt(call, NULL);
     history_versions_free(&versions->found);

@@ -2,6 +2,7 @@
 #include "front/http/uri.h"
 
 #include "base/number.h"
+#include "cluster/history/versions.h"
 #include "front/http/parameters.h"
 
 #include <stdio.h>
@@ -69,28 +70,38 @@ bool uri_staleness_bound(struct uri_query *query, char error_text[URI_ERROR_BYTE
     return true;
 }
 
-bool uri_history_query_parse(const char *text, size_t n, struct uri_query *ret_query,
+bool uri_history_query_parse(const char *text, size_t n, char *room, struct uri_query *ret_query,
                              char error_text[URI_ERROR_BYTES])
 {
+    struct values {
+        struct uri_query query; /* Must be the first field */
+        struct parameter_text author;
+    } values = {.query.values = true};
     static const struct parameter list[] = {
         USUAL,
+        {"author", PARAMETER_TEXT, offsetof(struct values, author), 1, HISTORY_AUTHOR_BYTES_MAX,
+         NULL},
         {"limit", PARAMETER_NUMBER, MEMBER(limit), 1, URI_LIMIT_MAX, "a number from 1 to 1000"},
         {"before", PARAMETER_NUMBER, MEMBER(before), 1, UINT64_MAX, "a revision"},
         {.name = "values", .kind = PARAMETER_FLAG, .at = MEMBER(values)},
         {.name = "peek", .kind = PARAMETER_FLAG, .at = MEMBER(peek)},
     };
     static const struct parameter_list parameters = {
-        "level, max_stale, values, peek, limit and before", list, sizeof(list) / sizeof(list[0])};
-    struct uri_query query = {.values = true};
+        "level, max_stale, values, peek, author, limit and before", list,
+        sizeof(list) / sizeof(list[0])};
+    struct uri_query *query = &values.query;
     uint64_t given;
 
-    if (!parameters_parse(&parameters, text, n, &query, sizeof(query), &given, error_text)) {
+    if (!parameters_parse_texts(&parameters, text, n, room, &values, sizeof(values), &given,
+                                error_text)) {
         return false;
     }
-    if ((given & GIVEN_MAX_STALE) != 0 && !uri_staleness_bound(&query, error_text)) {
+    if ((given & GIVEN_MAX_STALE) != 0 && !uri_staleness_bound(query, error_text)) {
         return false;
     }
-    *ret_query = query;
+    query->author = values.author.bytes;
+    query->author_len = values.author.n;
+    *ret_query = *query;
     return true;
 }
 

@@ -19,7 +19,9 @@ struct uri_query {
     /* Parameters of /history: at most `limit` versions, older than the revision `before`. Each is 0
      * if not given. */
     uint64_t limit, before;
-    bool values; /* For /history: include the value of each version. True by default */
+    const char *author; /* For /history: only the changes of this author, without a final NUL */
+    size_t author_len;  /* 0: those of all authors */
+    bool values;        /* For /history: include the value of each version. True by default */
     /* The read does not count as an access to the key, and moves no value between tiers. */
     bool peek;
     /* The remaining fields are set only by uri_key_query_parse(). */
@@ -53,8 +55,8 @@ long uri_query_decode(const char *text, size_t n, char *out);
  */
 bool uri_key_query_parse(const char *text, size_t n, char *room, struct uri_query *ret_query,
                          char error_text[URI_ERROR_BYTES]);
-/* Like uri_key_query_parse(), with the parameters of /history. */
-bool uri_history_query_parse(const char *text, size_t n, struct uri_query *ret_query,
+/* Like uri_key_query_parse(), with the parameters of /history. ret_query->author will point into `room`. */
+bool uri_history_query_parse(const char *text, size_t n, char *room, struct uri_query *ret_query,
                              char error_text[URI_ERROR_BYTES]);
 /* Notes that the query has the parameter max_stale. Returns false, with a message in `error_text`,
  * if its level has no use for that. */
