@@ -227,8 +227,22 @@ struct tierkv_versions {
 int tierkv_history(struct tierkv_client *client, const void *key, size_t key_len,
                    enum tierkv_level level, uint64_t before, unsigned limit,
                    struct tierkv_versions **ret_versions);
+/* Like tierkv_history(), for the versions whose signed-in user or given author has the name
+ * `author`; NULL stands for all. The list is empty if there is no such version. */
+int tierkv_history_by(struct tierkv_client *client, const void *key, size_t key_len,
+                      enum tierkv_level level, uint64_t before, unsigned limit, const char *author,
+                      struct tierkv_versions **ret_versions);
 /* Frees the result of tierkv_history(). `versions` may be NULL. */
 void tierkv_versions_free(struct tierkv_versions *versions);
+
+/* Finds the store's revision at a time. `when` is a time in RFC 3339, or an age such as "10m". The
+ * revision is 0 for a time before the store's first write.
+ *
+ * Returns TIERKV_GONE if the history does not cover the time. A time in the future, or one that the
+ * cluster's clock has shown twice, is refused.
+ */
+int tierkv_revision_at(struct tierkv_client *client, const char *when, enum tierkv_level level,
+                       uint64_t *ret_revision);
 
 struct tierkv_erasure {
     /* Sequence number of this erasure. The cluster numbers all its erasures, starting at 1. */
@@ -432,6 +446,9 @@ int tierkv_unlock(struct tierkv_client *client, const void *key, size_t key_len,
                   const struct tierkv_holding *lock);
 
 /* ---- Watching a key or a prefix for changes ---- */
+
+/* As tierkv_watch_options.after: all changes since the store began. */
+#define TIERKV_AFTER_START UINT64_MAX
 
 struct tierkv_watch_options {
     const void *key;

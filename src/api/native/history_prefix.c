@@ -83,10 +83,11 @@ void history_prefix_endpoint(h2o_req_t *req, struct loop *loop)
         {"limit", PARAMETER_NUMBER, LIST_MEMBER(limit), 1, URI_LIMIT_MAX,
          "a number from 1 to 1000"},
         {"except", PARAMETER_TEXT, LIST_MEMBER(except), 1, TIERS_LONG_KEY_BYTES_MAX, NULL},
+        {"author", PARAMETER_TEXT, LIST_MEMBER(author), 1, HISTORY_AUTHOR_BYTES_MAX, NULL},
         {.name = "values", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(values)},
     };
     static const struct parameter_list parameters = {
-        "prefix, except, before, limit, values, peek, level and max_stale", list,
+        "prefix, except, author, before, limit, values, peek, level and max_stale", list,
         sizeof(list) / sizeof(list[0])};
     struct list_query query;
     uint64_t given;
@@ -105,6 +106,7 @@ void history_prefix_endpoint(h2o_req_t *req, struct loop *loop)
         run->asked =
             (struct kv_revisions){.prefix = {query.prefix.bytes, query.prefix.n},
                                   .except = {query.except.bytes, query.except.n},
+                                  .author = {query.author.bytes, query.author.n},
                                   .before = query.revision != 0 ? query.revision : UINT64_MAX,
                                   .limit = query.limit != 0 ? query.limit : HISTORY_LIMIT_DEFAULT,
                                   .values = query.values,

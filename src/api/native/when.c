@@ -190,7 +190,7 @@ void when_endpoint(h2o_req_t *req, struct loop *loop)
     static const struct parameter list[] = {
         LIST_LEVEL,
         LIST_MAX_STALE,
-        {"at", PARAMETER_TEXT, LIST_MEMBER(in), 1, WHEN_TEXT_BYTES_MAX, NULL},
+        {"at", PARAMETER_TEXT, LIST_MEMBER(at), 1, WHEN_TEXT_BYTES_MAX, NULL},
     };
     static const struct parameter_list parameters = {"at, level and max_stale", list,
                                                      sizeof(list) / sizeof(list[0])};
@@ -200,7 +200,7 @@ void when_endpoint(h2o_req_t *req, struct loop *loop)
     if (!list_query_read(&parameters, req, loop, &query, NULL)) {
         return;
     }
-    if (!when_parse(query.in.bytes, query.in.n, &when)) {
+    if (!when_parse(query.at.bytes, query.at.n, &when)) {
         value_refuse(req, loop, "at");
         return;
     }

@@ -43,7 +43,10 @@ struct cli_item {
 /* The connection, and the options that unrelated verbs share. Numbers are 0 unless they are given.
  */
 struct cli {
-    const char *endpoints, *format, *to;
+    const char *endpoints, *format, *to, *author;
+    /* The texts of --revision and --before, which may be times (when.h). The numbers `revision` and
+     * `before` are set from them before the verb runs. */
+    const char *revision_text, *before_text;
     uint64_t timeout_ms, before, limit, revision, ttl_ms;
     bool json, help, version, force, keys, prefix, wait, follow, delete;
     bool dry_run, allow_empty, show_secrets;
@@ -86,8 +89,7 @@ extern struct cli_list_options { /* Options of list and export */
     bool details, counts;
 } cli_list_options;
 extern struct cli_watch_options {
-    const char *exec;
-    uint64_t after;
+    const char *exec, *after;
     bool initial;
 } cli_watch_options;
 extern struct cli_lock_options {

@@ -64,8 +64,8 @@ static int key_history(struct cli *cli, const char *key)
     struct tierkv_versions *versions;
     size_t columns = cli_columns();
 
-    int status = tierkv_history(cli->client, key, strlen(key), cli->level, cli->before,
-                                (unsigned)cli->limit, &versions);
+    int status = tierkv_history_by(cli->client, key, strlen(key), cli->level, cli->before,
+                                   (unsigned)cli->limit, cli->author, &versions);
     if (status != 0) {
         const int failure = cli_report(cli, status);
         if (status == TIERKV_NOT_FOUND && key[strlen(key) - 1] == '/') {
@@ -100,6 +100,10 @@ static int key_history(struct cli *cli, const char *key)
             fprintf(stderr, "tierkv: there are older versions: --before %" PRIu64 "\n",
                     versions->next);
         }
+    }
+    if (code == CLI_OK && versions->n == 0 && cli->author != NULL && cli->before == 0) {
+        fputs("tierkv: found no change of this key by that author\n", stderr);
+        code = CLI_NO;
     }
     tierkv_versions_free(versions);
     return code;

@@ -1,5 +1,5 @@
 /* Requests on a single key that libtierkv does not offer: conditional puts, patches, and reads of a
- * part of a JSON value. */
+ * part of a JSON value or of an earlier value. */
 #include "client/cli/key.h"
 
 #include "client/cli/formats/shape.h"
@@ -112,18 +112,24 @@ int cli_key_write(struct cli *cli, const struct cli_key_write *write)
     return code;
 }
 
-int cli_key_print_part(struct cli *cli, const char *key)
+int cli_key_print(struct cli *cli, const char *key)
 {
     struct exchange_answer answer;
-    char query[32], *target;
+    char query[64], *target;
+    const char *pointer = cli_key_options.pointer;
 
-    snprintf(query, sizeof(query), "?level=%s", call_levels[cli->level]);
+    const int n = snprintf(query, sizeof(query), "?level=%s%s", call_levels[cli->level],
+                           pointer == NULL ? "&raw" : "");
+    if (cli->revision != 0) {
+        snprintf(query + n, sizeof(query) - (size_t)n, "&revision=%" PRIu64, cli->revision);
+    }
     int status = call_target(cli->client, "/key/", key, strlen(key), query, &target);
     if (status != 0) {
         return cli_report(cli, status);
     }
-    target = endpoint_parameter_add(target, "pointer", cli_key_options.pointer,
-                                    strlen(cli_key_options.pointer));
+    if (pointer != NULL) {
+        target = endpoint_parameter_add(target, "pointer", pointer, strlen(pointer));
+    }
     if (target == NULL) {
         return cli_no_memory();
     }

@@ -31,7 +31,7 @@ int cli_key_shape_keep(struct cli *cli, const struct cli_key_write *write, char 
                        size_t capacity);
 /* Sends the put or patch, and prints the new revision. */
 int cli_key_write(struct cli *cli, const struct cli_key_write *write);
-/* Reads and prints the part of the key's JSON value that --pointer selects. */
-int cli_key_print_part(struct cli *cli, const char *key);
+/* Reads and prints the key's value at --revision, or the part of it that --pointer selects. */
+int cli_key_print(struct cli *cli, const char *key);
 
 #endif

@@ -8,6 +8,7 @@
 #include "client/cli/option_modes.h"
 #include "client/cli/options.h"
 #include "client/cli/output_filter.h"
+#include "client/cli/when.h"
 #include "client/library/call.h"
 
 #include <fcntl.h>
@@ -135,6 +136,18 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
     return -1;
 }
 
+/* Turns --revision and --before into numbers. Returns an exit code; failures are reported. */
+static int revisions_resolve(struct cli *cli)
+{
+    if (cli->revision_text != NULL) {
+        return cli_when_resolve_state(cli, "--revision", cli->revision_text, &cli->revision);
+    }
+    if (cli->before_text != NULL) {
+        return cli_when_resolve_before(cli, "--before", cli->before_text, &cli->before);
+    }
+    return CLI_OK;
+}
+
 /* Runs the verb. CLI_UNAVAILABLE promises that nothing was written, so after a write it becomes
  * CLI_OUTCOME_UNKNOWN. There are two exceptions: verbs that return the exit status of another
  * command, and copies from or to etcd or Consul, which can resume where they stopped. */
@@ -174,6 +187,10 @@ int main(int argc, char **argv)
         if (code != CLI_OK) {
             goto done;
         }
+    }
+    code = revisions_resolve(&cli);
+    if (code != CLI_OK) {
+        goto done;
     }
     code = verb_run(&cli, verb, argv + first, argc - first);
 done:

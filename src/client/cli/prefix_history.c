@@ -31,6 +31,9 @@ static int page_read(struct cli *cli, const char *prefix, uint64_t before, size_
     snprintf(query, sizeof(query), "&values=false&level=%s&before=%" PRIu64 "&limit=%zu",
              call_levels[cli->level], before, limit);
     char *target = endpoint_key_target("/history?prefix=", prefix, strlen(prefix), query);
+    if (target != NULL && cli->author != NULL) {
+        target = endpoint_parameter_add(target, "author", cli->author, strlen(cli->author));
+    }
     if (target == NULL) {
         return TIERKV_NO_MEMORY;
     }
@@ -163,7 +166,8 @@ int prefix_history(struct cli *cli, const char *prefix)
     }
     const bool has_none = json_array_size(revisions) == 0 && cli->before == 0;
     if (has_none) {
-        fputs("tierkv: found no change of a key that begins with \"", stderr);
+        fprintf(stderr, "tierkv: found no change%s of a key that begins with \"",
+                cli->author != NULL ? " by that author" : "");
         cli_write_line(stderr, prefix, strlen(prefix), SIZE_MAX);
         fputs("\"\n", stderr);
     }

@@ -4,7 +4,7 @@
 
 #include "client/cli/cli.h"
 
-/* Prints the newest revisions, as --limit and --before select them. Returns an exit code, which is
+/* Prints the newest revisions, as --limit, --before and --author select them. Returns an exit code, which is
  * CLI_NO if the whole history has no such revision. Failures are reported. */
 int prefix_history(struct cli *cli, const char *prefix);
 

@@ -122,8 +122,8 @@ int cli_run_get(struct cli *cli, char **arguments, int n)
     uint64_t mod_revision;
 
     (void)n;
-    if (cli_key_options.pointer != NULL) {
-        return cli_key_print_part(cli, arguments[0]);
+    if (cli_key_options.pointer != NULL || cli->revision != 0) {
+        return cli_key_print(cli, arguments[0]);
     }
     int status =
         tierkv_get(cli->client, arguments[0], key_len, cli->level, &value, &length, &mod_revision);

@@ -8,6 +8,7 @@
 #include "client/cli/output_filter.h"
 #include "client/cli/plain_command.h"
 #include "client/cli/rows.h"
+#include "client/cli/when.h"
 #include "client/library/call.h"
 
 #include "base/base64.h"
@@ -155,13 +156,19 @@ int cli_run_watch(struct cli *cli, char **arguments, int n)
     struct watch watch = {.cli = cli};
     struct tierkv_watch_options options = {.key = n > 0 ? arguments[0] : "",
                                            .key_len = n > 0 ? strlen(arguments[0]) : 0,
-                                           .is_prefix = cli->prefix,
-                                           .after = cli_watch_options.after};
+                                           .is_prefix = cli->prefix};
     if (n == 0 && !cli->prefix) {
         return cli_usage_error("watch needs a key, or --prefix", "");
     }
     if (plain_command_check("--exec", cli_watch_options.exec) != CLI_OK) {
         return CLI_USAGE;
+    }
+    if (cli_watch_options.after != NULL) {
+        const int code = cli_when_resolve(cli, "--after", cli_watch_options.after, &options.after);
+        if (code != CLI_OK) {
+            return code;
+        }
+        options.after = options.after != 0 ? options.after : TIERKV_AFTER_START;
     }
     signal(SIGPIPE, SIG_IGN);
     cli->client->rotation.is_patient = true;

@@ -14,5 +14,8 @@ int cli_when_resolve(struct cli *cli, const char *name, const char *text, uint64
 /* Like cli_when_resolve(), for a state to read or to return to. Refuses revision 0. */
 int cli_when_resolve_state(struct cli *cli, const char *name, const char *text,
                            uint64_t *ret_revision);
+/* Like cli_when_resolve(), for an exclusive end: a time gives the first revision after it. */
+int cli_when_resolve_before(struct cli *cli, const char *name, const char *text,
+                            uint64_t *ret_revision);
 
 #endif

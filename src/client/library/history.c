@@ -1,4 +1,4 @@
-/* Implements tierkv_history(), which requests the versions of a key and parses the response. */
+/* Requests the versions of a key, or the revision at a time, and parses the response. */
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -130,9 +130,10 @@ static int answer_read(struct tierkv_client *client, struct exchange_answer *ans
     return 0;
 }
 
-int tierkv_history(struct tierkv_client *client, const void *key, size_t key_len,
-                   enum tierkv_level level, uint64_t before, unsigned limit,
-                   struct tierkv_versions **ret_versions)
+/* Reads one page. The arguments are those of tierkv_history_by(). */
+static int page_read(struct tierkv_client *client, const void *key, size_t key_len,
+                     enum tierkv_level level, uint64_t before, unsigned limit, const char *author,
+                     struct tierkv_versions **ret_versions)
 {
     struct exchange_answer answer;
     char query[100], *target = NULL;
@@ -151,6 +152,12 @@ int tierkv_history(struct tierkv_client *client, const void *key, size_t key_len
     if (status != 0) {
         return status;
     }
+    if (author != NULL) {
+        target = endpoint_parameter_add(target, "author", author, strlen(author));
+    }
+    if (target == NULL) {
+        return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
+    }
     status = call_run(
         client,
         &(struct call){.method = "GET", .target = target, .anywhere = level == TIERKV_LEVEL_STALE},
@@ -160,4 +167,59 @@ int tierkv_history(struct tierkv_client *client, const void *key, size_t key_len
         return status;
     }
     return answer_read(client, &answer, ret_versions);
+}
+
+int tierkv_history_by(struct tierkv_client *client, const void *key, size_t key_len,
+                      enum tierkv_level level, uint64_t before, unsigned limit, const char *author,
+                      struct tierkv_versions **ret_versions)
+{
+    /* The server limits its search for one page, so a page may be empty although more follow. */
+    for (;;) {
+        struct tierkv_versions *page = NULL;
+        const int status = page_read(client, key, key_len, level, before, limit, author, &page);
+        if (page == NULL) {
+            return status;
+        }
+        if (page->n > 0 || page->next == 0 || (before != 0 && page->next >= before)) {
+            *ret_versions = page;
+            return 0;
+        }
+        before = page->next;
+        tierkv_versions_free(page);
+    }
+}
+
+int tierkv_history(struct tierkv_client *client, const void *key, size_t key_len,
+                   enum tierkv_level level, uint64_t before, unsigned limit,
+                   struct tierkv_versions **ret_versions)
+{
+    return tierkv_history_by(client, key, key_len, level, before, limit, NULL, ret_versions);
+}
+
+int tierkv_revision_at(struct tierkv_client *client, const char *when, enum tierkv_level level,
+                       uint64_t *ret_revision)
+{
+    char query[32];
+    json_t *root = NULL;
+
+    if ((unsigned)level > TIERKV_LEVEL_STALE) {
+        return call_fail(client, TIERKV_INVALID, "no such level");
+    }
+    snprintf(query, sizeof(query), "&level=%s", call_levels[level]);
+    char *target = endpoint_key_target("/revision?at=", when, strlen(when), query);
+    if (target == NULL) {
+        return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
+    }
+    const struct call call = {
+        .method = "GET", .target = target, .anywhere = level == TIERKV_LEVEL_STALE};
+    int status = call_write(client, &call, &root);
+    if (status == 0 && !json_is_integer(json_object_get(root, "revision"))) {
+        status = call_fail(client, TIERKV_PROTOCOL, "the answer names no revision");
+    }
+    if (status == 0) {
+        *ret_revision = row_number(root, "revision");
+    }
+    json_decref(root);
+    free(target);
+    return status;
 }

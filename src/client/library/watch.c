@@ -123,7 +123,7 @@ int tierkv_watch(struct tierkv_client *client, const struct tierkv_watch_options
                           .options = options,
                           .changed = changed,
                           .context = context,
-                          .after = options->after,
+                          .after = options->after != TIERKV_AFTER_START ? options->after : 0,
                           .begun = options->after != 0};
     bool answered = false;
 
