@@ -163,6 +163,21 @@ TEST(a_stranger_cannot_end_a_session_of_consul_as_a_lease)
     expect(AS(writer), "DELETE %s", 200, "", path);
 }
 
+TEST(a_prefix_is_read_counted_and_compared_only_with_the_right_on_all_of_it)
+{
+    static const char *const bodies[] = {
+        "{\"then\":[{\"get\":\"ann/\",\"prefix\":true}]}",
+        "{\"if\":[{\"key\":\"ann/\",\"prefix\":true,\"unchanged_since\":0}]}"};
+
+    for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++) {
+        expect(AS(ann), "POST /txn %s", 200, "", bodies[i]);
+        expect(AS(bob), "POST /txn %s", 403, "", bodies[i]); /* Also from the cache */
+    }
+    expect(AS(ann), "POST /txn {'then':[{'get':'ann','prefix':true}]}", 403, "");
+    expect(AS(ann), "GET /key?prefix=ann/&count", 200, "~count");
+    expect(AS(ann), "GET /key?prefix=&count", 403, "");
+}
+
 TEST(nobody_gets_power_over_keys_through_their_lease)
 {
     expect(AS(ann), "POST /lease {'ttl':3600,'lease':1}", 200, "");
