@@ -171,8 +171,8 @@ static const char txn_details[] =
     "   \"then\": [{\"put\": \"mode\", \"value\": \"green\"}, {\"delete\": \"old\"}],\n"
     "   \"else\": [{\"get\": \"mode\"}]}\n"
     "\n"
-    "{\"get\": \"app/\", \"prefix\": true} reads a whole prefix. A transaction that only reads\n"
-    "takes --level.\n"
+    "{\"get\": \"app/\", \"prefix\": true} reads a whole prefix. A transaction that only\n"
+    "reads takes --level.\n"
     "\n"
     "The exit code is 1 if a condition does not hold. See docs/reference/transactions.md.\n";
 
