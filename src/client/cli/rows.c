@@ -8,6 +8,7 @@
 #include "client/cli/rows.h"
 
 #include "base/array.h"
+#include "base/format/fields.h"
 #include "base/key.h"
 #include "base/syntax/unicode.h"
 
@@ -169,20 +170,10 @@ int rows_next_if_allowed(struct rows *rows, const struct tierkv_row **ret_row)
 
 bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *settings)
 {
-    struct setting *setting =
-        settings_add(settings, row->key + skip, row->key_len - skip, row->value, row->value_len);
+    const struct form_key key = rulebook_key(row);
+    struct setting *setting = fields_add(settings, &key, skip);
     if (setting != NULL) {
         setting->revision = row->revision;
-        setting->shape = format_flags_of_key(row->flags, setting->name, setting->name_len);
-        setting->place = format_flags_place(row->flags);
-        /* Decide whether a value that begins with '[' is a list. With format flags it is a list
-         * whatever its spacing. Without them, only an array without spaces is a list. */
-        if (*setting->value == '[' && !format_flags_have_shape(row->flags)) {
-            setting->shape &= ~SETTING_BARE;
-        } else if (*setting->value == '[' && (setting->shape & SETTING_QUOTED) == 0 &&
-                   strpbrk(setting->value, " \t\n") != NULL) {
-            setting->shape |= SETTING_BARE;
-        }
     }
     return setting != NULL;
 }

@@ -2,7 +2,7 @@
  * and hosts[0].name. */
 #include "client/cli/formats/dotted.h"
 
-#include "client/cli/formats/parse_tree.h"
+#include "base/format/parse_tree.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,12 +2,12 @@
  * them. */
 #include "client/cli/formats/formats.h"
 
+#include "base/format/bare_text.h"
+#include "base/format/parse_tree.h"
 #include "base/json/body_value.h"
 #include "base/syntax/unicode.h"
 #include "base/utf8.h"
-#include "client/cli/formats/bare_text.h"
 #include "client/cli/formats/dotted.h"
-#include "client/cli/formats/parse_tree.h"
 #include "client/cli/formats/warning.h"
 
 #include <stdlib.h>
@@ -88,29 +88,7 @@ bool format_read(const struct format *format, const char *bytes, size_t n,
 bool format_write(const struct format *format, const struct settings *settings, char **ret_text,
                   size_t *ret_n, struct settings_format_error *ret_error)
 {
-    struct text text = {0};
-
-    for (size_t i = 0; i < settings->n; i++) {
-        const struct setting *setting = &settings->list[i];
-        if (setting->name_len == 0) {
-            return syntax_fail_key(ret_error, setting, "it equals the prefix, so it has no name");
-        }
-        if (utf8_prefix(setting->name, setting->name_len) < setting->name_len ||
-            utf8_prefix(setting->value, setting->value_len) < setting->value_len) {
-            return syntax_fail_key(
-                ret_error, setting,
-                "its name or value is not UTF-8; a directory can hold any bytes");
-        }
-    }
-    const bool written = format->write(settings, &text, ret_error);
-    text_add(&text, "", 1);
-    if (!written || text.failed) {
-        free(text.bytes);
-        return written && syntax_fail_memory(ret_error);
-    }
-    *ret_text = text.bytes;
-    *ret_n = text.n - 1;
-    return true;
+    return fields_write(format->write, settings, ret_text, ret_n, ret_error);
 }
 
 static bool has_ambiguous_item(const struct parse_tree_node *node)

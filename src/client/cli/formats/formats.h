@@ -4,7 +4,7 @@
 #ifndef TIERKV_CLIENT_CLI_FORMATS_FORMATS_H
 #define TIERKV_CLIENT_CLI_FORMATS_FORMATS_H
 
-#include "base/syntax/settings.h"
+#include "base/format/fields.h"
 
 #define FORMAT_NAMES "env, properties, json or yaml"
 
@@ -37,10 +37,6 @@ bool format_write(const struct format *format, const struct settings *settings, 
  * meaning that a setting had in its imported file. Warns once if a .env file needs backslashes. */
 bool format_export(const struct format *format, const struct settings *settings, char **ret_text,
                    size_t *ret_n, struct settings_format_error *ret_error);
-
-/* Sets the value's type for JSON and YAML output: a string if `is_string`, and otherwise unquoted.
- */
-void format_type_set(struct setting *setting, bool is_string);
 
 /* Whether the text is valid JSON by the rules of the server's PATCH request. Sets *ret_is_nested if
  * the text is an object or an array. */

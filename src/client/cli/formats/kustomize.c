@@ -1,7 +1,7 @@
 /* Refuses overlays that kustomize would apply differently. */
 #include "client/cli/formats/kustomize.h"
 
-#include "client/cli/formats/parse_tree.h"
+#include "base/format/parse_tree.h"
 
 #include <stdlib.h>
 #include <string.h>

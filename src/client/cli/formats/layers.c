@@ -19,10 +19,10 @@
 #include "client/cli/formats/layers.h"
 
 #include "base/array.h"
+#include "base/format/parse_tree.h"
 #include "client/cli/formats/dotted.h"
 #include "client/cli/formats/kustomize.h"
 #include "client/cli/formats/overlay.h"
-#include "client/cli/formats/parse_tree.h"
 #include "client/cli/formats/spring.h"
 
 #include <stdio.h>

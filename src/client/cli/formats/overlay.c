@@ -11,7 +11,7 @@
  */
 #include "client/cli/formats/overlay.h"
 
-#include "client/cli/formats/parse_tree.h"
+#include "base/format/parse_tree.h"
 
 #include <ctype.h>
 #include <stdlib.h>

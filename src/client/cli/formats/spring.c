@@ -1,7 +1,7 @@
 /* Compares the names of settings by the rules of Spring Boot. */
 #include "client/cli/formats/spring.h"
 
-#include "client/cli/formats/parse_tree.h"
+#include "base/format/parse_tree.h"
 
 #include <ctype.h>
 #include <string.h>

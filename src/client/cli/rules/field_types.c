@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "client/cli/access/access.h"
 #include "client/cli/formats/formats.h"
-#include "client/cli/formats/shape.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/call.h"
 
@@ -74,13 +73,7 @@ void field_types_apply(const struct form_rule *form, const struct tierkv_row *ro
                        struct setting *setting)
 {
     const struct form_key key = rulebook_key(row);
-    const struct form_reading reading = form_rule_reading(form, &key);
-
-    if (reading.type != FORM_AS_USUAL) {
-        format_type_set(setting, reading.type == FORM_AS_STRING);
-    }
-    setting->shape |=
-        format_flags_of_slashes(reading.inner_slashes, setting->name, setting->name_len);
+    fields_type_apply(form, &key, setting);
 }
 
 void field_types_apply_all(const struct field_types *field_types, const struct tierkv_row *row,

@@ -15,10 +15,10 @@
  *
  * Writing fails if a name has both a value and keys below it, unless that value is {}, [] or null.
  */
+#include "base/format/bare_text.h"
+#include "base/format/parse_tree.h"
 #include "base/syntax/format_flags.h"
 #include "base/syntax/unicode.h"
-#include "client/cli/formats/bare_text.h"
-#include "client/cli/formats/parse_tree.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* Parses YAML into a tree (see parse_tree.h), using libyaml's events. Supports anchors, aliases and
  * merge keys. Scalars keep their text, and are not converted to numbers or booleans. */
-#include "client/cli/formats/bare_text.h"
-#include "client/cli/formats/parse_tree.h"
+#include "base/format/bare_text.h"
+#include "base/format/parse_tree.h"
 
 #include <search.h>
 #include <stdio.h>

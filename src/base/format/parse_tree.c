@@ -1,13 +1,13 @@
 /* Builds the parse tree of a JSON or YAML text, converts nodes to JSON text, and flattens a tree
  * into settings: {"a": {"b": 1}} becomes the setting a/b with the value 1. A setting's *shape* bits
  * record how its name and value were quoted and nested, so that an export can restore that. */
-#include "client/cli/formats/parse_tree.h"
+#include "base/format/parse_tree.h"
 
 #include "base/array.h"
+#include "base/format/bare_text.h"
 #include "base/json/writer.h"
 #include "base/key.h"
-#include "client/cli/formats/bare_text.h"
-#include "client/cli/formats/shape.h"
+#include "base/syntax/format_flags.h"
 
 #include <assert.h>
 #include <stdlib.h>

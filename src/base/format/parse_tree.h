@@ -1,5 +1,5 @@
 /* The parse tree of a JSON or YAML text. This header declares how it is built, and how it maps to
- * flat settings. It is private to this folder.
+ * flat settings. Only this folder and src/client/cli/formats/ use it.
  *
  * A YAML alias shares the node of its anchor. Each node records its size with all aliases expanded,
  * so that an oversized file is refused before anything is expanded.
@@ -8,12 +8,12 @@
  * records that the string was *bare* (unquoted) in YAML, and that quotes would change its meaning,
  * as for no, 0644 or ${PORT}.
  */
-#ifndef TIERKV_CLIENT_CLI_FORMATS_PARSE_TREE_H
-#define TIERKV_CLIENT_CLI_FORMATS_PARSE_TREE_H
+#ifndef TIERKV_BASE_FORMAT_PARSE_TREE_H
+#define TIERKV_BASE_FORMAT_PARSE_TREE_H
 
+#include "base/format/fields.h"
 #include "base/syntax/format_flags.h"
 #include "base/syntax/syntax.h"
-#include "client/cli/formats/formats.h"
 
 #define PARSE_TREE_DEPTH_MAX 128
 

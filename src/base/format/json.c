@@ -1,8 +1,8 @@
 /* Parses JSON configuration files. Unlike the server's strict parser for request bodies, this
  * parser records the line number of every name, and accepts comments and trailing commas, as
  * editors do in their settings files. */
+#include "base/format/parse_tree.h"
 #include "base/syntax/unicode.h"
-#include "client/cli/formats/parse_tree.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 /* Classifies the unquoted texts of YAML. See bare_text.h. */
-#include "client/cli/formats/bare_text.h"
+#include "base/format/bare_text.h"
 
+#include "base/format/parse_tree.h"
 #include "base/syntax/unicode.h"
 #include "base/utf8.h"
-#include "client/cli/formats/parse_tree.h"
 
 #include <ctype.h>
 #include <stdlib.h>

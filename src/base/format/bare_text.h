@@ -3,8 +3,8 @@
  * Besides the numbers and booleans of format_hint_is_typed(), that is *active* text: text that a
  * program may replace before it parses the file, such as ${PORT} or <%= port %>, or that only some
  * parsers know, such as Ruby's :symbol. */
-#ifndef TIERKV_CLIENT_CLI_FORMATS_BARE_TEXT_H
-#define TIERKV_CLIENT_CLI_FORMATS_BARE_TEXT_H
+#ifndef TIERKV_BASE_FORMAT_BARE_TEXT_H
+#define TIERKV_BASE_FORMAT_BARE_TEXT_H
 
 #include <stdbool.h>
 #include <stddef.h>
