@@ -58,13 +58,23 @@ int history_change_copy(const struct volume_series_change *found, struct history
     return 0;
 }
 
+static void version_drop(struct history_change **version)
+{
+    if (*version != NULL) {
+        free((void *)(uintptr_t)(*version)->key);
+        free(*version);
+        *version = NULL;
+    }
+}
+
 void history_previous_drop(struct history_change *change)
 {
-    if (change->previous != NULL) {
-        free((void *)(uintptr_t)change->previous->key);
-        free(change->previous);
-        change->previous = NULL;
-    }
+    version_drop(&change->previous);
+}
+
+void history_latest_drop(struct history_change *change)
+{
+    version_drop(&change->latest);
 }
 
 void history_changes_cut(struct history_changes *changes, size_t n)
@@ -74,6 +84,7 @@ void history_changes_cut(struct history_changes *changes, size_t n)
         struct history_change *change = &changes->changes[--changes->n];
         free((void *)(uintptr_t)change->key);
         history_previous_drop(change);
+        history_latest_drop(change);
     }
 }
 

@@ -23,6 +23,18 @@ struct history_change {
      * that the key is new; otherwise NULL tells nothing. If previous->value is NULL, only the
      * metadata and value_len of that version are known. */
     struct history_change *previous;
+
+    /* The fields below are set only for a query with a choice. */
+    struct history_change *latest; /* The key's last change */
+    bool follows_other;            /* The key has an earlier change after the query's `after` */
+    bool is_overwritten;           /* The key has a later change that is not chosen */
+};
+
+/* Chooses the changes that an undo takes back. */
+struct history_choice {
+    uint64_t until; /* The last chosen revision; 0: the query has no choice */
+    char author[HISTORY_AUTHOR_BYTES_MAX]; /* See history_authorship_is() */
+    size_t author_len;                     /* 0: anybody */
 };
 
 /* The query and its answer. An answer may be partial, but never divides the changes of one
@@ -58,6 +70,10 @@ struct history_changes {
     size_t keys_max;
     /* What an answer in key order should include of each previous version. */
     enum history_detail { HISTORY_EXISTENCE, HISTORY_METADATA, HISTORY_VALUES } detail;
+    /* Needs `keys_max`. Each key's change in the answer is then its first chosen one, and `previous` is
+     * the version that this change has replaced. A key without a chosen change may come with the
+     * revision 0. Only this node's history answers such a query. */
+    struct history_choice choice;
     /* If not NULL, a query for a list of revisions (revisions.h), which is answered instead of the
      * query for changes, within bytes_max. Allocated with malloc, and freed with the answer. */
     struct history_revisions *back;
@@ -80,6 +96,11 @@ struct history_changes {
     struct history_change *changes; /* In the order in which they were made, unless `is_by_key` */
     size_t n;
 };
+
+static inline bool history_changes_have_choice(const struct history_changes *changes)
+{
+    return changes->choice.until != 0;
+}
 
 /* Frees the answer. */
 void history_changes_free(struct history_changes *changes);

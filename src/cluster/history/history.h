@@ -249,9 +249,10 @@ void history_changes_abandon(struct history_search *search);
 int history_change_copy(const struct volume_series_change *found,
                         struct history_change *ret_change);
 /* history_changes_cut frees all changes of an answer but the first n. history_previous_drop frees a
- * change's previous version. */
+ * change's previous version, and history_latest_drop its key's last change. */
 void history_changes_cut(struct history_changes *changes, size_t n);
 void history_previous_drop(struct history_change *change);
+void history_latest_drop(struct history_change *change);
 /* Drops the changes from `revision` on. If none is left, the answer says that the history begins at
  * `oldest`. */
 void history_changes_end_before(struct history_changes *changes, uint64_t revision,

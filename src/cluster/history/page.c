@@ -7,6 +7,9 @@
  *    versions, then in the engine (kept.h).
  * 4. Read the first changes that are deletes, for the keys that still have no version.
  *
+ * A query with a choice (choice.h) replaces step 2. Volume by volume, it reads the later changes of
+ * the keys: the last one, and all that may be the first chosen one or somebody else's.
+ *
  * An index is read forward, once for all keys. Entries are read in file order, so each is
  * decompressed once. A key counts as absent only if its first change says that it was new, or if
  * its version is a delete.
@@ -18,10 +21,12 @@
  */
 #include "cluster/history/page.h"
 
+#include "base/array.h"
 #include "base/clock.h"
 #include "base/damage_site.h"
 #include "base/key.h"
 #include "base/number.h"
+#include "cluster/history/choice.h"
 #include "cluster/history/history.h"
 #include "cluster/history/kept.h"
 #include "cluster/history/step.h"
@@ -47,6 +52,8 @@ struct reading {
 enum stage {
     STAGE_KEYS,     /* Step 1 */
     STAGE_PUTS,     /* Step 2 */
+    STAGE_LATER,    /* Step 2 with a choice: finding the keys' rows in the next volume */
+    STAGE_CHOICE,   /* Step 2 with a choice: reading their entries */
     STAGE_PLACES,   /* Step 3: finding rows in the indexes of one series */
     STAGE_VERSIONS, /* Step 3: reading their entries */
     STAGE_DELETES,  /* Step 4 */
@@ -56,8 +63,10 @@ enum stage {
 struct page {
     struct period *present;
     struct history_changes *changes;
-    uint64_t revision;
-    struct page_stretch stretches[PERIODS_CLOSED_MAX + 1]; /* Step 1 advances their revisions */
+    uint64_t revision; /* The last revision that the running step looks at */
+    uint64_t applied;
+    struct page_stretch stretches[PERIODS_CLOSED_MAX + 1]; /* A search advances their revisions */
+    struct page_stretch unread[PERIODS_CLOSED_MAX + 1];    /* The stretches as they began */
     size_t n_stretches;
     uint64_t n_rearrangements; /* The history's count at the beginning */
 
@@ -76,7 +85,7 @@ struct page {
     struct place *firsts, *spare;
     size_t n;
     struct reading *readings; /* The rows whose entries are read next */
-    size_t n_readings, n_unplaced, n_read;
+    size_t n_readings, readings_capacity, n_unplaced, n_read;
     size_t value_bytes;
 };
 
@@ -247,8 +256,9 @@ static int firsts_merge(struct page *page, struct walk *walk, uint64_t after)
     return error;
 }
 
-/* Collects the keys from the next volume, or goes on to the next stretch. */
-static int firsts_collect(struct page *page)
+/* Calls `visit` for the next volume with changes of the query, or goes on to the next stretch. */
+static int stretch_advance(struct page *page,
+                           int (*visit)(struct page *page, struct walk *walk, uint64_t after))
 {
     struct page_stretch *stretch = &page->stretches[page->source];
     struct volume_series *series = &stretch->period->journal;
@@ -262,7 +272,7 @@ static int firsts_collect(struct page *page)
     if (last <= after) {
         return 0;
     }
-    return volume_walk(page, series, i, after, firsts_merge);
+    return volume_walk(page, series, i, after, visit);
 }
 
 static int answer_begin(struct page *page)
@@ -270,8 +280,8 @@ static int answer_begin(struct page *page)
     assert(page->n <= page->keys_max);
     struct history_changes *changes = page->changes;
     changes->changes = malloc((page->n + 1) * sizeof(*changes->changes));
-    page->readings = malloc((page->n + 1) * sizeof(*page->readings));
-    if (changes->changes == NULL || page->readings == NULL) {
+    if (changes->changes == NULL ||
+        !array_reserve(&page->readings, &page->readings_capacity, page->n + 1)) {
         return -ENOMEM;
     }
     for (changes->n = 0; changes->n < page->n; changes->n++) {
@@ -303,6 +313,12 @@ static bool is_late(const struct page *page)
            clock_now_ms() >= page->began_ms + page->present->page_ms;
 }
 
+static size_t value_bytes_of(const struct history_change *change)
+{
+    return (change->previous != NULL ? change->previous->value_len : 0) +
+           (change->latest != NULL ? change->latest->value_len : 0);
+}
+
 /* Shortens the answer if it has taken too long, or if its values are too large. Values arrive in
  * any order with unknown sizes, so dropping a quarter of the keys at a time wastes few reads. */
 static void answer_bound(struct page *page)
@@ -313,8 +329,7 @@ static void answer_bound(struct page *page)
         const size_t n = late ? PAGE_KEYS_SLOW : changes->n * 3 / 4;
         page->present->page_keys = late ? n : page->present->page_keys;
         for (size_t i = n; i < changes->n; i++) {
-            const struct history_change *previous = changes->changes[i].previous;
-            page->value_bytes -= previous != NULL ? previous->value_len : 0;
+            page->value_bytes -= value_bytes_of(&changes->changes[i]);
         }
         history_changes_cut(changes, n);
         changes->is_cut = true;
@@ -347,7 +362,6 @@ static int reading_do(struct page *page, const struct reading *reading, size_t i
 /* Sorts the queued rows into file order. */
 static void readings_begin(struct page *page)
 {
-    assert(page->n_readings <= page->n);
     qsort(page->readings, page->n_readings, sizeof(*page->readings), readings_compare);
     page->n_read = 0;
 }
@@ -388,7 +402,7 @@ static int readings_do(struct page *page, reading_take take, bool are_needed)
 
 static bool lacks_version(const struct history_change *change)
 {
-    return change->existed && change->previous == NULL;
+    return change->existed && change->previous == NULL && !change->follows_other;
 }
 
 static int first_note(void *context, size_t i, const struct volume_series_change *found)
@@ -411,6 +425,60 @@ static void firsts_queue(struct page *page, bool deletes)
     }
     readings_begin(page);
     page->stage = deletes ? STAGE_DELETES : STAGE_PUTS;
+}
+
+/* ---- Following the later changes of each key, for a query with a choice ---- */
+
+/* Queues those rows of key `i` after the revision `after` that choice_take() must see. */
+static int later_queue(struct page *page, struct walk *walk, uint64_t after, size_t i)
+{
+    const struct history_choice *choice = &page->changes->choice;
+    const struct tree_row *first = &page->firsts[i].row, *row = &walk->place.row;
+    int error = walk_seek(walk, first->key, first->key_len, page->revision);
+    for (bool is_last = true;
+         error == 0 && row->revision > after && key_order(row, first->key, first->key_len) == 0;
+         is_last = false) {
+        if (is_last || row->revision == first->revision ||
+            (choice->author_len > 0 && row->revision <= choice->until)) {
+            if (!array_reserve(&page->readings, &page->readings_capacity, page->n_readings + 1)) {
+                return -ENOMEM;
+            }
+            page->readings[page->n_readings] = (struct reading){walk->place, i};
+            page->readings[page->n_readings++].place.row.key = first->key;
+        }
+        error = walk_next(walk);
+    }
+    return error;
+}
+
+static int later_collect(struct page *page, struct walk *walk, uint64_t after)
+{
+    int error = 0;
+    for (size_t i = 0; i < page->changes->n && error == 0; i++) {
+        error = later_queue(page, walk, after, i);
+    }
+    return error;
+}
+
+static int later_take(void *context, size_t i, const struct volume_series_change *found)
+{
+    struct page *page = context;
+    struct history_change *change = &page->changes->changes[i];
+    page->value_bytes -= value_bytes_of(change);
+    const int error = choice_take(page->present, &page->changes->choice, found, change);
+    page->value_bytes += value_bytes_of(change);
+    return error;
+}
+
+static void later_begin(struct page *page)
+{
+    for (size_t i = 0; i < page->changes->n; i++) {
+        page->changes->changes[i].revision = 0;
+        page->changes->changes[i].existed = false;
+    }
+    memcpy(page->stretches, page->unread, sizeof(page->stretches));
+    page->revision = page->applied;
+    page->stage = STAGE_LATER;
 }
 
 /* ---- Finding each key's version at the query's revision ---- */
@@ -599,14 +667,41 @@ static int source_begin(struct page *page)
 static int keys_advance(struct page *page)
 {
     if (page->source < page->n_stretches) {
-        return firsts_collect(page);
+        return stretch_advance(page, firsts_merge);
     }
     const int error = answer_begin(page);
-    if (error == 0) {
-        page->source = 0;
+    if (error != 0) {
+        return error;
+    }
+    page->source = 0;
+    if (history_changes_have_choice(page->changes)) {
+        later_begin(page);
+    } else {
         firsts_queue(page, false);
     }
+    return 0;
+}
+
+static int later_advance(struct page *page)
+{
+    if (page->source == page->n_stretches) {
+        page->source = 0;
+        return source_begin(page);
+    }
+    page->n_readings = 0;
+    const int error = stretch_advance(page, later_collect);
+    readings_begin(page);
+    page->stage = STAGE_CHOICE;
     return error;
+}
+
+static int choice_advance(struct page *page)
+{
+    const int result = readings_do(page, later_take, true);
+    if (result == 0) {
+        page->stage = STAGE_LATER;
+    }
+    return result;
 }
 
 static int puts_advance(struct page *page)
@@ -649,11 +744,11 @@ static int deletes_advance(struct page *page)
     return 0;
 }
 
-static int (*const stages[STAGE_DONE])(struct page *page) = {[STAGE_KEYS] = keys_advance,
-                                                             [STAGE_PUTS] = puts_advance,
-                                                             [STAGE_PLACES] = places_find,
-                                                             [STAGE_VERSIONS] = versions_advance,
-                                                             [STAGE_DELETES] = deletes_advance};
+static int (*const stages[STAGE_DONE])(struct page *page) = {
+    [STAGE_KEYS] = keys_advance,      [STAGE_PUTS] = puts_advance,
+    [STAGE_LATER] = later_advance,    [STAGE_CHOICE] = choice_advance,
+    [STAGE_PLACES] = places_find,     [STAGE_VERSIONS] = versions_advance,
+    [STAGE_DELETES] = deletes_advance};
 
 static uint64_t rearrangements_of(const struct period *present)
 {
@@ -675,7 +770,10 @@ int page_begin(const struct page_stretch *stretches, size_t n, struct history_ch
     const uint64_t now_ms = clock_now_ms();
     *page = (struct page){.present = present,
                           .changes = changes,
-                          .revision = revision,
+                          .revision = history_changes_have_choice(changes)
+                                          ? number_least(changes->choice.until, revision)
+                                          : revision,
+                          .applied = revision,
                           .n_stretches = n,
                           .n_rearrangements = rearrangements_of(present),
                           .began_ms = now_ms,
@@ -684,6 +782,7 @@ int page_begin(const struct page_stretch *stretches, size_t n, struct history_ch
                           .firsts = malloc(keys_max * sizeof(*page->firsts)),
                           .spare = malloc(keys_max * sizeof(*page->spare))};
     memcpy(page->stretches, stretches, n * sizeof(*stretches));
+    memcpy(page->unread, stretches, n * sizeof(*stretches));
     changes->is_by_key = true;
     changes->is_cut = false;
     return page->firsts != NULL && page->spare != NULL ? 0 : -ENOMEM;

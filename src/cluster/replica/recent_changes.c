@@ -483,7 +483,7 @@ bool recent_changes_find(const struct recent_changes *recent, struct history_cha
 {
     struct search search = {.recent = recent, .changes = changes};
     if (changes->after < recent->begin || changes->deletes_only || changes->back != NULL ||
-        history_instant_is_asked(&changes->instant)) {
+        history_changes_have_choice(changes) || history_instant_is_asked(&changes->instant)) {
         return false;
     }
     changes->upto = changes->after;

@@ -252,6 +252,9 @@ static bool members_can_answer(const struct replica *replica,
         state_cluster_version(replica->state) < CLUSTER_VERSION_OF_TIME_QUERIES) {
         return false;
     }
+    if (operation->type == REPLICA_CHANGES && history_changes_have_choice(operation->changes)) {
+        return false;
+    }
     return operation->type != REPLICA_HISTORY_COPY && history_sharing_is_possible(replica);
 }
 
