@@ -17,6 +17,7 @@
 #include "api/native/list_usage.h"
 #include "api/native/lock.h"
 #include "api/native/txn.h"
+#include "api/native/undo.h"
 #include "api/native/watch.h"
 #include "api/native/watchers.h"
 #include "api/ops/backup.h"
@@ -104,6 +105,7 @@ static const struct route rows[] = {
     {ROUTE_LIKE("/key", ""),               .methods = "POST",   .rights = GRANTS_RIGHT_WRITE,   .write = keys_post_endpoint, .parameters = &of_post, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_AT("/key"),                     .methods = "DELETE", .rights = GRANTS_RIGHT_WRITE,   .write = list_delete_endpoint, .parameters = &of_prefix, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_AT("/txn"),                     .methods = "POST",   .rights = TXN_RIGHTS,           .write = txn_endpoint, .parameters = &of_txn, .headers = ROUTE_HEADER_ORIGIN},
+    {ROUTE_AT("/undo"),                    .methods = "POST",   .rights = GRANTS_RIGHT_READ,    .write = undo_endpoint, .reads_query = true, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_AT("/watch"),                   .methods = READS,    .rights = GRANTS_RIGHT_WATCH,   .handler = watch_endpoint, .reads_query = true, .report = watchers_sign_off_report},
     {ROUTE_AT("/history"),                 .methods = READS,    .rights = GRANTS_RIGHT_READ,    .handler = history_prefix_endpoint, .reads_query = true},
     {ROUTE_BELOW("/history/"),             .methods = READS,    .rights = GRANTS_RIGHT_READ,    .rest_handler = history_endpoint, .reads_query = true},

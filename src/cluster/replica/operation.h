@@ -61,6 +61,7 @@ const char *replica_strerror(int error);
 
 struct grants_change;
 struct replica;
+struct rule_document;
 struct rule_refusal;
 struct rules_change;
 
@@ -154,6 +155,11 @@ struct replica_operation {
             /* A dry run: the command is not proposed. The leader only checks it against the quotas,
              * and charges nothing. */
             bool is_dry;
+            /* The dry run ends once its values have passed the rules, and never reaches the replica. */
+            bool ends_after_forms;
+            /* With `ends_after_forms`: a document to check instead of the command's values, or NULL.
+             * From malloc; freed with this operation. */
+            struct rule_document *document;
             /* The write has a client's request id, and is proposed only to fetch the result of an
              * earlier request with that id. If this node knows of none, the status is
              * REPLICA_DAMAGED. */

@@ -17,7 +17,8 @@
 void kv_call_open(struct kv_call *call)
 {
     call->arena = (struct arena){.account = &call->account, .forces = true};
-    call->work = call->read = call->scratch = (struct arena){.account = &call->account};
+    call->work = call->read = call->scratch = call->kept =
+        (struct arena){.account = &call->account};
 }
 
 void kv_attempt(struct kv_call *call, kv_resume *again)
@@ -29,10 +30,11 @@ void kv_attempt(struct kv_call *call, kv_resume *again)
     blob_release(call->page.blob);
     blob_release(call->page.keys);
     call->page = (struct kv_page){0};
-    if (call->work.bytes + call->read.bytes + call->scratch.bytes > 0) {
+    if (call->work.bytes + call->read.bytes + call->scratch.bytes + call->kept.bytes > 0) {
         arena_clear(&call->work);
         arena_clear(&call->read);
         arena_clear(&call->scratch);
+        arena_clear(&call->kept);
     }
     call->again = again;
 }

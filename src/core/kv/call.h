@@ -130,6 +130,7 @@ struct kv_call {
     struct arena work;  /* Memory of the current attempt; kv_attempt() frees it */
     struct arena read;  /* Like `work`, for the keys and values of rows, allocated in key order */
     struct arena scratch;
+    struct arena kept; /* Like `work`, for results that outlast several reads of one attempt */
     kv_resume *resume;
     kv_resume *confirmed; /* Where the call continues after kv_confirm() */
     kv_resume *again; /* Restarts the attempt after a wait for memory; NULL if that is impossible */

@@ -220,7 +220,8 @@ void write_dispatch(h2o_req_t *req, struct loop *loop, const struct route *route
     struct headers found = {0};
 
     headers_find(req, &found);
-    if ((req->query_at != SIZE_MAX && !query_read(&write, route->parameters)) ||
+    const bool has_query = req->query_at != SIZE_MAX && !route->reads_query;
+    if ((has_query && !query_read(&write, route->parameters)) ||
         !conditions_read(&write, &found, route->headers) ||
         (has_origin && !origin_read(&write, &found))) {
         return;

@@ -12,6 +12,8 @@
  * A key is either a "file", which holds a whole document, or a "field", which holds one value of a
  * document (base/form/rule.h). If its kind is unclear, the stored version and nearby keys decide.
  *
+ * A write may instead bring a whole document (struct rule_document), which the slow thread checks.
+ *
  * A job fails with REPLICA_BUSY if its lane is full, its deadline has passed, it was withdrawn, or
  * the store could not be read.
  */
@@ -19,6 +21,7 @@
 
 #include "base/clock.h"
 #include "base/form/time_limit.h"
+#include "base/format/fields.h"
 #include "base/text.h"
 #include "base/thread.h"
 #include "front/loop/form_lanes.h"
@@ -179,6 +182,11 @@ static bool put_survey(void *context, const struct command_op *put)
 
 void form_checker_survey(struct form_job *job)
 {
+    if (job->operation->document != NULL) {
+        job->rule = rules_find(job->rules, job->operation->document->rule);
+        job->is_light = job->rule == NULL;
+        return;
+    }
     replica_operation_puts_visit(job->operation, put_survey, &(struct survey){.job = job});
 }
 
@@ -346,7 +354,37 @@ static int status_of(const struct turn *turn, const struct rule *rule, const str
     return result == FORM_FITS ? 0 : REPLICA_NO_MEMORY;
 }
 
-/* Checks one put against one rule, within the limits of the turn's thread. Compiles the rule's schema
+/* Checks the document of a write against the rule's whole schema, if the write changes a field. */
+static enum form_result document_check(const struct form_rule *form,
+                                       const struct rule_document *document,
+                                       struct form_fault *ret_fault)
+{
+    const char *obstacle = document->obstacle;
+    bool changes_field = false, is_unwritable = false;
+
+    for (size_t i = 0; i < document->n_changed && !changes_field; i++) {
+        changes_field = form->schema != NULL && form_rule_is_setting(form, &document->keys[i]);
+    }
+    if (!changes_field) {
+        return FORM_FITS;
+    }
+    if (obstacle == NULL) {
+        const enum form_result result =
+            fields_check(form, document->keys + document->n_changed,
+                         document->n - document->n_changed, &is_unwritable, ret_fault);
+        if (!is_unwritable) {
+            return result;
+        }
+        obstacle = "its fields make no file; tierkv render says why";
+    }
+    *ret_fault = (struct form_fault){0};
+    snprintf(ret_fault->message, sizeof(ret_fault->message),
+             "the whole schema cannot be checked: %s. With force, each field is checked alone",
+             obstacle);
+    return document->is_forced ? FORM_FITS : FORM_BROKEN;
+}
+
+/* Checks one put, or the write's document, against one rule, within the limits of the turn's thread. Compiles the rule's schema
  * if it is not cached yet. Returns the turn's status. */
 static int rule_check(struct turn *turn, const struct rule *rule, const struct command_op *put)
 {
@@ -357,7 +395,8 @@ static int rule_check(struct turn *turn, const struct rule *rule, const struct c
     if (level == NULL) {
         return status_of(turn, rule, put, check_put_warm_first(turn, form, put, &fault), &fault);
     }
-    if (level->slower != NULL && put->value_len > QUICK_BYTES_MAX) {
+    const struct rule_document *document = turn->job->operation->document;
+    if (level->slower != NULL && (put->value_len > QUICK_BYTES_MAX || document != NULL)) {
         turn->moves_on = true;
         return 0;
     }
@@ -376,7 +415,11 @@ static int rule_check(struct turn *turn, const struct rule *rule, const struct c
     }
     const uint64_t began_ms = time_limit_used_ms();
     time_limit_begin(level->check_ms_max);
-    result = check_put_warm_first(turn, form, put, &fault);
+    if (document != NULL) {
+        result = document_check(&form, document, &fault);
+    } else {
+        result = check_put_warm_first(turn, form, put, &fault);
+    }
     if (!time_limit_end()) {
         return give_up(turn, rule, put, TIME_LIMIT_CHECK_TEXT);
     }
@@ -432,6 +475,15 @@ int form_checker_check_now(struct form_job *job)
     return turn.status;
 }
 
+/* Checks the job's document. A refusal names the rule's prefix as its key. */
+static int document_turn(struct turn *turn)
+{
+    const struct rule *rule = turn->job->rule;
+    const char *key = rule->prefix_len > 0 ? rule->prefix : "/";
+
+    return rule_check(turn, rule, &(struct command_op){.key = key, .key_len = strlen(key)});
+}
+
 /* Works on a job for one time slice. Returns true if this thread is done with the job. Unless the job
  * moves on, the result is then in the operation's status. */
 static bool run_time_slice(struct turn *turn, uint64_t now_us)
@@ -447,7 +499,11 @@ static bool run_time_slice(struct turn *turn, uint64_t now_us)
     } else {
         level->store.has_failed = false;
         schema_cache_switch(&level->schemas, job->rules);
-        replica_operation_puts_visit(job->operation, put_check, turn);
+        if (job->operation->document != NULL) {
+            turn->status = document_turn(turn);
+        } else {
+            replica_operation_puts_visit(job->operation, put_check, turn);
+        }
     }
     job->operation->status = turn->status;
     return turn->status != 0 || turn->moves_on || turn->n_seen == job->n_checked;

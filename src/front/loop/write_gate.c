@@ -157,6 +157,10 @@ static void passage_advance(struct passage *passage)
         passage_end(request);
         replica_operation_free(operation);
         request_let_go(request);
+    } else if (operation->ends_after_forms) {
+        passage_end(request);
+        operation->item.next = NULL;
+        inbox_put_chain(request->loop->inbox, &operation->item, &operation->item);
     } else if (operation->status == 0 && passage->job.has_quota) {
         passage->stage = STAGE_TRIED;
         send_or_return(request->loop, operation, 0);

@@ -23,6 +23,9 @@
 #define RULE_SUFFIX_BYTES_MAX 64
 #define RULE_ROLE_BYTES_MAX   128
 
+/* The index overhead that a quota charges for each key, in addition to the key and its value. */
+#define QUOTA_INDEX_BYTES 36
+
 /* A *team* is a role with the right `schema` on a prefix. The names of its rules begin with that
  * prefix. A struct of zeros stands for an administrator. */
 struct rule_team {
@@ -132,6 +135,18 @@ size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, s
                    const struct rule *ret_matches[static RULES_MAX]);
 /* Whether a secret rule reaches the key; see base/form/secrecy.h. */
 bool rules_is_secret(const struct rules *rules, const void *key, size_t key_len);
+
+/* The keys under a rule's prefix as they will be after a change, to be checked against the rule's
+ * whole schema. One allocation holds the struct, the keys and the values. */
+struct rule_document {
+    char rule[RULE_NAME_BYTES_MAX + 1];
+    const char *obstacle; /* Why the keys could not be read, as a static text; or NULL */
+    bool is_forced;       /* A document that cannot be checked passes */
+    /* The first n_changed keys are those that the change writes or deletes. The document passes if
+     * none of them is a field. The remaining keys make the document. */
+    size_t n_changed, n;
+    struct form_key keys[];
+};
 
 /* Why a write was refused. */
 struct rule_refusal {

@@ -97,6 +97,8 @@ static const struct rights_probe routes[] = {
     {ASK("DELETE", "/key?prefix=a/"), .needs = {PREFIX(GRANTS_RIGHT_WRITE, "a/")},
      .prepare = key_set},
     {TXN("{'then':[{'get':'a/k'}]}"), .needs = {READ}, SHOWS},
+    {ASK("POST", "/undo?prefix=a/&since=0&dry_run&values"),
+     .needs = {PREFIX(GRANTS_RIGHT_READ, "a/")}, SHOWS},
     {.path = "/watch?key=a/k&after=0", .needs = {KEY(GRANTS_RIGHT_WATCH, "a/k")}, SHOWS},
     {.path = "/history/a/k", .needs = {READ}, SHOWS},
     {.path = "/history?prefix=a/", .needs = {READ}, .filters = true, SHOWS},

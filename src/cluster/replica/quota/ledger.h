@@ -17,8 +17,6 @@
 #include "state/rules/rules.h"
 #include "tiers/sizes.h"
 
-/* The index overhead that is charged for each key, in addition to the key and its value. */
-#define QUOTA_INDEX_BYTES 36
 /* Memory limit for the changes that are saved while a page is read. If they need more, the page is
  * read again. */
 #define LEDGER_LATE_BYTES_MAX (4u << 20)

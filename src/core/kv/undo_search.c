@@ -1,0 +1,514 @@
+/* Finds the keys of a range that an undo (undo.h) concerns, page by page, and judges them. A page
+ * has each key's present and wanted version, and comes from one of three sources:
+ *
+ * - Usually the history finds the keys with chosen changes, and both versions. So the cost follows
+ *   the changes, and no value moves between tiers.
+ * - The history may have dropped the changes, and yet have each key's last versions. A rollback
+ *   then compares the list at its revision with the present list.
+ * - A key that the user has named is read from the engine, because its value may be damaged.
+ *
+ * A page lies in call->work, and is freed before the next one is read.
+ */
+#include "base/clock.h"
+#include "base/number.h"
+#include "base/utf8.h"
+#include "core/kv/secret.h"
+#include "core/kv/undo.h"
+#include "runtime/expiry_time.h"
+#include "state/rules/rules.h"
+
+#include <string.h>
+
+#define PAGE_BYTES (1u << 20)
+/* A search that may pause does so after this time, or at this size of its findings. */
+#define STEP_MS    1000
+#define STEP_BYTES (4u << 20)
+/* What a change and its guard take in a command, besides the key and the value. */
+#define CHANGE_OVERHEAD_BYTES 48
+
+static enum kv_step page_ask(struct kv_call *call);
+static enum kv_step page_judge(struct kv_call *call);
+
+static struct undo_search *search_of(struct kv_call *call)
+{
+    return &((struct kv_undo *)call->context)->search;
+}
+
+static enum kv_step fail_at(struct kv_call *call, enum kv_error error, struct kv_bytes key)
+{
+    struct kv_undo *undo = call->context;
+
+    undo->culprit = key;
+    return kv_fail(call, error);
+}
+
+/* Ends the search before the key `next`, which is empty if no key is left. */
+static enum kv_step search_end(struct kv_call *call, struct kv_bytes next)
+{
+    struct undo_search *search = search_of(call);
+
+    search->findings->next = (struct kv_bytes){arena_copy(&call->kept, next.at, next.n), next.n};
+    if (search->findings->next.at == NULL) {
+        return kv_fail_memory(call);
+    }
+    return kv_go(call, search->then, KV_STEP_AGAIN);
+}
+
+/* ---- Judging the keys of a page ---- */
+
+static size_t changes_of(const struct undo_findings *findings)
+{
+    return findings->counts[UNDO_PUT] + findings->counts[UNDO_DELETE];
+}
+
+/* Drops a byte-order mark from the wanted value, if a rule would refuse it. */
+static void mark_drop(struct kv_call *call, struct undo_entry *entry)
+{
+    struct kv_bytes *value = &entry->then.value;
+    const size_t mark = utf8_mark_bytes(value->at, value->n);
+    const struct rule *matches[RULES_MAX];
+
+    if (mark > 0 && !form_key_has_hint(&(struct form_key){.flags = entry->then.flags}) &&
+        rules_match(call->host->rules(call), RULE_FORM, entry->key.at, entry->key.n, matches) > 0) {
+        *value = (struct kv_bytes){value->at + mark, value->n - mark};
+        entry->drops_mark = true;
+    }
+}
+
+/* Gives the entry its verdict. Returns false if the call has failed. */
+static bool entry_judge(struct kv_call *call, struct undo_entry *entry)
+{
+    struct kv_undo *undo = call->context;
+    const struct undo_policy policy = {.is_named = undo->scope == UNDO_KEY,
+                                       .includes_transient = undo->includes_transient,
+                                       .revives = undo->scope == UNDO_KEY && undo->forces,
+                                       .now_ms = expiry_time_now()};
+
+    /* Not even a comparison may use a secret: the caller could test a guess by writing it. */
+    if (entry->then.value.n > 0 && entry->then.mod_revision != entry->now.mod_revision &&
+        secret_hides(call, entry->key)) {
+        if (!entry->is_overwritten) {
+            undo->culprit = entry->key;
+            call->wants_secret = true;
+            return kv_permit(call, GRANTS_RIGHT_ADMIN,
+                             (struct grants_scope){.shape = GRANTS_SCOPE_CLUSTER});
+        }
+        entry->then.value.n = 0;
+        entry->lacks_then = true;
+    }
+    entry->now.value_bytes = entry->is_damaged ? 0 : (uint32_t)entry->now.value.n;
+    if (!undo_verdict_is_restored(entry)) {
+        mark_drop(call, entry);
+    }
+    undo_verdict_set(&policy, entry);
+    return true;
+}
+
+static bool bytes_keep(struct arena *arena, struct kv_bytes *bytes)
+{
+    bytes->at = arena_copy(arena, bytes->at, bytes->n);
+    return bytes->at != NULL;
+}
+
+/* Copies the entry's key and values into the arena. Returns false if out of memory. */
+static bool entry_keep(struct arena *arena, struct undo_entry *entry)
+{
+    if (!bytes_keep(arena, &entry->key)) {
+        return false;
+    }
+    entry->now.key = entry->then.key = entry->key;
+    return bytes_keep(arena, &entry->now.value) && bytes_keep(arena, &entry->then.value);
+}
+
+static size_t change_bytes(const struct undo_entry *entry)
+{
+    return undo_entry_writes(entry) ? CHANGE_OVERHEAD_BYTES + entry->key.n + entry->then.value.n
+                                    : 0;
+}
+
+/* Counts the entry, and keeps what a write or a response needs of it. Returns false if out of
+ * memory. */
+static bool finding_add(struct kv_call *call, struct undo_entry entry)
+{
+    const struct kv_undo *undo = call->context;
+    struct undo_findings *findings = undo->search.findings;
+    const bool has_named_enough =
+        !undo->search.may_pause && findings->n - changes_of(findings) >= UNDO_KEYS_MAX;
+
+    findings->counts[entry.action]++;
+    findings->bytes += change_bytes(&entry);
+    if (!undo_entry_writes(&entry)) {
+        if (entry.action == UNDO_NOTHING || has_named_enough) {
+            return true;
+        }
+        entry.then = (struct kv_row){0};
+    }
+    if (!undo->shows_values && entry.action != UNDO_DELETE) {
+        entry.now.value.n = 0;
+    }
+    if (!entry_keep(&call->kept, &entry) ||
+        !arena_reserve(&call->kept, (void **)&findings->entries, findings->n, &findings->capacity,
+                       sizeof(entry))) {
+        return false;
+    }
+    findings->entries[findings->n++] = entry;
+    return true;
+}
+
+/* Returns whether the entry's change fits into the step. The first change always does. */
+static bool change_fits(const struct kv_undo *undo, const struct undo_entry *entry)
+{
+    const struct undo_findings *findings = undo->search.findings;
+
+    return !undo_entry_writes(entry) || changes_of(findings) == 0 ||
+           (changes_of(findings) < UNDO_KEYS_MAX &&
+            findings->bytes + change_bytes(entry) <= undo->bytes_max);
+}
+
+/* Goes on with the next page, or ends the search. A step that is half full ends, because much of
+ * another page would be read in vain. */
+static enum kv_step page_end(struct kv_call *call)
+{
+    struct undo_search *search = search_of(call);
+    const struct kv_bytes next = search->page_end;
+
+    if (next.n == 0 || !span_contains(&search->span, next)) {
+        return search_end(call, (struct kv_bytes){0});
+    }
+    if (search->may_pause &&
+        (search->findings->n > UNDO_KEYS_MAX / 2 || call->kept.bytes >= STEP_BYTES ||
+         clock_now_ms() >= search->until_ms)) {
+        return search_end(call, next);
+    }
+    search->span.from = (struct kv_bytes){memmove(search->from, next.at, next.n), next.n};
+    return kv_go(call, page_ask, KV_STEP_YIELD);
+}
+
+/* Takes a wanted version that the page lacked. */
+static enum kv_step version_taken(struct kv_call *call)
+{
+    struct undo_search *search = search_of(call);
+    struct undo_entry *entry = &search->page[search->n_judged];
+
+    if (call->status != 0) {
+        return kv_fail_with(call, KV_REPLICA, call->status);
+    }
+    const struct history_versions *found = &call->reply->history->versions;
+    const struct history_version *version = found->versions;
+    entry->first = 0;
+    entry->lacks_then = found->n == 0 && found->oldest > 1;
+    if (entry->lacks_then && !entry->is_overwritten) {
+        call->oldest = found->oldest;
+        return fail_at(call, KV_COMPACTED, entry->key);
+    }
+    if (found->n > 0 && !version->deleted) {
+        entry->then = (struct kv_row){.value = {version->value, version->value_len},
+                                      .create_revision = version->created,
+                                      .mod_revision = version->revision,
+                                      .version = version->version,
+                                      .flags = version->flags,
+                                      .expires_ms = version->expires_ms,
+                                      .claims = version->claims};
+    }
+    return page_judge(call);
+}
+
+static enum kv_step page_judge(struct kv_call *call)
+{
+    struct kv_undo *undo = call->context;
+    struct undo_search *search = &undo->search;
+
+    for (; search->n_judged < search->n; search->n_judged++) {
+        struct undo_entry *entry = &search->page[search->n_judged];
+        const struct kv_bytes key = entry->key;
+        if (undo->scope == UNDO_ALL &&
+            !kv_permit(call, GRANTS_RIGHT_READ, grants_scope_key(key.at, key.n))) {
+            return KV_STEP_DONE;
+        }
+        if (entry->lacks_then && entry->first != 0) {
+            return kv_submit(call, replica_history_new(key.at, key.n, entry->first, 1, 1),
+                             version_taken);
+        }
+        if (!entry_judge(call, entry)) {
+            return KV_STEP_DONE;
+        }
+        if (entry->action == UNDO_LEAVE && undo->scope == UNDO_KEY) {
+            return fail_at(call, KV_REFUSED, key);
+        }
+        if (undo->cursor.pass == UNDO_SHRINKING &&
+            (!undo_entry_writes(entry) || undo_quotas_growth(entry) >= 0)) {
+            continue;
+        }
+        if (!change_fits(undo, entry)) {
+            return search->may_pause ? search_end(call, key) : kv_fail(call, KV_TOO_MANY_OPS);
+        }
+        if (!finding_add(call, *entry)) {
+            return kv_fail_memory(call);
+        }
+    }
+    return page_end(call);
+}
+
+/* Makes room for a page of at most `n` keys. Returns false if out of memory. */
+static bool page_open(struct kv_call *call, size_t n)
+{
+    struct undo_search *search = search_of(call);
+
+    search->n = search->n_judged = 0;
+    search->page = arena_take(&call->work, (n + 1) * sizeof(*search->page));
+    return search->page != NULL;
+}
+
+static bool is_wanted(const struct kv_undo *undo, struct kv_bytes key)
+{
+    return undo->only.n == 0 || kv_rows_find(undo->only.rows, undo->only.n, key) != NULL;
+}
+
+/* ---- A page from two lists ---- */
+
+static enum kv_step list_ask(struct kv_call *call, struct kv_span span, uint64_t at,
+                             kv_resume *then)
+{
+    call->fetch = (struct fetch){.span = span,
+                                 .at = at,
+                                 .values = true,
+                                 .is_past = at != 0,
+                                 .keep = UNDO_KEYS_MAX / 2,
+                                 .bytes_enough = PAGE_BYTES,
+                                 .bytes_max = SIZE_MAX,
+                                 .peeks = true,
+                                 .then = then};
+    return fetch_begin(call);
+}
+
+/* Merges the present rows with the earlier ones, as far as both lists reach. */
+static enum kv_step present_listed(struct kv_call *call)
+{
+    struct kv_undo *undo = call->context;
+    struct undo_search *search = &undo->search;
+    const struct kv_rows *now = &call->fetch.rows, *then = &search->earlier;
+
+    if (call->fetch.is_lost) {
+        return fetch_lost(call, page_ask);
+    }
+    if (call->fetch.next.n > 0) {
+        search->page_end = call->fetch.next;
+        search->earlier.n = kv_rows_before(then->rows, then->n, search->page_end);
+    }
+    if (!page_open(call, now->n + then->n)) {
+        return kv_fail_memory(call);
+    }
+    for (size_t i = 0, k = 0; i < now->n || k < then->n;) {
+        const int order = i == now->n    ? 1
+                          : k == then->n ? -1
+                                         : kv_bytes_compare(now->rows[i].key, then->rows[k].key);
+        struct undo_entry entry = {.key = order <= 0 ? now->rows[i].key : then->rows[k].key};
+        if (order <= 0) {
+            entry.now = now->rows[i++];
+        }
+        if (order >= 0) {
+            entry.then = then->rows[k++];
+        }
+        entry.is_overwritten = entry.now.mod_revision > undo->until;
+        if (entry.now.mod_revision != entry.then.mod_revision && is_wanted(undo, entry.key)) {
+            search->page[search->n++] = entry;
+        }
+    }
+    return page_judge(call);
+}
+
+static enum kv_step earlier_listed(struct kv_call *call)
+{
+    struct undo_search *search = search_of(call);
+    struct kv_span span = search->span;
+
+    if (call->fetch.is_lost) {
+        return kv_fail(call, KV_COMPACTED);
+    }
+    search->earlier = call->fetch.rows;
+    search->page_end = call->fetch.next;
+    span.to = search->page_end.n > 0 ? search->page_end : span.to;
+    return list_ask(call, span, 0, present_listed);
+}
+
+/* ---- A page of one named key ---- */
+
+static enum kv_step key_taken(struct kv_call *call)
+{
+    struct kv_undo *undo = call->context;
+    struct undo_entry *entry = &undo->search.page[0];
+    struct fetch *fetch = &call->fetch;
+
+    if (fetch->is_unreadable) {
+        entry->is_damaged = true;
+        *fetch = (struct fetch){.span = undo->span,
+                                .avoids_value = true,
+                                .keep = 1,
+                                .bytes_max = SIZE_MAX,
+                                .then = key_taken};
+        return fetch_begin(call);
+    }
+    if (fetch->rows.n > 0) {
+        entry->now = fetch->rows.rows[0];
+    }
+    entry->is_overwritten = undo->cursor.until != 0 && entry->now.mod_revision > undo->until;
+    return page_judge(call);
+}
+
+static enum kv_step earlier_key_taken(struct kv_call *call)
+{
+    struct kv_undo *undo = call->context;
+    struct undo_search *search = &undo->search;
+
+    if (call->fetch.is_lost || call->fetch.rows.n == 0) {
+        return fail_at(call, call->fetch.is_lost ? KV_COMPACTED : KV_KEY_NOT_FOUND, undo->key);
+    }
+    if (!page_open(call, 1)) {
+        return kv_fail_memory(call);
+    }
+    search->page[search->n++] =
+        (struct undo_entry){.key = undo->key, .then = call->fetch.rows.rows[0]};
+    call->fetch = (struct fetch){.span = undo->span,
+                                 .values = true,
+                                 .keep = 1,
+                                 .bytes_max = SIZE_MAX,
+                                 .peeks = true,
+                                 .tolerates_damage = true,
+                                 .then = key_taken};
+    return fetch_begin(call);
+}
+
+/* ---- A page from the history ---- */
+
+static struct kv_row row_of_version(const struct history_change *version)
+{
+    if (version == NULL || version->deleted) {
+        return (struct kv_row){0};
+    }
+    return (struct kv_row){
+        .value = {version->value, version->value != NULL ? version->value_len : 0},
+        .create_revision = version->created,
+        .mod_revision = version->revision,
+        .version = version->version,
+        .flags = version->flags,
+        .expires_ms = version->expires_ms,
+        .claims = version->claims};
+}
+
+/* Copies the keys with a chosen change to the page. Returns false if out of memory. */
+static bool changes_keep(struct kv_call *call, const struct history_changes *found)
+{
+    struct undo_search *search = search_of(call);
+    struct kv_bytes key = {0};
+
+    if (!page_open(call, found->n)) {
+        return false;
+    }
+    for (size_t i = 0; i < found->n; i++) {
+        const struct history_change *change = &found->changes[i];
+        key = (struct kv_bytes){change->key, change->key_len};
+        if (change->revision == 0 || !is_wanted(call->context, key)) {
+            continue;
+        }
+        struct undo_entry *entry = &search->page[search->n++];
+        *entry = (struct undo_entry){.key = key,
+                                     .now = row_of_version(change->latest),
+                                     .then = row_of_version(change->previous),
+                                     .first = change->revision,
+                                     .is_overwritten = change->is_overwritten,
+                                     .lacks_then = change->existed && change->previous == NULL};
+        if (!entry_keep(&call->work, entry)) {
+            return false;
+        }
+    }
+    return !found->is_cut || span_behind(&call->work, key, &search->page_end);
+}
+
+static enum kv_step changes_taken(struct kv_call *call)
+{
+    struct kv_undo *undo = call->context;
+
+    if (call->status != 0 && !rebase_lacks_history(call)) {
+        return kv_fail(call, KV_REPLICA);
+    }
+    if (call->status == 0 && call->reply->changes->upto > undo->cursor.since) {
+        return changes_keep(call, call->reply->changes) ? page_judge(call) : kv_fail_memory(call);
+    }
+    if (undo->is_rollback) {
+        undo->search.compares_lists = true;
+        return page_ask(call);
+    }
+    call->oldest = call->status == 0 ? call->reply->changes->oldest : 0;
+    return kv_fail(call, KV_COMPACTED);
+}
+
+static enum kv_step changes_ask(struct kv_call *call)
+{
+    const struct kv_undo *undo = call->context;
+    const struct kv_span *span = &undo->search.span;
+    const size_t bytes = number_least(PAGE_BYTES, budget_max(call->account.budget) / 32);
+
+    if (!budget_account_reserve(&call->account, 2 * bytes)) {
+        return kv_fail_memory(call);
+    }
+    struct replica_operation *operation = replica_changes_new(
+        span->from.at, span->from.n, span->to.at, span->to.n, undo->cursor.since, bytes);
+    if (operation != NULL) {
+        struct history_changes *changes = operation->changes;
+        changes->keys_max = UNDO_KEYS_MAX;
+        changes->with_erased = true;
+        changes->detail = HISTORY_VALUES;
+        changes->choice.until = undo->until;
+        changes->choice.author_len = undo->author.n;
+        if (undo->author.n > 0) {
+            memcpy(changes->choice.author, undo->author.at, undo->author.n);
+        }
+    }
+    return kv_submit(call, operation, changes_taken);
+}
+
+static enum kv_step page_ask(struct kv_call *call)
+{
+    struct kv_undo *undo = call->context;
+    struct undo_search *search = &undo->search;
+
+    arena_clear(&call->work);
+    arena_clear(&call->read);
+    search->page_end = (struct kv_bytes){0};
+    call->cause = 0;
+    if (undo->scope == UNDO_KEY) {
+        return list_ask(call, undo->span, undo->cursor.since, earlier_key_taken);
+    }
+    if (undo->until == undo->cursor.since) {
+        return search_end(call, (struct kv_bytes){0});
+    }
+    if (search->compares_lists) {
+        return list_ask(call, search->span, undo->cursor.since, earlier_listed);
+    }
+    return changes_ask(call);
+}
+
+enum kv_step undo_search_begin(struct kv_call *call)
+{
+    search_of(call)->until_ms = clock_now_ms() + STEP_MS;
+    return page_ask(call);
+}
+
+struct undo_findings undo_search_slice(const struct undo_findings *findings, struct kv_bytes prefix)
+{
+    size_t first = 0, end = findings->n;
+
+    while (first < end) {
+        const size_t middle = first + (end - first) / 2;
+        if (kv_bytes_compare(findings->entries[middle].key, prefix) < 0) {
+            first = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    while (end < findings->n && findings->entries[end].key.n >= prefix.n &&
+           memcmp(findings->entries[end].key.at, prefix.at, prefix.n) == 0) {
+        end++;
+    }
+    return (struct undo_findings){.entries = findings->entries + first, .n = end - first};
+}
