@@ -1,14 +1,16 @@
-/* The entry point of etcd's JSON gateway: finds the method for a path below /v3/, serves /version
- * and /health, and sends the server's errors in etcd's format. Runs on the event loop's thread. */
+/* The entry point of etcd's JSON gateway: finds the method for a path below /v3/, serves /version,
+ * /health and single checks of the probes, and sends the server's errors in etcd's format. Runs on the event loop's thread. */
 #include "api/etcd/etcd.h"
 
 #include "api/etcd/json_endpoint.h"
 #include "api/etcd/rights.h"
 #include "api/etcd/websocket_streams.h"
 #include "front/http/h2o/guard_body.h"
+#include "front/http/probe_checks.h"
 #include "front/http/respond.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* ---- Routes ---- */
@@ -35,7 +37,7 @@ bool etcd_has_path(const char *path, size_t length)
 {
     return etcd_prefix_length(path, length) > 0 ||
            h2o_memis(path, length, H2O_STRLIT("/version")) ||
-           h2o_memis(path, length, H2O_STRLIT("/health"));
+           h2o_memis(path, length, H2O_STRLIT("/health")) || probe_checks_is_single(path, length);
 }
 
 static void answer_plain(h2o_req_t *req, struct loop *loop, int status, const char *type,
@@ -57,13 +59,33 @@ void etcd_unknown(h2o_req_t *req, struct loop *loop)
     answer_text(req, loop, 404, "Not Found\n");
 }
 
+/* Whether the query asks only for the health of this node, whatever the state of the cluster. */
+static bool is_serializable(const h2o_req_t *req)
+{
+    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
+
+    return h2o_contains_token(req->path.base + at, req->path.len - at,
+                              H2O_STRLIT("serializable=true"), '&');
+}
+
+/* Serves /health. Liveness probes ask with `serializable`: a restart brings back no quorum. */
 static void health_answer(h2o_req_t *req, struct loop *loop)
 {
-    if (cluster_health(loop) == ETCD_HEALTH_SERVING) {
+    if (is_serializable(req) ? !loop_is_shut(loop) : cluster_health(loop) == ETCD_HEALTH_SERVING) {
         answer_text(req, loop, 200, "{\"health\":\"true\"}");
     } else {
         answer_text(req, loop, 503, "{\"health\":\"false\"}");
     }
+}
+
+static void check_answer(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
+{
+    struct text body = {0};
+    const int status = probe_checks_run(loop->server->options.replica, path, length, &body);
+
+    answer_text(req, loop, status,
+                body.failed ? "" : h2o_strdup(&req->pool, body.bytes, body.n).base);
+    free(body.bytes);
 }
 
 /* Serves /version. The cluster's version is the server's with the patch number set to 0. */
@@ -89,6 +111,8 @@ void etcd_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t l
             answer_text(req, loop, 405, "Method Not Allowed\n");
         } else if (h2o_memis(path, length, H2O_STRLIT("/health"))) {
             health_answer(req, loop);
+        } else if (probe_checks_is_single(path, length)) {
+            check_answer(req, loop, path, length);
         } else {
             version_answer(req, loop);
         }

@@ -64,6 +64,8 @@ static const struct route json_rows[] = {
     ROW("kv/lease/leases", RIGHTS_TO_SEE_LEASES),
     ROW("/version", ROUTE_RIGHTS_PUBLIC),
     ROW("/health", ROUTE_RIGHTS_PUBLIC),
+    ROW("/livez/serializable_read", ROUTE_RIGHTS_PUBLIC),
+    {ROUTE_BELOW("/readyz/"), .rights = ROUTE_RIGHTS_PUBLIC},
     /* All other paths below these prefixes are answered with "unimplemented". */
     {ROUTE_BELOW("auth/"), .rights = GRANTS_RIGHT_ADMIN},
     {ROUTE_BELOW("cluster/"), .rights = GRANTS_RIGHT_ADMIN},

@@ -4,6 +4,7 @@
 
 #include "base/number.h"
 #include "base/text.h"
+#include "front/http/probe_checks.h"
 #include "front/http/respond.h"
 
 #include <stdio.h>
@@ -49,23 +50,24 @@ struct probe {
     unsigned excluded;   /* The obstacles to ignore, one bit for each enum replica_obstacle */
 };
 
-/* Reads "exclude=NAME" and returns that obstacle. Returns REPLICA_OBSTACLES_N if there is no such
- * obstacle. */
-static enum replica_obstacle obstacle_excluded(const char *parameter, size_t n)
+/* Reads "exclude=NAME", where NAME is an obstacle or a check of etcd. Returns the bits of the
+ * obstacles to ignore, or 0 for any other parameter. */
+static unsigned obstacles_excluded(const char *parameter, size_t n)
 {
     static const char exclude[] = "exclude=";
-    size_t prefix = sizeof(exclude) - 1;
-    enum replica_obstacle obstacle = 0;
 
     if (!text_begins(parameter, n, exclude)) {
-        return REPLICA_OBSTACLES_N;
+        return 0;
     }
-    while (obstacle < REPLICA_OBSTACLES_N &&
-           (strlen(replica_obstacle_name(obstacle)) != n - prefix ||
-            memcmp(replica_obstacle_name(obstacle), parameter + prefix, n - prefix) != 0)) {
-        obstacle++;
+    const char *name = parameter + strlen(exclude);
+    const size_t length = n - strlen(exclude);
+    for (enum replica_obstacle obstacle = 0; obstacle < REPLICA_OBSTACLES_N; obstacle++) {
+        const char *known = replica_obstacle_name(obstacle);
+        if (h2o_memis(name, length, known, strlen(known))) {
+            return 1u << obstacle;
+        }
     }
-    return obstacle;
+    return probe_checks_obstacles(name, length);
 }
 
 /* Parses the query of a probe. As in Kubernetes and etcd, the value of `verbose` does not matter.
@@ -77,9 +79,9 @@ static struct probe probe_parse(h2o_iovec_t query)
         const char *parameter = query.base + at;
         const char *end = memchr(parameter, '&', query.len - at);
         size_t n = end != NULL ? (size_t)(end - parameter) : query.len - at;
-        enum replica_obstacle obstacle = obstacle_excluded(parameter, n);
-        if (obstacle != REPLICA_OBSTACLES_N) {
-            probe.excluded |= 1u << obstacle;
+        const unsigned excluded = obstacles_excluded(parameter, n);
+        if (excluded != 0) {
+            probe.excluded |= excluded;
         } else if (h2o_memis(parameter, n, H2O_STRLIT("verbose")) ||
                    text_begins(parameter, n, "verbose=")) {
             probe.is_verbose = true;

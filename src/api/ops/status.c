@@ -9,6 +9,7 @@
 #include "core/storage/leftovers.h"
 #include "core/storage/policy_guard.h"
 #include "core/watch/host_counts.h"
+#include "front/http/probe_checks.h"
 #include "front/http/respond.h"
 #include "front/loop/caller.h"
 #include "front/loop/range_cache.h"
@@ -490,6 +491,9 @@ int status_open_page(struct front_server *server, const char *path, const char *
     }
     if (strcmp(path, "/readyz") == 0) {
         return probe_readyz_page(server, query, body);
+    }
+    if (probe_checks_is_single(path, strlen(path))) {
+        return probe_checks_run(server->options.replica, path, strlen(path), body);
     }
     text_add_string(body, "metrics_listen serves only /metrics, /livez and /readyz\n");
     return 404;

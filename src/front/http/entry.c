@@ -12,6 +12,7 @@
 #include "front/http/h2o/linger.h"
 #include "front/http/intake.h"
 #include "front/http/origin.h"
+#include "front/http/probe_checks.h"
 #include "front/http/respond.h"
 #include "front/http/single_headers.h"
 #include "runtime/metrics.h"
@@ -117,13 +118,17 @@ static void conflict_refuse(h2o_req_t *req, struct loop *loop, h2o_iovec_t name)
  * are still served on such a connection. */
 static bool is_surplus(const h2o_req_t *req, const struct loop *loop)
 {
-    static const char *const health[] = {"/livez", "/readyz", "/leader", "/status", "/metrics"};
+    static const char *const health[] = {"/leader", "/status", "/metrics"};
     const struct front_server *server = loop->server;
     const struct loop_connection *connection;
     size_t length = req->query_at == SIZE_MAX ? req->path.len : req->query_at;
 
     if (atomic_load_explicit(&server->connections, memory_order_relaxed) <=
         server->options.connections_max) {
+        return false;
+    }
+    if (probe_checks_is_livez(req->path.base, length) ||
+        probe_checks_is_readyz(req->path.base, length)) {
         return false;
     }
     for (size_t i = 0; i < sizeof(health) / sizeof(health[0]); i++) {

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/text.h"
+#include "front/http/probe_checks.h"
 
 #include <string.h>
 
@@ -33,11 +34,12 @@ static void refusal(void *context, struct text *body)
 static int page(void *context, const char *path, const char *query, struct text *body)
 {
     (void)query;
-    if (strcmp(path, "/livez") == 0) {
+    if (probe_checks_is_livez(path, strlen(path))) {
         text_add_string(body, "ok\n");
         return 200;
     }
-    error_write(context, strcmp(path, "/readyz") == 0 ? "not_ready" : "no_leader", body);
+    error_write(context, probe_checks_is_readyz(path, strlen(path)) ? "not_ready" : "no_leader",
+                body);
     return 503;
 }
 

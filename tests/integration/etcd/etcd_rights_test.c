@@ -136,6 +136,8 @@ static const struct probed calls[] = {
     {"/grpc.health.v1.Health/Check", "/health", "{}", .needs = PUBLIC},
     {"/grpc.health.v1.Health/Watch", NULL, "{}", .needs = PUBLIC},
     {NULL, "/version", "{}", .needs = PUBLIC},
+    {NULL, "/livez/serializable_read", "{}", .needs = PUBLIC},
+    {NULL, "/readyz/non_learner", "{}", .needs = PUBLIC},
 
     {RPC "Auth/Authenticate", "auth/authenticate", "{'name#1': 'ann', 'password#2': 'right'}", .needs = PUBLIC},
     {RPC "Auth/AuthStatus", "auth/status", "{}", .needs = PUBLIC},
@@ -275,7 +277,7 @@ TEST(each_method_and_route_has_a_row_of_its_own)
     for (n = 0; etcd_route_path(n) != NULL; n++) {
         expect_own_row(&etcd_rights, etcd_route_path(n));
     }
-    assert_int_equal(n + 2, etcd_rights.n); /* And /version and /health */
+    assert_int_equal(n + 4, etcd_rights.n); /* And /version, /health and the probes */
 }
 
 TEST(each_method_of_grpc_needs_its_rights)

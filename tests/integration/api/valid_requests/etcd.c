@@ -81,7 +81,7 @@ const struct generator etcd_generators[] = {
     CALL(1, "maintenance/alarm", "Maintenance/Alarm", "{'1:action':(0|1|2),'3:alarm':(0|1)}"),
     CALL(1, "maintenance/hashkv", "Maintenance/HashKV", "{~('1:revision':@)}"),
     CALL(1, "maintenance/transfer-leadership", "Maintenance/MoveLeader", "{'1:targetID':7}", WAITS),
-    {1, "GET /(version|health)", .rpc = "/grpc.health.v1.Health/Check"},
+    {3, "GET /^(version|health|livez/serializable_read|readyz/non_learner)", .rpc = "/grpc.health.v1.Health/Check"},
     {1, "GET /health", .flags = WAITS, .rpc = "/grpc.health.v1.Health/Watch"},
 
     CALL(1, "auth/(status|enable|disable|user/list|role/list|other)",

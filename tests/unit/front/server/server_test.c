@@ -229,6 +229,38 @@ SERVER_TEST(operators_pages_can_be_read)
     }
 }
 
+SERVER_TEST(the_probes_of_etcd_tell_a_lost_quorum_from_a_dead_node)
+{
+    static const struct {
+        const char *path;
+        long without_leader;
+    } probes[] = {{"/livez/serializable_read", 200},
+                  {"/livez?exclude=serializable_read", 200},
+                  {"/readyz/data_corruption", 200},
+                  {"/readyz/serializable_read", 200},
+                  {"/readyz/linearizable_read", 503},
+                  {"/readyz/linearizable_read?verbose", 503},
+                  {"/readyz/non_learner", 200},
+                  {"/readyz?exclude=linearizable_read", 200},
+                  {"/readyz?exclude=data_corruption&exclude=non_learner", 503},
+                  {"/health?exclude=NOSPACE&serializable=true", 200},
+                  {"/health?serializable=false", 503},
+                  {"/health", 503}};
+    struct fixture *f = start(test_state);
+
+    for (size_t i = 0; i < sizeof(probes) / sizeof(probes[0]); i++) {
+        expect_status(f, "GET", probes[i].path, NULL, 200);
+    }
+    fake_replica_become(f->replica, REPLICA_FOLLOWER, "");
+    for (size_t i = 0; i < sizeof(probes) / sizeof(probes[0]); i++) {
+        expect_status(f, "GET", probes[i].path, NULL, probes[i].without_leader);
+    }
+    expect_status(f, "GET", "/readyz/linearisable_read", NULL, 404);
+    fake_replica_become(f->replica, REPLICA_OBSERVER, "127.0.0.1:1");
+    expect_status(f, "GET", "/readyz/non_learner", NULL, 503);
+    expect_status(f, "GET", "/readyz/linearizable_read", NULL, 200);
+}
+
 /* A load balancer that asks each node finds the one that takes every request. */
 SERVER_TEST(only_the_leader_calls_itself_so_and_others_name_it)
 {
