@@ -3,7 +3,7 @@
 
 #include "api/native/call.h"
 #include "api/native/row.h"
-#include "api/native/undo_request.h"
+#include "api/native/undo_query.h"
 #include "api/native/value_answer.h"
 #include "base/json/writer.h"
 #include "base/utf8.h"
@@ -72,7 +72,7 @@ static void answer_write(struct text *text, const struct kv_undo *undo)
     json_put_u64(text, "stayed", findings->counts[UNDO_STAY]);
     json_put_u64(text, "left_out", findings->counts[UNDO_LEAVE]);
     if (undo->has_next) {
-        undo_request_cursor_write(text, &undo->next);
+        undo_query_cursor_write(text, &undo->next);
     }
     json_array_begin(text, "keys");
     for (size_t i = 0; i < findings->n && !undo->is_checking; i++) {
@@ -159,10 +159,10 @@ void undo_endpoint(const struct write_request *write)
     struct runner *runner = &undoing->runner;
     undoing->undo.origin = write->origin;
     undoing->undo.bytes_max = write->loop->server->options.max_body_bytes;
-    if (!undo_request_read(&runner->call.arena,
-                           (struct kv_bytes){req->path.base + query_at, req->path.len - query_at},
-                           (struct kv_bytes){req->entity.base, req->entity.len}, &undoing->undo,
-                           &error)) {
+    if (!undo_query_read(&runner->call.arena,
+                         (struct kv_bytes){req->path.base + query_at, req->path.len - query_at},
+                         (struct kv_bytes){req->entity.base, req->entity.len}, &undoing->undo,
+                         &error)) {
         refuse(runner, error.status, error.code, error.message);
         return;
     }

@@ -1,15 +1,15 @@
 /* Reads the query and the body of POST /undo, and encodes the cursor that continues it. No I/O. */
-#ifndef TIERKV_API_NATIVE_UNDO_REQUEST_H
-#define TIERKV_API_NATIVE_UNDO_REQUEST_H
+#ifndef TIERKV_API_NATIVE_UNDO_QUERY_H
+#define TIERKV_API_NATIVE_UNDO_QUERY_H
 
 #include "base/json/body_object.h"
 #include "core/kv/undo.h"
 
 /* Fills in the input of `undo`, except `bytes_max`. If undo->origin has no note, adds one. All bytes
  * are allocated in the arena. Returns false and fills `ret_error` if the request is invalid. */
-bool undo_request_read(struct arena *arena, struct kv_bytes query, struct kv_bytes body,
-                       struct kv_undo *undo, struct body_error *ret_error);
+bool undo_query_read(struct arena *arena, struct kv_bytes query, struct kv_bytes body,
+                     struct kv_undo *undo, struct body_error *ret_error);
 /* Appends the cursor as the JSON member "next". It needs no escaping in a query. */
-void undo_request_cursor_write(struct text *text, const struct undo_cursor *cursor);
+void undo_query_cursor_write(struct text *text, const struct undo_cursor *cursor);
 
 #endif

@@ -1,7 +1,7 @@
 /* Turns a request of POST /undo into a struct kv_undo.
  *
  * A cursor is URL-safe Base64 of a version, the numbers of struct undo_cursor as varints, and a key. */
-#include "api/native/undo_request.h"
+#include "api/native/undo_query.h"
 
 #include "base/base64.h"
 #include "base/bytes.h"
@@ -54,7 +54,7 @@ static bool refuse_for_memory(struct body_error *ret_error)
 
 /* ---- The cursor ---- */
 
-void undo_request_cursor_write(struct text *text, const struct undo_cursor *cursor)
+void undo_query_cursor_write(struct text *text, const struct undo_cursor *cursor)
 {
     const uint64_t numbers[] = {CURSOR_VERSION,        cursor->pass,      cursor->since,
                                 cursor->until,         cursor->n_changes, cursor->bytes,
@@ -262,8 +262,8 @@ static bool body_read(struct arena *arena, struct kv_bytes body, struct kv_undo 
     return true;
 }
 
-bool undo_request_read(struct arena *arena, struct kv_bytes text, struct kv_bytes body,
-                       struct kv_undo *undo, struct body_error *ret_error)
+bool undo_query_read(struct arena *arena, struct kv_bytes text, struct kv_bytes body,
+                     struct kv_undo *undo, struct body_error *ret_error)
 {
     struct query query = {.revert = ABSENT, .since = ABSENT, .to = ABSENT, .until = ABSENT};
     char error_text[URI_ERROR_BYTES];
