@@ -156,6 +156,7 @@ static int backups_open_for(struct node *node)
     const struct backups_options options = {.tiers = node->storage.tiers,
                                             .version = TIERKV_VERSION,
                                             .node = replica_name(node->replica),
+                                            .data_directory = node->config.data_dir,
                                             .keep_ms = (uint32_t)node->config.backup_keep};
     if (backups_open(&options, &program.backups) != 0) {
         return node_fail("backups not prepared", "out of memory");

@@ -64,6 +64,17 @@ groups:
         annotations:
           summary: "Leadership changed more than five times in an hour."
 
+      # Each node reports its own last backup, or 0. A node that is gone still counts, but a time far ahead does not.
+      - alert: TierKVBackupMissing
+        expr: |
+          group by (cluster, namespace, service) (tierkv_backup_timestamp_seconds{job="tierkv"})
+          unless on (cluster, namespace, service)
+            abs(time() - last_over_time(tierkv_backup_timestamp_seconds{job="tierkv"}[26h])) < 26 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "No node has sent a complete backup for over a day."
+
       - alert: TierKVVersionsDiffer
         expr: |
           count by (cluster, namespace, service)

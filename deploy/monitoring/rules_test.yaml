@@ -350,3 +350,21 @@ tests:
         eval_time: 68m
         exp_samples:
           - {labels: '{alertname="TierKVHostsLost"}', value: 1}
+
+  # Samples are five minutes apart, and the last is at 30 h.
+  - name: a backup of any node counts for a day, even if that node is gone
+    interval: 5m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x360'}
+      - {series: 'tierkv_backup_timestamp_seconds{job="tierkv", instance="a", cluster="never"}', values: '0x360'}
+      - {series: 'tierkv_backup_timestamp_seconds{job="tierkv", instance="a", cluster="old"}', values: '3600x360'}
+      - {series: 'tierkv_backup_timestamp_seconds{job="tierkv", instance="a", cluster="ahead"}', values: '999999x360'}
+      - {series: 'tierkv_backup_timestamp_seconds{job="tierkv", instance="a", cluster="good"}', values: '0x360'}
+      - {series: 'tierkv_backup_timestamp_seconds{job="tierkv", instance="b", cluster="good"}', values: '0x119 36000x9'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30h
+        exp_samples:
+          - {labels: '{alertname="TierKVBackupMissing", cluster="never"}', value: 1}
+          - {labels: '{alertname="TierKVBackupMissing", cluster="old"}', value: 1}
+          - {labels: '{alertname="TierKVBackupMissing", cluster="ahead"}', value: 1}

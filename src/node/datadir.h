@@ -11,6 +11,7 @@
  *   DIR/node.standing      the node was removed, or is in the wrong cluster (standing.h)
  *   DIR/restore            names the backup from which the data comes (restore.h)
  *   DIR/trace-secret       secret for hashing the keys of the access trace (tracing.h)
+ *   DIR/last-backup        when this node last sent a backup (src/core/storage/last_backup.h)
  *   DIR/log/               the Raft log
  *   DIR/raft/              the log of release 0.1, until the replica has taken it over
  *   DIR/cold/              serves as COLD_DIR unless cold_dir is set

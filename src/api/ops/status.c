@@ -6,6 +6,7 @@
 #include "api/ops/quotas.h"
 #include "base/clock.h"
 #include "base/utf8.h"
+#include "core/storage/backups.h"
 #include "core/storage/leftovers.h"
 #include "core/storage/policy_guard.h"
 #include "core/watch/host_counts.h"
@@ -407,6 +408,15 @@ static void render_hosts(struct text *text, struct watcher_registry *registry)
     }
 }
 
+static void render_backups(struct text *text, const struct backups *backups)
+{
+    if (backups != NULL) {
+        metrics_render_one(text, "tierkv_backup_timestamp_seconds", "gauge",
+                           "Unix time at which this node last sent a complete backup; 0 if never",
+                           (double)backups_last_s(backups));
+    }
+}
+
 /* Writes all metrics. Anybody may read them on the metrics port (the setting metrics_listen), so no
  * sample may name a key, a service or a user. The names of quota rules do appear as labels. */
 static void render_all(struct text *text, struct front_server *server)
@@ -422,6 +432,7 @@ static void render_all(struct text *text, struct front_server *server)
     render_obstacles(text, &status);
     render_agreement(text, &status);
     render_history(text, &status);
+    render_backups(text, server->options.backups);
     damage_render(text, server->options.tiers, &status);
     quotas_render(text, server->options.replica);
     tls_metrics_render(server->options.tls, text);

@@ -19,6 +19,7 @@
 
 #include "base/clock.h"
 #include "base/thread.h"
+#include "core/storage/last_backup.h"
 #include "core/storage/salvage.h"
 #include "runtime/events.h"
 #include "runtime/log.h"
@@ -106,6 +107,8 @@ struct backups {
         struct failure failure;
     } endings[ENDINGS_MAX]; /* Ring buffer of recent permanent failures */
     size_t n_endings;
+    _Atomic uint64_t last_s;    /* See backups_last_s() */
+    pthread_mutex_t last_mutex; /* Held while last_s is stored, and never with `mutex` */
 };
 
 /* ---- Handing pieces to a stream ---- */
@@ -486,6 +489,14 @@ static bool stream_wait(struct snapshot *snapshot)
     }
 }
 
+static void success_note(struct backups *backups)
+{
+    pthread_mutex_lock(&backups->last_mutex);
+    backups->last_s = clock_wall_ms() / 1000;
+    last_backup_store(backups->options.data_directory, backups->last_s);
+    pthread_mutex_unlock(&backups->last_mutex);
+}
+
 /* Sends the backup to the current stream, and reports the outcome. The caller holds the mutex,
  * which is released while the data is sent. */
 static void stream_serve(struct snapshot *snapshot)
@@ -505,6 +516,9 @@ static void stream_serve(struct snapshot *snapshot)
     } else if (error == 0 && turn.n_lost > 0) {
         log_warning("backup lacks lost values", LOG_U64("values", turn.n_lost),
                     LOG_TEXT("first", turn.names));
+    }
+    if (error == 0) {
+        success_note(backups);
     }
     pthread_mutex_lock(&backups->mutex);
     if (failure.kind != BACKUP_PIECE_FAILED) {
@@ -637,7 +651,9 @@ int backups_open(const struct backups_options *options, struct backups **ret_bac
         return -1;
     }
     backups->options = *options;
+    backups->last_s = last_backup_load_s(options->data_directory);
     pthread_mutex_init(&backups->mutex, NULL);
+    pthread_mutex_init(&backups->last_mutex, NULL);
     *ret_backups = backups;
     return 0;
 }
@@ -659,7 +675,13 @@ void backups_close(struct backups *backups)
         snapshot_free(snapshot);
     }
     pthread_mutex_destroy(&backups->mutex);
+    pthread_mutex_destroy(&backups->last_mutex);
     free(backups);
+}
+
+uint64_t backups_last_s(const struct backups *backups)
+{
+    return backups->last_s;
 }
 
 /* ---- Opening, reading and closing a download ---- */

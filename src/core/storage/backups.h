@@ -35,6 +35,7 @@ struct backup_stream; /* One request's download of a backup */
 struct backups_options {
     struct tiers *tiers;
     const char *version, *node; /* Written to the header of each backup; borrowed */
+    const char *data_directory; /* Keeps the time of the last backup; borrowed */
     uint32_t keep_ms;           /* How long the snapshot of an interrupted backup is kept */
 };
 
@@ -46,6 +47,9 @@ void backups_close(struct backups *backups);
 
 /* The functions below never block for long, and any thread may call them. Each stream must be used
  * by only one thread. */
+
+/* Returns the Unix time at which this node last sent a complete backup, or 0 if it never has. */
+uint64_t backups_last_s(const struct backups *backups);
 
 enum backups_error { BACKUPS_BUSY = -1, BACKUPS_GONE = -2, BACKUPS_NO_MEMORY = -3 };
 

@@ -33,7 +33,7 @@ class Monitored(Stage):
     def start_clusters(self, server: str) -> None:
         clusters = {name: Cluster(self, server, *FLAGS, kinds=["metrics"], names=nodes)
                     for name, nodes in CLUSTERS.items()}
-        self.main = clusters["main"]
+        self.main, self.other = clusters["main"], clusters["other"]
         self.metrics = {node.name: node.addresses["metrics"]
                         for cluster in clusters.values() for node in cluster.nodes}
 
@@ -127,6 +127,10 @@ def check_dashboard(stage: Monitored) -> None:
 
 
 def check_alerts(stage: Monitored) -> None:
+    stage.expect_alerts("a cluster without any backup raises one",
+                        "TierKVBackupMissing main", "TierKVBackupMissing other")
+    for node in stage.main.nodes[0], stage.other.nodes[0]:
+        ask(node.address, "GET", "/backup?level=stale")
     stage.expect_alerts("healthy clusters raise no alert")
     stage.kill("a")  # As a rule it leads, so its successor has to miss it
     stage.expect_alerts("a dead voter raises one", "TierKVVoterDown main a")

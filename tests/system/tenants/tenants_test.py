@@ -9,6 +9,7 @@ import re
 import shutil
 import subprocess
 import sys
+import time
 import unittest
 from contextlib import closing
 from pathlib import Path
@@ -29,6 +30,10 @@ def read_often(node: Node, path: str, body: Any = None) -> None:
     with closing(http.client.HTTPConnection(node.address, timeout=WAIT_S_MAX)) as connection:
         for _ in range(N_READS):
             assert send(connection, "POST" if body else "GET", path, body, {})[0] in (200, 404)
+
+
+def last_backup_s(node: Node) -> int:
+    return int(re.findall(rb"(?m)^tierkv_backup_timestamp_seconds (\d+)$", node.request("GET", "/metrics")[1])[0])
 
 
 class Tenants(unittest.TestCase):
@@ -84,6 +89,17 @@ class Tenants(unittest.TestCase):
         gone = self.cluster.followers()[0]
         gone.kill()
         self.assertRegex(self.tierkv("top"), rf"(?s)the reads of {gone.name} are missing.*00006/\n")
+
+    def test_a_backup_is_remembered_across_a_restart(self) -> None:
+        sender, other = self.cluster.followers()
+        self.assertEqual(last_backup_s(sender), 0)
+        before_s = int(time.time())
+        self.tierkv("-e", sender.address, "backup", "--stale", "first.tierkv")
+        sent_s = last_backup_s(sender)
+        self.assertTrue(before_s <= sent_s <= time.time())
+        sender.kill()
+        sender.start()
+        self.assertEqual((last_backup_s(sender), last_backup_s(other)), (sent_s, 0))
 
     def test_one_prefix_is_restored(self) -> None:
         self.leader.api("POST", "/key", {"tenants/4711/a": "good", "tenants/4711/b": "good", "tenants/4712/a": "old"})
