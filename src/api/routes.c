@@ -106,6 +106,7 @@ static const struct route rows[] = {
     {ROUTE_AT("/key"),                     .methods = "DELETE", .rights = GRANTS_RIGHT_WRITE,   .write = list_delete_endpoint, .parameters = &of_prefix, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_AT("/txn"),                     .methods = "POST",   .rights = TXN_RIGHTS,           .write = txn_endpoint, .parameters = &of_txn, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_AT("/undo"),                    .methods = "POST",   .rights = GRANTS_RIGHT_READ,    .write = undo_endpoint, .reads_query = true, .headers = ROUTE_HEADER_ORIGIN},
+    {ROUTE_AT("/watch"),                   .methods = "POST",   .rights = GRANTS_RIGHT_WATCH,   .handler = watch_endpoint, .reads_query = true},
     {ROUTE_AT("/watch"),                   .methods = READS,    .rights = GRANTS_RIGHT_WATCH,   .handler = watch_endpoint, .reads_query = true, .report = watchers_sign_off_report},
     {ROUTE_AT("/history"),                 .methods = READS,    .rights = GRANTS_RIGHT_READ,    .handler = history_prefix_endpoint, .reads_query = true},
     {ROUTE_BELOW("/history/"),             .methods = READS,    .rights = GRANTS_RIGHT_READ,    .rest_handler = history_endpoint, .reads_query = true},

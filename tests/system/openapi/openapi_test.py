@@ -6,6 +6,7 @@ import sys
 import unittest
 from contextlib import closing
 from typing import Any, Iterator
+from urllib.parse import urlencode
 
 from description import FILE, OPERATIONS, ROOT, TEXT, check, operation_of, query_of, resolve, validate
 from harness import PATIENT, ROOT_TOKEN, WAIT_S_MAX, Cluster, Stage, send, wait
@@ -71,6 +72,8 @@ class OpenApi(unittest.TestCase):
             [(headers["content-type"], content)] = operation["requestBody"]["content"].items()
             validate(content["schema"], body)
             self.seen.append((content, body))
+            if headers["content-type"] == "application/x-www-form-urlencoded":
+                body = urlencode(body, doseq=True)
 
         def attempt() -> Any:
             with closing(http.client.HTTPConnection(self.cluster.nodes[0].address, None, WAIT_S_MAX)) as link:
@@ -175,6 +178,7 @@ class OpenApi(unittest.TestCase):
         for target in ("key/app/color", "key?prefix=app/", "history/app/color?limit=1",
                        "watch?key=app/color&after=1"):
             self.call(f"GET /{target}")
+        self.call("POST /watch?after=1", {"prefix": ["app/", "web/"]})
         self.call("GET /key/never", status=404)
         self.call("GET /key/l?meta")
         self.call("GET /key?prefix=app/&start=app/d&count")
