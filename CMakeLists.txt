@@ -1,8 +1,14 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(STRINGS include/tierkv/version.h version REGEX "define TIERKV_VERSION_(MAJOR|MINOR|PATCH) ")
 list(TRANSFORM version REPLACE ".* " "")
 list(JOIN version "." version)
 project(tierkv VERSION ${version} LANGUAGES C)
+
+if((CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_LESS 16) OR
+   (CMAKE_C_COMPILER_ID STREQUAL Clang AND CMAKE_C_COMPILER_VERSION VERSION_LESS 22))
+  message(FATAL_ERROR "TierKV needs GCC 16 or clang 22, but ${CMAKE_C_COMPILER} is ${CMAKE_C_COMPILER_VERSION}. "
+                      "Name another compiler in CC, and remove the build folder.")
+endif()
 
 include(GNUInstallDirs)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
@@ -18,7 +24,7 @@ option(TIERKV_ROCKSDB "Build the baseline with RocksDB if its library is there" 
 set(TIERKV_SANITIZE "" CACHE STRING "Value of -fsanitize= for everything, or empty")
 set(TIERKV_PROFILE "" CACHE STRING "Step of deploy/packaging/optimise (gcc only): generate, use, or empty")
 
-set(CMAKE_C_STANDARD 17)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)

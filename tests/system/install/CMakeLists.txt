@@ -1,6 +1,6 @@
 # A project of somebody else's that uses both libraries. SOURCE says how they come to it: "installed"
 # (CMAKE_PREFIX_PATH says where), a folder, the URL of a tarball, or that of a git repository.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 set(LANGUAGE C CACHE STRING "C or CXX")
 project(somebody_else LANGUAGES ${LANGUAGE})
 

@@ -17,7 +17,7 @@
 /* What an answer had to look like before there were blocks. */
 static char *plain_write(char *out, const char *bytes, size_t n)
 {
-    static const char escapes[][2] = {"\"\"", "\\\\", "\bb", "\ff", "\nn", "\rr", "\tt"};
+    static const char escapes[][3] = {"\"\"", "\\\\", "\bb", "\ff", "\nn", "\rr", "\tt"};
 
     for (size_t i = 0; i < n; i++) {
         unsigned char c = (unsigned char)bytes[i];

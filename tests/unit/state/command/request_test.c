@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const unsigned char id[COMMAND_REQUEST_BYTES] = "0123456789abcdef";
+static const unsigned char id[COMMAND_REQUEST_BYTES + 1] = "0123456789abcdef";
 
 static void *encode(enum command_type type, const struct command_op *ops, size_t n,
                     size_t *ret_bytes)
@@ -45,7 +45,7 @@ TEST(a_write_becomes_a_transaction_with_the_same_operations)
     assert_true(view.time_ms == 77);
     command_view_next(&view, &op);
     assert_int_equal(op.type, COMMAND_OP_REQUEST);
-    assert_memory_equal(op.key, id, sizeof(id));
+    assert_memory_equal(op.key, id, COMMAND_REQUEST_BYTES);
     command_view_next(&view, &op);
     assert_true(op.type == COMMAND_OP_PUT && op.flags == 3 && op.expires_ms == 9);
     assert_memory_equal(op.value, "value", 5);

@@ -4,6 +4,7 @@
 #include "state/machine/state.h"
 
 #include "base/cluster_version_table.h"
+#include "state/command/codec.h"
 #include "state/command/command.h"
 #include "state/command/compression.h"
 

@@ -57,7 +57,7 @@ TEST_WITH(held_operations_complete_in_the_order_of_their_release, set_up, tear_d
     struct slow *slow = *test_state;
     struct uring *ring = NULL;
     char path[1024];
-    char bytes[4] = "abcd";
+    char bytes[4] = {'a', 'b', 'c', 'd'};
     struct uring_op ops[4];
     unsigned done[4] = {0};
     snprintf(path, sizeof(path), "%s/file", slow->f->folder);

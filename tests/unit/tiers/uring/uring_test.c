@@ -159,7 +159,7 @@ TEST_WITH(queued_operations_start_with_the_flush, set_up, tear_down)
 {
     struct ring_fixture *f = *test_state;
     unsigned done = 0;
-    char bytes[3] = "abc";
+    char bytes[3] = {'a', 'b', 'c'};
     struct uring_op ops[3];
     for (size_t i = 0; i < 3; i++) {
         ops[i] = operation(URING_WRITE, f->fd, &bytes[i], 1, i);
