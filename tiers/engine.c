@@ -129,7 +129,7 @@ enum tiers_finding tiers_finding(const struct tiers *tiers)
 
 /* The engine in which this thread has an open group, or NULL. tiers_prefetch uses it to tell the
  * applier from a reader. */
-static _Thread_local const struct tiers *thread_applies;
+static thread_local const struct tiers *thread_applies;
 
 /* Looks up a key's current version in the warm tier, after a miss in the hot tier. Unflushed
  * changes stay in the hot tier, so the miss means that the warm tier's newest snapshot is up to

@@ -284,7 +284,7 @@ static void range_read(struct tiers_preload *preload, struct warm_read *snapshot
 static void keys_locate(const struct tiers_preload *preload, struct warm_read *snapshot,
                         const struct item *items, size_t n)
 {
-    _Static_assert(WARM_DIRECT_PAGES_MAX <= TIERS_PREFETCH_MAX, "the items form one batch");
+    static_assert(WARM_DIRECT_PAGES_MAX <= TIERS_PREFETCH_MAX, "the items form one batch");
     struct tiers_key keys[WARM_DIRECT_PAGES_MAX];
     size_t n_keys = 0;
     for (const struct item *item = items; item < items + n; item++) {

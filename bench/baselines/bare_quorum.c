@@ -15,7 +15,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,7 +34,7 @@ struct journal {
     unsigned next;
 };
 
-static _Noreturn void fail(const char *what)
+[[noreturn]] static void fail(const char *what)
 {
     fprintf(stderr, "bare_quorum: %s: %s\n", what, strerror(errno));
     exit(1);
@@ -96,7 +95,7 @@ static void message_await(int fd)
     }
 }
 
-static _Noreturn void follower_run(const char *folder, unsigned number, int leader)
+[[noreturn]] static void follower_run(const char *folder, unsigned number, int leader)
 {
     struct journal journal;
     journal_open(&journal, folder, number);
@@ -109,7 +108,7 @@ static _Noreturn void follower_run(const char *folder, unsigned number, int lead
     }
 }
 
-static _Noreturn void leader_run(const char *folder, int client, const int followers[FOLLOWERS])
+[[noreturn]] static void leader_run(const char *folder, int client, const int followers[FOLLOWERS])
 {
     struct journal journal;
     unsigned behind[FOLLOWERS] = {0}; /* Unanswered messages, for each follower */

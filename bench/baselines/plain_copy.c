@@ -22,7 +22,7 @@
 
 #define BUFFER_BYTES ((size_t)1 << 20)
 
-static _Noreturn void fail(const char *what)
+[[noreturn]] static void fail(const char *what)
 {
     fprintf(stderr, "plain_copy: %s: %s\n", what, strerror(errno));
     exit(1);

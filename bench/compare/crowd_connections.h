@@ -8,7 +8,7 @@
 
 #define CROWD_TURN_NS UINT64_C(1000000)
 
-void crowd_fail(const char *what) __attribute__((noreturn));
+[[noreturn]] void crowd_fail(const char *what);
 
 /* Allocates zeroed memory like calloc(), but exits on failure. */
 void *crowd_allocate(size_t n, size_t bytes);

@@ -5,7 +5,6 @@
 #ifndef TIERKV_BENCH_COMPARE_FOLDER_DATA_H
 #define TIERKV_BENCH_COMPARE_FOLDER_DATA_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

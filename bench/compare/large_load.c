@@ -20,7 +20,6 @@
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -63,7 +62,7 @@ static struct {
     _Atomic uint64_t next;
 } load;
 
-static _Noreturn void fail(const struct client *client, const char *reason)
+[[noreturn]] static void fail(const struct client *client, const char *reason)
 {
     fprintf(stderr, "large_load: %s: %s %.300s\n", client->path, reason, client->response);
     _exit(1);

@@ -3,7 +3,6 @@
 #ifndef TIERKV_BENCH_DISK_FAULTS_H
 #define TIERKV_BENCH_DISK_FAULTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct disk_faults {

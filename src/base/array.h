@@ -7,7 +7,6 @@
 #ifndef TIERKV_BASE_ARRAY_H
 #define TIERKV_BASE_ARRAY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define ARRAY_CAPACITY_MIN 8

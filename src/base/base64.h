@@ -2,7 +2,6 @@
 #ifndef TIERKV_BASE_BASE64_H
 #define TIERKV_BASE_BASE64_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The length of n bytes in base64, with padding. */

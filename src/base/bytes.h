@@ -13,7 +13,6 @@
 
 #include <assert.h>
 #include <endian.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -12,8 +12,8 @@ static const char *const first_releases[] = {
     CLUSTER_VERSION_TABLE(FIRST_RELEASE, CLUSTER_VERSION_SKIP)};
 
 #define ROW_CHECK(number, major, minor)                                                            \
-    _Static_assert(CLUSTER_VERSION_ROW_##number == (number),                                       \
-                   "cluster versions are numbered without a gap");
+    static_assert(CLUSTER_VERSION_ROW_##number == (number),                                        \
+                  "cluster versions are numbered without a gap");
 CLUSTER_VERSION_TABLE(ROW_CHECK, CLUSTER_VERSION_SKIP)
 
 #define RELEASE_ORDER(major, minor) ((uint64_t)(major) << 32 | (minor))
@@ -22,8 +22,8 @@ CLUSTER_VERSION_TABLE(ROW_CHECK, CLUSTER_VERSION_SKIP)
  * release, the programs of that release would count as supporting both. */
 #define RELEASE_BETWEEN(number, major, minor)                                                      \
     RELEASE_ORDER(major, minor) && RELEASE_ORDER(major, minor) <
-_Static_assert(0 < CLUSTER_VERSION_TABLE(RELEASE_BETWEEN, CLUSTER_VERSION_SKIP) UINT64_MAX,
-               "each cluster version needs a later release than the one before it");
+static_assert(0 < CLUSTER_VERSION_TABLE(RELEASE_BETWEEN, CLUSTER_VERSION_SKIP) UINT64_MAX,
+              "each cluster version needs a later release than the one before it");
 
 /* Returns a number that orders releases by major and minor version, or 0 if the text is no
  * release. */

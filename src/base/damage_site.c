@@ -4,8 +4,8 @@
 
 #include <stdio.h>
 
-static _Thread_local const char *noted_file; /* NULL if this thread has no damage noted */
-static _Thread_local int noted_line;
+static thread_local const char *noted_file; /* NULL if this thread has no damage noted */
+static thread_local int noted_line;
 
 void damage_site_note(const char *file, int line)
 {

@@ -3,6 +3,7 @@
 #include "base/decimal.h"
 
 #include <ctype.h>
+#include <stdckdint.h>
 #include <string.h>
 
 #define EXPONENT_MAX 18
@@ -28,8 +29,7 @@ static unsigned digits_take(const char **at, uint64_t *digits)
     while (isdigit((unsigned char)**at) ||
            (n > 0 && **at == '_' && isdigit((unsigned char)(*at)[1]))) {
         if (**at != '_') {
-            if (__builtin_mul_overflow(*digits, 10, digits) ||
-                __builtin_add_overflow(*digits, (uint64_t)(**at - '0'), digits)) {
+            if (ckd_mul(digits, *digits, 10) || ckd_add(digits, *digits, (uint64_t)(**at - '0'))) {
                 return 0;
             }
             n++;
@@ -79,7 +79,7 @@ bool decimal_scale(const struct decimal *decimal, uint64_t factor, uint64_t *ret
 {
     uint64_t digits = decimal->digits, divisor = 1;
     for (unsigned i = 0; i < decimal->exponent; i++) {
-        if (__builtin_mul_overflow(digits, 10, &digits)) {
+        if (ckd_mul(&digits, digits, 10)) {
             return false;
         }
     }
@@ -87,10 +87,9 @@ bool decimal_scale(const struct decimal *decimal, uint64_t factor, uint64_t *ret
         divisor *= 10;
     }
     uint64_t whole;
-    if ((factor == 1 && digits % divisor != 0) ||
-        __builtin_mul_overflow(digits / divisor, factor, &whole)) {
+    if ((factor == 1 && digits % divisor != 0) || ckd_mul(&whole, digits / divisor, factor)) {
         return false;
     }
     /* The product cannot overflow: the remainder is below 10^6, and `factor` is at most 2^40. */
-    return !__builtin_add_overflow(whole, digits % divisor * factor / divisor, ret_number);
+    return !ckd_add(ret_number, whole, digits % divisor * factor / divisor);
 }

@@ -3,7 +3,6 @@
 #ifndef TIERKV_BASE_DECIMAL_H
 #define TIERKV_BASE_DECIMAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define DECIMAL_PLACES_MAX 6

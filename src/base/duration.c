@@ -4,6 +4,7 @@
 
 #include "base/decimal.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -83,7 +84,7 @@ static bool setting_read(const char *text, uint64_t *ret_ms)
         }
         const struct unit *unit = unit_take(DURATION_SETTING, &text, is_first);
         if (unit == NULL || !decimal_scale(&decimal, unit->ns / NS_PER_MS, &ms) ||
-            __builtin_add_overflow(sum_ms, ms, &sum_ms)) {
+            ckd_add(&sum_ms, sum_ms, ms)) {
             return false;
         }
         decimal_blanks_skip(&text);

@@ -2,7 +2,6 @@
 #ifndef TIERKV_BASE_DURATION_H
 #define TIERKV_BASE_DURATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum duration_syntax {

@@ -2,7 +2,6 @@
 #ifndef TIERKV_BASE_ENTROPY_H
 #define TIERKV_BASE_ENTROPY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The size of the sample, and the count of distinct byte values from which the sample counts as

@@ -12,7 +12,6 @@
 #define TIERKV_BASE_FILE_H
 
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

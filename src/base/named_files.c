@@ -7,7 +7,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <regex.h>
-#include <stdbool.h>
 #include <string.h>
 
 static bool is_named(const regex_t *names, const char *name)

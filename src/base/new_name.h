@@ -3,8 +3,6 @@
 #ifndef TIERKV_BASE_NEW_NAME_H
 #define TIERKV_BASE_NEW_NAME_H
 
-#include <stdbool.h>
-
 /* Returns false for "." and "..", which a proxy removes from the path of a URL, and for a name with
  * a control character. */
 bool new_name_is_allowed(const char *name);

@@ -4,7 +4,6 @@
 #ifndef TIERKV_BASE_PLAIN_TEXT_H
 #define TIERKV_BASE_PLAIN_TEXT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

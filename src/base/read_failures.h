@@ -3,7 +3,6 @@
 #ifndef TIERKV_BASE_READ_FAILURES_H
 #define TIERKV_BASE_READ_FAILURES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Read errors count as permanent once they have lasted for this time and this many attempts. The

@@ -4,7 +4,6 @@
 #define TIERKV_BASE_RING_PROBE_H
 
 #include <liburing.h>
-#include <stdbool.h>
 
 /* Whether the ring can read, write and sync. */
 static inline bool ring_probe(struct io_uring *ring)

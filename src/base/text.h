@@ -2,7 +2,6 @@
 #ifndef TIERKV_BASE_TEXT_H
 #define TIERKV_BASE_TEXT_H
 
-#include <stdbool.h>
 #include <string.h>
 
 /* Initialize the buffer to zeros, and release it with free(bytes). */

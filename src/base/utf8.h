@@ -2,7 +2,6 @@
 #ifndef TIERKV_BASE_UTF8_H
 #define TIERKV_BASE_UTF8_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

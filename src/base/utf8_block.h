@@ -4,8 +4,6 @@
 
 #include "base/byte_block.h"
 
-#include <stdbool.h>
-
 /* The state that the check carries from one block to the next. All zeros is the right state at the
  * start of a text, and after any complete character. */
 struct utf8_block {

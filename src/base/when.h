@@ -3,7 +3,6 @@
 #ifndef TIERKV_BASE_WHEN_H
 #define TIERKV_BASE_WHEN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

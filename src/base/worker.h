@@ -9,7 +9,6 @@
 #ifndef TIERKV_BASE_WORKER_H
 #define TIERKV_BASE_WORKER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct worker;

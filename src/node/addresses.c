@@ -9,7 +9,6 @@
 #include "runtime/source.h"
 
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -6,7 +6,6 @@
 #ifndef TIERKV_NODE_ALLOCATOR_H
 #define TIERKV_NODE_ALLOCATOR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Tunes the allocator for a node with this much memory. Main thread only. */

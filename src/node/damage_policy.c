@@ -66,7 +66,7 @@ static bool is_allowed(enum damage_action action, const struct damage_facts *fac
 
 enum damage_action damage_policy_decide(const struct damage_facts *facts)
 {
-    _Static_assert(REFUSE == 0, "it fills the rest of each cell");
+    static_assert(REFUSE == 0, "it fills the rest of each cell");
     assert(facts->finding < DAMAGE_FINDINGS_N && facts->sources < DAMAGE_SOURCES_N);
     for (size_t i = 0; i < CHOICES_MAX; i++) {
         const enum damage_action action = table[facts->finding][facts->sources][i];

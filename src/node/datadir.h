@@ -34,7 +34,6 @@
 #ifndef TIERKV_NODE_DATADIR_H
 #define TIERKV_NODE_DATADIR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

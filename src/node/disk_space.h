@@ -3,7 +3,6 @@
 #ifndef TIERKV_NODE_DISK_SPACE_H
 #define TIERKV_NODE_DISK_SPACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

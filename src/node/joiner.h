@@ -7,8 +7,6 @@
 #include "node/remote_status.h"
 #include "tierkv/client.h"
 
-#include <stdbool.h>
-
 struct joiner;
 
 /* All strings must stay valid until joiner_stop() has returned. The callbacks run on the joiner's

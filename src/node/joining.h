@@ -8,8 +8,6 @@
 #include "node/node_client.h"
 #include "runtime/settings/config.h"
 
-#include <stdbool.h>
-
 /* The state for joining or founding a cluster. Must be zeroed when the process starts. The fields
  * that joining_start() does not set survive a restart of the replica. */
 struct joining {

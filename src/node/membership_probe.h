@@ -9,7 +9,6 @@
 
 #include "node/node_client.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -13,8 +13,6 @@
 
 #include "tierkv/client.h"
 
-#include <stdbool.h>
-
 #define NODE_CLIENT_WARNINGS 16
 
 struct node_client {

@@ -24,7 +24,6 @@
 
 #include "runtime/settings/config.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

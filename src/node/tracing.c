@@ -10,7 +10,7 @@
  * the node would refuse writes. */
 #define MARGIN_BYTES (128u << 20)
 
-_Static_assert(CONFIG_FRACTION_WHOLE == ACCESS_TRACE_SAMPLE_ALL, "both count in millionths");
+static_assert(CONFIG_FRACTION_WHOLE == ACCESS_TRACE_SAMPLE_ALL, "both count in millionths");
 
 int tracing_open(const struct config *config, const struct datadir *datadir,
                  struct access_trace **ret_trace, char *error_text, size_t error_text_size)

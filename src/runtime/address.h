@@ -2,7 +2,6 @@
 #ifndef TIERKV_RUNTIME_ADDRESS_H
 #define TIERKV_RUNTIME_ADDRESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct address {

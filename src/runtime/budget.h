@@ -13,7 +13,6 @@
 #ifndef TIERKV_RUNTIME_BUDGET_H
 #define TIERKV_RUNTIME_BUDGET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -108,7 +108,7 @@ static void signal_mask(int how, int number)
 
 /* Ends the process by raising the signal with its previous action. Falls back to _exit, because the
  * signal has no effect if it was inherited as ignored, or if this is process 1 of a container. */
-static _Noreturn void end_by(int number)
+[[noreturn]] static void end_by(int number)
 {
     sigaction(number, &defect_of(number)->former, NULL);
     signal_mask(SIG_UNBLOCK, number);

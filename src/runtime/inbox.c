@@ -12,7 +12,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <sched.h>
-#include <stdalign.h>
 #include <stdatomic.h>
 #include <stdint.h>
 #include <stdlib.h>

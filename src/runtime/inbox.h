@@ -8,8 +8,6 @@
 #ifndef TIERKV_RUNTIME_INBOX_H
 #define TIERKV_RUNTIME_INBOX_H
 
-#include <stdbool.h>
-
 struct inbox;
 
 /* The link that each queued object embeds. The inbox owns the link from the put until the take. */

@@ -3,7 +3,6 @@
 #ifndef TIERKV_RUNTIME_LISTENERS_H
 #define TIERKV_RUNTIME_LISTENERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef TIERKV_RUNTIME_MEMORY_BUDGET_H
 #define TIERKV_RUNTIME_MEMORY_BUDGET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The largest write of the default settings, rounded up. A larger one needs more memory. */

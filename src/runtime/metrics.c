@@ -3,7 +3,6 @@
  * cells, some share one. That costs time, but loses no count. */
 #include "runtime/metrics.h"
 
-#include <stdalign.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +15,7 @@
 #define BUCKET_FIRST_LOG2 0
 #define BUCKET_LAST_LOG2  24
 #define BUCKETS_N         (BUCKET_LAST_LOG2 - BUCKET_FIRST_LOG2 + 2)
-_Static_assert(BUCKETS_N == METRICS_BUCKETS_N, "a copy has all buckets");
+static_assert(BUCKETS_N == METRICS_BUCKETS_N, "a copy has all buckets");
 
 struct cell {
     alignas(64) _Atomic uint64_t counters[METRICS_COUNTERS_N];
@@ -26,7 +25,7 @@ struct cell {
 
 static struct cell cells[CELLS_N];
 static atomic_uint cells_drawn;
-static _Thread_local struct cell *cell_of_thread;
+static thread_local struct cell *cell_of_thread;
 
 static struct cell *own_cell(void)
 {

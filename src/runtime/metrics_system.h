@@ -5,7 +5,6 @@
 
 #include "runtime/metrics.h"
 
-#include <stdbool.h>
 #include <sys/statvfs.h>
 
 enum metrics_disk { METRICS_DISK_DATA, METRICS_DISK_COLD, METRICS_DISKS_N };

@@ -5,7 +5,6 @@
 #define TIERKV_RUNTIME_NETWORKS_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 
 #define NETWORKS_LOOPBACK  "127.0.0.0/8,::1"
 #define NETWORKS_LOCALHOST "127.0.0.1,::1"

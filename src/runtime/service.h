@@ -8,8 +8,6 @@
 
 #include "runtime/settings/config_reload.h"
 
-#include <stdbool.h>
-
 /* Sends one or more lines to the manager, such as "READY=1"; sd_notify(3) lists them. A failure is
  * logged as a warning. Main thread. */
 __attribute__((format(printf, 1, 2))) void service_notify(const char *format, ...);
@@ -39,6 +37,6 @@ bool service_run(const struct service *service);
 
 /* Ends the process at once, with a log line that names the failed part and the reason. Any
  * thread. */
-_Noreturn void service_fail(const char *part, const char *reason);
+[[noreturn]] void service_fail(const char *part, const char *reason);
 
 #endif

@@ -2,7 +2,6 @@
 #ifndef TIERKV_RUNTIME_SOURCE_H
 #define TIERKV_RUNTIME_SOURCE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define SOURCE_TEXT_BYTES 46 /* The longest address as a string, with its NUL */

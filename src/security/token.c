@@ -24,7 +24,7 @@
 #define RENEWALS_MS  (12 * 3600 * 1000ull)
 #define LOGIN_BYTES_MAX                                                                            \
     (TIME_BYTES + GRANTS_NAME_BYTES_MAX + 1 + TIME_BYTES + NUMBER_BYTES + MAC_BYTES)
-_Static_assert(PREFIX_BYTES + (LOGIN_BYTES_MAX + 2) / 3 * 4 < TOKEN_TEXT_BYTES, "a login fits");
+static_assert(PREFIX_BYTES + (LOGIN_BYTES_MAX + 2) / 3 * 4 < TOKEN_TEXT_BYTES, "a login fits");
 /* A sliding login is a session token whose lifetime each use extends. token_identify() lets its
  * caller cache the identity of such a token for 1/USES_NOTED of the remaining lifetime. Uses that
  * are served from that cache do not extend the token. */

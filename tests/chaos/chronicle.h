@@ -13,8 +13,6 @@
 
 #include "lib/random.h"
 
-#include <stdbool.h>
-
 #define KEY_BYTES 48
 #define KEYS      "k/" /* All keys but those of the ballast begin so */
 

@@ -5,7 +5,6 @@
 #ifndef TIERKV_TESTS_DISTURBANCE_DISKS_H
 #define TIERKV_TESTS_DISTURBANCE_DISKS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

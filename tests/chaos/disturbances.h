@@ -11,7 +11,6 @@
 #ifndef TIERKV_TESTS_DISTURBANCE_DISTURBANCES_H
 #define TIERKV_TESTS_DISTURBANCE_DISTURBANCES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* From now on only those come whose names match this pattern of the shell. Borrowed. If none does, it

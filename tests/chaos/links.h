@@ -2,7 +2,6 @@
 #ifndef TIERKV_TESTS_DISTURBANCE_LINKS_H
 #define TIERKV_TESTS_DISTURBANCE_LINKS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -15,7 +15,6 @@
 #ifndef TIERKV_TESTS_DISTURBANCE_ROUND_H
 #define TIERKV_TESTS_DISTURBANCE_ROUND_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

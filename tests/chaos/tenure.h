@@ -5,7 +5,6 @@
 #ifndef TIERKV_TESTS_CHAOS_TENURE_H
 #define TIERKV_TESTS_CHAOS_TENURE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

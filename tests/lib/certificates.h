@@ -4,8 +4,6 @@
 #ifndef TIERKV_TESTS_CERTIFICATES_H
 #define TIERKV_TESTS_CERTIFICATES_H
 
-#include <stdbool.h>
-
 #define CERTIFICATES_PATH_BYTES 700
 
 struct certificate_files {

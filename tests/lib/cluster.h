@@ -13,7 +13,6 @@
 #define TIERKV_TESTS_CLUSTER_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -4,7 +4,6 @@
 
 #include "lib/temp_folder.h"
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct etcd {

@@ -7,9 +7,9 @@
 
 #define TEXTS_N 4
 
-_Thread_local struct http_answer answer;
-static _Thread_local json_t *parsed; /* Of the answer, once somebody has asked for it */
-static _Thread_local char *texts[TEXTS_N];
+thread_local struct http_answer answer;
+static thread_local json_t *parsed; /* Of the answer, once somebody has asked for it */
+static thread_local char *texts[TEXTS_N];
 static pthread_key_t thread_end;
 
 static void thread_free(void *unused)
@@ -54,7 +54,7 @@ __attribute__((format(printf, 1, 0))) static char *formatted(const char *format,
 
 const char *textf(const char *format, ...)
 {
-    static _Thread_local size_t n;
+    static thread_local size_t n;
     va_list arguments;
 
     va_start(arguments, format);

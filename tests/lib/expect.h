@@ -27,7 +27,7 @@
 #define NODE_WITH(cluster, index, ...) AT(cluster_address(cluster, index), __VA_ARGS__)
 
 /* To this thread's last request. The next one frees it. */
-extern _Thread_local struct http_answer answer;
+extern thread_local struct http_answer answer;
 
 /* Returns the status; 0: there was no answer. */
 __attribute__((format(printf, 2, 3))) long ask(struct http_request node, const char *request, ...);

@@ -4,7 +4,6 @@
 #define TIERKV_TESTS_GATEWAY_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The caller frees it. */

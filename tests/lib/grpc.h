@@ -4,7 +4,6 @@
 #define TIERKV_TESTS_GRPC_H
 
 #include <openssl/types.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

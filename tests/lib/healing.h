@@ -2,7 +2,6 @@
 #ifndef TIERKV_TESTS_HEALING_H
 #define TIERKV_TESTS_HEALING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define HEALING_SCRUBBERS 3

@@ -7,7 +7,6 @@
 #ifndef TIERKV_TESTS_HISTORY_H
 #define TIERKV_TESTS_HISTORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

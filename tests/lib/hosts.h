@@ -11,7 +11,6 @@
 #ifndef TIERKV_TESTS_HOSTS_H
 #define TIERKV_TESTS_HOSTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define HOSTS_MAX    8

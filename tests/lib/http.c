@@ -164,7 +164,7 @@ void http_free(struct http_answer *answer)
 
 const char *http_header(const struct http_answer *answer, const char *name)
 {
-    static _Thread_local char value[1024];
+    static thread_local char value[1024];
     size_t length = strlen(name);
 
     for (const char *line = answer->headers; line != NULL && *line != '\0';) {

@@ -3,7 +3,6 @@
 #ifndef TIERKV_TESTS_MEMORY_GROUP_H
 #define TIERKV_TESTS_MEMORY_GROUP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Returns false if the machine does not allow it, and prints the reason on standard error. Skip

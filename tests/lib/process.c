@@ -29,7 +29,7 @@ static void check(int good, const char *what)
 }
 
 /* Runs in the child. Between vfork and exec only some calls are safe. */
-static _Noreturn void become(const char *const arguments[], int in, int out, int error)
+[[noreturn]] static void become(const char *const arguments[], int in, int out, int error)
 {
     char *copies[ARGUMENTS_MAX + 1] = {NULL};
     for (size_t i = 0; i < ARGUMENTS_MAX && arguments[i] != NULL; i++) {

@@ -2,7 +2,6 @@
 #define TEST_RUNNER
 #include "lib/test.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -3,7 +3,6 @@
 #define TIERKV_TESTS_TLS_CLIENT_H
 
 #include <openssl/ssl.h>
-#include <stdbool.h>
 
 /* All but the address may be left out. */
 struct tls_client_options {

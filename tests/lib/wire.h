@@ -3,7 +3,6 @@
 #ifndef TIERKV_TESTS_WIRE_H
 #define TIERKV_TESTS_WIRE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

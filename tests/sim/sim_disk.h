@@ -12,7 +12,6 @@
 #include "lib/random.h"
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -24,7 +24,7 @@ struct fiber {
 };
 
 static struct fiber *fibers[SIM_FIBERS_MAX];
-static _Thread_local struct fiber *current;
+static thread_local struct fiber *current;
 
 int create_really(pthread_t *ret_thread, const pthread_attr_t *attributes, void *(*run)(void *),
                   void *argument) __asm__("__real_pthread_create");

@@ -7,7 +7,6 @@
 #define TIERKV_TESTS_SIM_FIBER_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct sim_node;

@@ -7,7 +7,6 @@
 #ifndef TIERKV_TESTS_SIM_LOOP_H
 #define TIERKV_TESTS_SIM_LOOP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

@@ -9,7 +9,6 @@
 
 #include "state/command/command.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,7 +11,6 @@
 #include "lib/random.h"
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

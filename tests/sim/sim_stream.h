@@ -8,8 +8,6 @@
 #ifndef TIERKV_TESTS_SIM_STREAM_H
 #define TIERKV_TESTS_SIM_STREAM_H
 
-#include <stdbool.h>
-
 struct sim_node;
 
 /* Whether a connection for this node has arrived that it has not taken yet. */

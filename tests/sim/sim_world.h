@@ -145,7 +145,7 @@ extern struct sim_world *sim_world;
 /* Records an event for the hash and the trace. `what` is a constant text. */
 void sim_event(const char *what, uint64_t a, uint64_t b, uint64_t c);
 /* Reports a violation: writes the sentence into the result, and ends the process. */
-_Noreturn __attribute__((format(printf, 1, 2))) void sim_fail(const char *format, ...);
+[[noreturn]] __attribute__((format(printf, 1, 2))) void sim_fail(const char *format, ...);
 
 /* Lets time pass until the next event, and carries out all that is due. */
 void sim_world_step(struct sim_world *world);

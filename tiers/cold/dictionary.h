@@ -12,7 +12,6 @@
 #define TIERS_COLD_DICTIONARY_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -22,7 +22,6 @@
 #ifndef TIERS_COLD_HEADER_H
 #define TIERS_COLD_HEADER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define COLD_BLOCK_BYTES    4096u

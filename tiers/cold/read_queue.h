@@ -13,7 +13,6 @@
 
 #include "cold/files.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -25,7 +25,7 @@
 #define READ_BYTES   (COLD_BUFFER_BYTES / 2)
 #define WINDOW_BYTES (2 * READ_BYTES)
 #define MEMORY_BYTES (WINDOW_BYTES + COLD_SCAN_READS_AHEAD * READ_BYTES)
-_Static_assert(MEMORY_BYTES % COLD_HUGE_PAGE_BYTES == 0, "for aligned_alloc");
+static_assert(MEMORY_BYTES % COLD_HUGE_PAGE_BYTES == 0, "for aligned_alloc");
 
 int scan_window_corrupt(const struct scan_window *window, uint64_t offset, const char *what)
 {

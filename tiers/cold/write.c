@@ -31,9 +31,9 @@
  */
 #define RING_DEPTH (COLD_BUFFERS + 1 + COLD_SCANS_AHEAD_MAX * COLD_SCAN_READS_AHEAD)
 
-_Static_assert(COLD_BUFFERS *COLD_BUFFER_BYTES % COLD_HUGE_PAGE_BYTES == 0, "for aligned_alloc");
-_Static_assert(COLD_BUFFERS_KEPT *COLD_BUFFER_BYTES % COLD_HUGE_PAGE_BYTES == 0,
-               "what is given back is whole pages");
+static_assert(COLD_BUFFERS * COLD_BUFFER_BYTES % COLD_HUGE_PAGE_BYTES == 0, "for aligned_alloc");
+static_assert(COLD_BUFFERS_KEPT * COLD_BUFFER_BYTES % COLD_HUGE_PAGE_BYTES == 0,
+              "what is given back is whole pages");
 
 /* How many held buffers are written at a time while nobody reads the cold tier. The next read has
  * to wait behind these writes. */

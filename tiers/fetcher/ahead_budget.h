@@ -11,7 +11,6 @@
 #ifndef TIERS_FETCHER_AHEAD_BUDGET_H
 #define TIERS_FETCHER_AHEAD_BUDGET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -14,8 +14,6 @@
 
 #include "heat/heat.h"
 
-#include <stdbool.h>
-
 #define HEAT_FILE_NAME         "heat"
 #define HEAT_FILE_HEADER_BYTES 16
 #define HEAT_FILE_MAGIC        "TKVHEAT"

@@ -13,7 +13,6 @@
 
 #include "placement/density.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

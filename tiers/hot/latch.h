@@ -9,7 +9,6 @@
 #define TIERS_HOT_LATCH_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum latch_state { LATCH_FREE, LATCH_TAKEN, LATCH_AWAITED };

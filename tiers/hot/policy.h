@@ -16,7 +16,7 @@ struct hot_policy_instance {
 /* Hits are buffered, and reported to the policy in batches of this size. So most look-ups do not
  * call the policy. */
 #define HOT_POLICY_HITS_MAX 32
-_Static_assert(HOT_POLICY_HITS_MAX <= UINT8_MAX, "they are counted in a byte");
+static_assert(HOT_POLICY_HITS_MAX <= UINT8_MAX, "they are counted in a byte");
 
 struct hot_policy {
     struct hot_policy_instance now;

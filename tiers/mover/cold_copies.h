@@ -8,7 +8,6 @@
 #include "cold/cold.h"
 #include "mover/rate.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 
 #include "mover/rate.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 
 #include "mover/controller.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct mover;

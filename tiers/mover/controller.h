@@ -33,7 +33,6 @@
 
 #include "heat/heat.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Bytes of the values stored in the warm tier, by rank. */

@@ -14,7 +14,6 @@
 
 #include "base/read_failures.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

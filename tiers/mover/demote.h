@@ -3,7 +3,6 @@
 #ifndef TIERS_MOVER_DEMOTE_H
 #define TIERS_MOVER_DEMOTE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Demotion is urgent if the warm tier exceeds its budget by more than an eighth. */

@@ -3,7 +3,6 @@
 #ifndef TIERS_MOVER_FLUSH_H
 #define TIERS_MOVER_FLUSH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct mover;

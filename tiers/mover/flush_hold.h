@@ -3,7 +3,6 @@
 #ifndef TIERS_MOVER_FLUSH_HOLD_H
 #define TIERS_MOVER_FLUSH_HOLD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The longest time after a flush for which the next one waits for demotion to catch up. It is well

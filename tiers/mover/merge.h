@@ -8,7 +8,6 @@
 #include "tiers/tiers.h"
 #include "warm/extents.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct mover;

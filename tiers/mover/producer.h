@@ -10,8 +10,6 @@
 
 #include "base/thread.h"
 
-#include <stdbool.h>
-
 /* Callback that makes batch `n`. Returns false if no further batch can follow. */
 typedef bool (*producer_make)(void *context, unsigned n);
 

@@ -7,7 +7,6 @@
 #include "record/ranges.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct mover;

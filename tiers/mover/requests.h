@@ -5,7 +5,6 @@
 
 #include "cold/cold.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct mover;

@@ -6,7 +6,6 @@
 
 #include "mover/rate.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cold_scan;

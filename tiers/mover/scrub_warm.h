@@ -3,7 +3,6 @@
 #ifndef TIERS_MOVER_SCRUB_WARM_H
 #define TIERS_MOVER_SCRUB_WARM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct mover;

@@ -4,7 +4,6 @@
 
 #include "base/thread.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cold_scan;

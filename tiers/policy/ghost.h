@@ -7,7 +7,6 @@
 #ifndef TIERS_POLICY_GHOST_H
 #define TIERS_POLICY_GHOST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

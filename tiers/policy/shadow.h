@@ -14,7 +14,6 @@
 
 #include "tiers/policy.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #ifndef TIERS_PROFILER_POLICY_CHOICE_H
 #define TIERS_PROFILER_POLICY_CHOICE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,7 +11,7 @@
 
 struct sampler *sampler_new(void)
 {
-    struct sampler *sampler = aligned_alloc(_Alignof(struct sampler), sizeof(*sampler));
+    struct sampler *sampler = aligned_alloc(alignof(struct sampler), sizeof(*sampler));
 
     if (sampler == NULL) {
         return NULL;

@@ -9,7 +9,6 @@
 #define TIERS_PROFILER_SAMPLER_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -45,12 +44,12 @@ struct sampler_slot {
 
 struct sampler {
     /* Keys with a lower hash are sampled. Read at each access, seldom written. */
-    _Alignas(128) _Atomic uint64_t threshold;
+    alignas(128) _Atomic uint64_t threshold;
     _Atomic uint64_t excluded[SAMPLER_EXCLUDED_MAX];
-    _Alignas(128) _Atomic uint64_t tail; /* Sequence number of the next slot to write */
-    _Alignas(128) _Atomic uint64_t dropped;
+    alignas(128) _Atomic uint64_t tail; /* Sequence number of the next slot to write */
+    alignas(128) _Atomic uint64_t dropped;
     /* Sequence number of the next slot to read. Only sampler_pop uses it. */
-    _Alignas(128) uint64_t head;
+    alignas(128) uint64_t head;
     struct sampler_slot slots[SAMPLER_SLOTS];
 };
 

@@ -11,7 +11,6 @@
 #include "tiers/tiers.h"
 
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -24,7 +24,7 @@
 #include <unistd.h>
 
 #define PAGES_AT_ONCE 16
-_Static_assert(PAGES_AT_ONCE <= WARM_DIRECT_PAGES_MAX, "they are read at once");
+static_assert(PAGES_AT_ONCE <= WARM_DIRECT_PAGES_MAX, "they are read at once");
 /* If its queue already has waiting or running jobs, a job with the flag `may_follow` wakes no idle
  * thread, but waits for a busy one. One in this many such jobs wakes another thread anyway. */
 #define FOLLOWERS_MAX 16

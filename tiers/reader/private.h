@@ -118,7 +118,7 @@ struct tiers_reader {
     struct warm_residency residency;
     /* The counters have their own cache lines, because this thread writes them at each read. Other
      * threads seldom read them. */
-    _Alignas(64) struct engine_counters counters;
+    alignas(64) struct engine_counters counters;
 };
 
 static inline unsigned reader_random_next(uint64_t *state)

@@ -13,7 +13,6 @@
 #define TIERS_READER_RESIDENCY_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define RESIDENCY_SAMPLE 16

@@ -2,7 +2,6 @@
 #ifndef TIERS_RECORD_RANGES_H
 #define TIERS_RECORD_RANGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Limit of the ranges in a set. A set that would exceed it, or that runs out of memory, covers all

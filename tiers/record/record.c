@@ -105,7 +105,7 @@ static struct tiers_record *record_allocate(enum tiers_space space, const void *
 {
     assert(key_len > 0 && key_len <= TIERS_LONG_KEY_BYTES_MAX &&
            value_len <= TIERS_VALUE_BYTES_MAX);
-    const size_t align = _Alignof(struct tiers_record_tail);
+    const size_t align = alignof(struct tiers_record_tail);
     const size_t size = sizeof(struct hot_entry) + sizeof(struct tiers_record) + key_len +
                         value_len + align - 1 + sizeof(struct tiers_record_tail) +
                         (has_claims ? sizeof(struct tiers_claims) : 0);
@@ -209,8 +209,8 @@ struct tiers_record *record_hidden_new(const void *key, size_t key_len, uint64_t
     return record;
 }
 
-_Static_assert(sizeof(struct record_former) <= offsetof(struct policy_node, key_hash),
-               "the former item fits into the links");
+static_assert(sizeof(struct record_former) <= offsetof(struct policy_node, key_hash),
+              "the former item fits into the links");
 
 struct record_former record_former_get(const struct tiers_record *record)
 {

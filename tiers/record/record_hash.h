@@ -9,7 +9,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-_Static_assert(TIERS_SPACE_USER == 0, "what is hashed without a seed has seed 0");
+static_assert(TIERS_SPACE_USER == 0, "what is hashed without a seed has seed 0");
 
 /* Hashes a key, with its space as the seed. User keys have their own branch, so that the compiler
  * can drop the work for their seed, which is 0. */

@@ -12,7 +12,6 @@
 #define TIERS_URING_URING_H
 
 #include <linux/time_types.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -23,9 +23,9 @@ enum { IS_ELSEWHERE = 1, IS_FIRST = 2, FLAG_BITS = 2 };
  * this number. */
 #define WIDE_REST_DIVISOR 6
 
-_Static_assert(HEADER_BYTES + VARINTS_BYTES_MAX + WARM_NAME_BYTES_MAX + WARM_BLOCK_ITEM_BYTES_MAX <=
-                   WARM_BLOCK_BYTES_MAX,
-               "any entry fits into an empty block");
+static_assert(HEADER_BYTES + VARINTS_BYTES_MAX + WARM_NAME_BYTES_MAX + WARM_BLOCK_ITEM_BYTES_MAX <=
+                  WARM_BLOCK_BYTES_MAX,
+              "any entry fits into an empty block");
 
 static uint64_t block_check(const MDB_val *name, const unsigned char *block, size_t size,
                             size_t directory_bytes)

@@ -16,7 +16,6 @@
 #ifndef TIERS_WARM_CHECK_H
 #define TIERS_WARM_CHECK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

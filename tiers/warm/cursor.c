@@ -6,7 +6,7 @@
 #include <setjmp.h>
 #include <stddef.h>
 
-static _Thread_local sigjmp_buf *way_out;
+static thread_local sigjmp_buf *way_out;
 
 /* LMDB's callback for a failed assertion. Jumps back to warm_cursor_get if that is running.
  * Otherwise it returns, and LMDB aborts. */

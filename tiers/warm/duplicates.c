@@ -20,7 +20,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-_Static_assert(WARM_RUNS_MAX < WARM_DUPLICATE_RUN, "no run has the id of a duplicate");
+static_assert(WARM_RUNS_MAX < WARM_DUPLICATE_RUN, "no run has the id of a duplicate");
 
 /* Copies a block's name into `room`, and XORs its run id with `run_flipped`. */
 static MDB_val name_copy(const MDB_val *name, unsigned run_flipped, struct warm_name *room)

@@ -31,7 +31,7 @@
 
 /* ---- Checking the LMDB pages from the root down to a leaf ---- */
 
-static _Thread_local bool read_failed;
+static thread_local bool read_failed;
 
 bool warm_gap_read_failed(void)
 {

@@ -14,8 +14,8 @@
 #define IS_KNOWN(major, minor, patch) ((major) == 0 && (minor) == 9 && (patch) < 90)
 #define KNOWN_TEXT                    "LMDB 0.9 below 0.9.90"
 
-_Static_assert(IS_KNOWN(MDB_VERSION_MAJOR, MDB_VERSION_MINOR, MDB_VERSION_PATCH),
-               "the tier engine needs " KNOWN_TEXT);
+static_assert(IS_KNOWN(MDB_VERSION_MAJOR, MDB_VERSION_MINOR, MDB_VERSION_PATCH),
+              "the tier engine needs " KNOWN_TEXT);
 
 /* In every format, the magic number and the format's version follow the header of a meta page. That
  * header has 16 bytes in LMDB 0.9, and 24 in LMDB 1.0. This is the longest one to allow for. */

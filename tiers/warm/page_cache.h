@@ -7,7 +7,6 @@
 #ifndef TIERS_WARM_PAGE_CACHE_H
 #define TIERS_WARM_PAGE_CACHE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -32,8 +32,8 @@
 /* The overhead of a row in the tree "values": its key, its length field and LMDB's headers. */
 #define ROW_OVERHEAD_BYTES 32
 
-_Static_assert(WARM_WIDE_ITEM_BYTES_MAX < 1 << 14 && TIERS_VALUE_BYTES_MAX <= 1 << 24,
-               "struct record_former holds any lengths");
+static_assert(WARM_WIDE_ITEM_BYTES_MAX < 1 << 14 && TIERS_VALUE_BYTES_MAX <= 1 << 24,
+              "struct record_former holds any lengths");
 
 /* Estimates the bytes that an item of this size takes in the file as a row of the tree "values". */
 static uint64_t row_bytes(const struct warm *warm, size_t key_len, size_t size)

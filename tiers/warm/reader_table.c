@@ -3,7 +3,6 @@
  * /proc/self/maps, and maps a copy over it. */
 #include "warm/reader_table.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -15,7 +15,7 @@
 #define NUMBERS_PER_RUN 3
 #define NUMBERS_MAX     (TOTALS + (size_t)WARM_RUNS_MAX * NUMBERS_PER_RUN)
 
-_Static_assert(WARM_RUNS_MAX < 64, "a word has a bit for each run, and for each id");
+static_assert(WARM_RUNS_MAX < 64, "a word has a bit for each run, and for each id");
 
 struct warm_runs *warm_runs_copy(const struct warm_runs *runs)
 {

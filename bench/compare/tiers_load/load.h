@@ -26,7 +26,7 @@ struct load {
     struct tiers *tiers;
 };
 
-void die(const char *what, const char *why) __attribute__((noreturn));
+[[noreturn]] void die(const char *what, const char *why);
 
 /* Exits if `status` is an error of the engine. Inline, because each measured read calls it. */
 static inline void check_engine(int status, const char *what)

@@ -3,7 +3,6 @@
 #define TIERKV_BENCH_TIERBENCH_BASE_PACE_H
 
 #include <poll.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Refuses --speed if the requests have no timestamps. Returns 0, or -1 after a message on stderr.

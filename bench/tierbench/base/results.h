@@ -4,7 +4,6 @@
 #define TIERKV_BENCH_TIERBENCH_BASE_RESULTS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

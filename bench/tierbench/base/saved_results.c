@@ -4,7 +4,6 @@
 #include "tierbench/base/text.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

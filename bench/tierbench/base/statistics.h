@@ -3,7 +3,6 @@
 #ifndef TIERKV_BENCH_TIERBENCH_BASE_STATISTICS_H
 #define TIERKV_BENCH_TIERBENCH_BASE_STATISTICS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define STATISTICS_ROUNDS_MAX 100

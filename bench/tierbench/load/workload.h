@@ -8,7 +8,6 @@
 #define TIERKV_BENCH_TIERBENCH_LOAD_WORKLOAD_H
 
 #include <endian.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

@@ -3,7 +3,6 @@
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_HTML_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_HTML_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

@@ -3,8 +3,6 @@
 #ifndef TIERKV_BENCH_TIERBENCH_PAGE_NUMBER_H
 #define TIERKV_BENCH_TIERBENCH_PAGE_NUMBER_H
 
-#include <stdbool.h>
-
 enum number_unit {
     NUMBER_PLAIN,
     NUMBER_COUNT,

@@ -37,7 +37,7 @@ struct guard {
 /* An instance of a guarded policy. It is aligned so that instances of different threads share no
  * cache line. */
 struct policy {
-    _Alignas(CACHE_LINE_BYTES) const struct guard *guard;
+    alignas(CACHE_LINE_BYTES) const struct guard *guard;
     struct policy *inner;
     struct node_set held;
 };
@@ -75,7 +75,7 @@ static void check_intact(const struct watch_site *site, enum node_set_state stat
 
 static struct policy *guard_create(const struct guard *guard, uint64_t capacity)
 {
-    struct policy *policy = aligned_alloc(_Alignof(struct policy), sizeof(*policy));
+    struct policy *policy = aligned_alloc(alignof(struct policy), sizeof(*policy));
 
     if (policy == NULL || !node_set_open(&policy->held)) {
         free(policy);
@@ -230,7 +230,7 @@ static struct policy *(*const creates[])(uint64_t capacity) = {
     GUARD_NUMBERS(X)
 #undef X
 };
-_Static_assert(sizeof(creates) / sizeof(creates[0]) == GUARDS_MAX, "one for each guard");
+static_assert(sizeof(creates) / sizeof(creates[0]) == GUARDS_MAX, "one for each guard");
 
 const struct policy_type *guard_new(const struct policy_type *type, const char *path)
 {

@@ -6,7 +6,6 @@
 #include "tiers/library.h"
 
 #include <limits.h>
-#include <stdbool.h>
 
 #define LIBRARY_POLICY_SYMBOL TIERS_LIBRARY_POLICY_SYMBOL
 #define LIBRARY_RULE_SYMBOL   TIERS_LIBRARY_RULE_SYMBOL

@@ -20,14 +20,14 @@ struct watch_calls {
 
 /* Prints the site and the formatted error text, and ends the process. If several threads fail, only
  * one prints. */
-__attribute__((format(printf, 2, 3), cold)) _Noreturn void watch_fail(const struct watch_site *site,
-                                                                      const char *format, ...);
+[[noreturn]] __attribute__((format(printf, 2, 3), cold)) void
+watch_fail(const struct watch_site *site, const char *format, ...);
 
 /* Like watch_fail(), with the fixed error text `rule`. Safe in a signal handler. */
-_Noreturn void watch_end_at(const struct watch_site *site, const char *rule);
+[[noreturn]] void watch_end_at(const struct watch_site *site, const char *rule);
 
 /* Prints a NULL-terminated array of strings as one line, and ends the process. Safe in a signal
  * handler. */
-_Noreturn void watch_end_with(const char *const texts[]);
+[[noreturn]] void watch_end_with(const char *const texts[]);
 
 #endif

@@ -16,9 +16,9 @@
 #define OVERFLOW_BYTES ((uintptr_t)1 << 20)
 #define SUSPECTS_MAX   16
 
-_Thread_local struct watch_calls watch_calls;
+thread_local struct watch_calls watch_calls;
 
-static _Thread_local struct {
+static thread_local struct {
     struct watchdog_thread watched;
     void *signal_stack;  /* Allocated here; NULL if the thread had a signal stack already */
     uintptr_t stack_end; /* Lowest address of the thread's stack; 0: unknown */
@@ -51,7 +51,7 @@ void watch_suspect(const char *subject)
     }
 }
 
-static _Noreturn void end_with_suspects(const char *crash)
+[[noreturn]] static void end_with_suspects(const char *crash)
 {
     const char *texts[2 * SUSPECTS_MAX + 3] = {0};
     size_t n = 0;

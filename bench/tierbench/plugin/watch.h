@@ -10,11 +10,10 @@
 #include "tierbench/plugin/site.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-extern _Thread_local struct watch_calls watch_calls __attribute__((tls_model("initial-exec")));
+extern thread_local struct watch_calls watch_calls __attribute__((tls_model("initial-exec")));
 
 /* Installs the handlers for crashes and exits; later calls do nothing. Call this before any thread
  * starts. On failure, prints an error and returns false. */

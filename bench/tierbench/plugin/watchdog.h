@@ -10,7 +10,6 @@
 
 #include "tierbench/plugin/site.h"
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* The state of one watched thread. The watchdog owns it from watchdog_add() to watchdog_remove().

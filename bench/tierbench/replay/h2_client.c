@@ -336,7 +336,7 @@ short h2_client_events(const struct h2_client *client)
 
 static bool receive(struct h2_client *client)
 {
-    static _Thread_local uint8_t buffer[RECEIVE_BYTES];
+    static thread_local uint8_t buffer[RECEIVE_BYTES];
 
     for (;;) {
         ssize_t n;

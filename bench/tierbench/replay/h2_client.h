@@ -4,7 +4,6 @@
 #ifndef TIERKV_BENCH_TIERBENCH_REPLAY_H2_CLIENT_H
 #define TIERKV_BENCH_TIERBENCH_REPLAY_H2_CLIENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

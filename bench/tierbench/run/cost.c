@@ -23,7 +23,7 @@
 #define SAMPLES_PER_KEY 20
 #define CAPACITIES      12
 
-_Static_assert(SAMPLES_MAX <= TRACE_MEMORY_REQUESTS, "A sample must lie in memory");
+static_assert(SAMPLES_MAX <= TRACE_MEMORY_REQUESTS, "A sample must lie in memory");
 
 /* Bytes that the hot tier needs for each key besides the key and the value: the record's header and
  * metadata, its slot in the hash table, and the eviction policy's list node. */

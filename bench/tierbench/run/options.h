@@ -8,8 +8,6 @@
 #include "tiers/cost.h"
 #include "tiers/testing.h"
 
-#include <stdbool.h>
-
 #define RUN_POLICIES_MAX     16
 #define RUN_POLICY_BYTES_MAX PLUGIN_NAME_BYTES_MAX
 /* Extra capacity of the array of periodic counter snapshots, beyond what --seconds needs. With

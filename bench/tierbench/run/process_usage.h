@@ -2,7 +2,6 @@
 #ifndef TIERKV_BENCH_TIERBENCH_RUN_PROCESS_USAGE_H
 #define TIERKV_BENCH_TIERBENCH_RUN_PROCESS_USAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct process_usage {

@@ -5,7 +5,6 @@
 #include "tierbench/simulate/belady.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdlib.h>
 
 #define NEVER     0 /* The key has no next request; position 0 cannot be a next request */

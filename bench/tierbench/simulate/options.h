@@ -5,7 +5,6 @@
 #include "tierbench/trace/reader.h"
 #include "tiers/policy.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

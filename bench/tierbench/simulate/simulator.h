@@ -14,7 +14,6 @@
 #include "tiers/policy.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 #define SIMULATION_PARTS_MAX 20
 

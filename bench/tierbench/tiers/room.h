@@ -6,7 +6,6 @@
 
 #include "tierbench/load/source.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define ROOM_INDEX_BYTES 35 /* Size of a cold key's index entry on the SSD */

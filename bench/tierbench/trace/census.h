@@ -11,7 +11,6 @@
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_CENSUS_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_CENSUS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

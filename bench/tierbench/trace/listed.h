@@ -3,8 +3,6 @@
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_LISTED_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_LISTED_H
 
-#include <stdbool.h>
-
 enum listed_flag {
     /* Without these two the key only counts as a hit of a tier, and its value does not move. */
     LISTED_LOOKS_UP = 1, /* The key is looked up */

@@ -4,7 +4,6 @@
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_READER_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_READER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

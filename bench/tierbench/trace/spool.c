@@ -13,7 +13,7 @@
 struct spool {
     int fd; /* The temporary file; -1 until it is needed */
     size_t memory_bytes;
-    _Alignas(uint64_t) char memory[];
+    alignas(uint64_t) char memory[];
 };
 
 const char *spool_folder(void)

@@ -15,8 +15,8 @@
     "prefix, suffix, format, schema, bytes, keys, write_bytes_per_second, secret, name, version, " \
     "usage, team"
 
-_Static_assert(FORM_SOURCE_BYTES_MAX == RULE_BYTES_MAX,
-               "a schema is shortened so that it fits a rule");
+static_assert(FORM_SOURCE_BYTES_MAX == RULE_BYTES_MAX,
+              "a schema is shortened so that it fits a rule");
 
 struct body {
     h2o_req_t *req;

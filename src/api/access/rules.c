@@ -26,7 +26,7 @@
 
 #define NUMBER_TEXT_BYTES 48
 
-_Static_assert(RULE_ROLE_BYTES_MAX == GRANTS_NAME_BYTES_MAX, "a team is named by its role");
+static_assert(RULE_ROLE_BYTES_MAX == GRANTS_NAME_BYTES_MAX, "a team is named by its role");
 
 static const struct grants_scope whole_cluster = {.shape = GRANTS_SCOPE_CLUSTER};
 

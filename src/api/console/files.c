@@ -3,7 +3,6 @@
 #include "api/console/files.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <string.h>
 #define ZLIB_CONST
 #include <zlib.h>

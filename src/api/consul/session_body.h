@@ -3,7 +3,6 @@
 #ifndef TIERKV_API_CONSUL_SESSION_BODY_H
 #define TIERKV_API_CONSUL_SESSION_BODY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef TIERKV_API_CONSUL_SESSION_ID_H
 #define TIERKV_API_CONSUL_SESSION_ID_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

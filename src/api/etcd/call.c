@@ -169,7 +169,7 @@ struct etcd_header etcd_header_of(struct loop *loop, uint64_t revision)
 {
     /* Each thread caches the response header, because copying the Raft layer's status for every
      * response would cost more than the rest of the response. */
-    static _Thread_local struct {
+    static thread_local struct {
         const struct replica *replica;
         uint64_t version;
         struct etcd_header header;

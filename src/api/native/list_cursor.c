@@ -38,7 +38,7 @@ size_t list_cursor_write(const struct list_cursor *cursor, char ret_text[LIST_CU
     bytes_put(&out, cursor->delimiter_len, 1);
     bytes_put_string(&out, cursor->from, cursor->from_len);
     bytes_put_string(&out, cursor->delimiter, cursor->delimiter_len);
-    _Static_assert((sizeof(bytes) + 2) / 3 * 4 < LIST_CURSOR_TEXT_BYTES, "the text must fit");
+    static_assert((sizeof(bytes) + 2) / 3 * 4 < LIST_CURSOR_TEXT_BYTES, "the text must fit");
     return base64_encode_url(ret_text, bytes, (size_t)(out.at - bytes));
 }
 

@@ -5,7 +5,6 @@
 
 #include "tiers/cost.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct cost_query {

@@ -4,7 +4,6 @@
 #ifndef TIERKV_BASE_FORM_FORM_H
 #define TIERKV_BASE_FORM_FORM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define FORM_NAMES "json, yaml, properties or env"

@@ -8,7 +8,6 @@
 #define TIERKV_BASE_FORM_MARKER_H
 
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -36,7 +36,7 @@ struct block {
     LIST_ENTRY(block) link;
 };
 
-_Static_assert(sizeof(struct block) % _Alignof(max_align_t) == 0, "the memory after it is aligned");
+static_assert(sizeof(struct block) % alignof(max_align_t) == 0, "the memory after it is aligned");
 
 LIST_HEAD(blocks, block);
 

@@ -3,7 +3,6 @@
 #ifndef TIERKV_BASE_FORM_REGEX_H
 #define TIERKV_BASE_FORM_REGEX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define REGEXES_BYTES_MAX (64 << 10) /* The limit for all compiled patterns of one set */

@@ -4,7 +4,6 @@
 #define TIERKV_BASE_FORM_SCHEMA_SOURCE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #define FORM_SOURCE_BYTES_MAX 65536 /* The largest size of a schema, as compact JSON */
 

@@ -12,7 +12,6 @@
 
 #include "base/form/marker.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* A prefix of secrecy_any_prefix() is at most this much longer than the rule's. */

@@ -17,10 +17,10 @@
 /* This signal is ignored by default, and nothing else in the programs uses it. */
 #define TICK_SIGNAL SIGURG
 
-_Thread_local atomic_bool time_limit_has_expired;
+thread_local atomic_bool time_limit_has_expired;
 
 /* The thread shares the atomic fields with its signal handler only. */
-static _Thread_local struct {
+static thread_local struct {
     bool is_open;
     timer_t timer;
     const atomic_bool *stopping;

@@ -11,7 +11,6 @@
 #define TIERKV_BASE_FORM_TIME_LIMIT_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The limits for checking one value against one rule, and for compiling a stored schema. */
@@ -36,7 +35,7 @@ bool time_limit_end(void);
 uint64_t time_limit_used_ms(void);
 
 /* Private to time_limit_is_over(). */
-extern _Thread_local atomic_bool time_limit_has_expired;
+extern thread_local atomic_bool time_limit_has_expired;
 
 static inline bool time_limit_is_over(void)
 {

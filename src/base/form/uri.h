@@ -2,7 +2,6 @@
 #ifndef TIERKV_BASE_FORM_URI_H
 #define TIERKV_BASE_FORM_URI_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define URI_BYTES 1024

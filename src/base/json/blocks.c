@@ -7,7 +7,6 @@
  */
 #include "base/json/blocks.h"
 
-#include <stdbool.h>
 #ifdef __x86_64__
 #include <tmmintrin.h>
 #endif

@@ -10,7 +10,6 @@
 #ifndef TIERKV_BASE_JSON_BODY_OBJECT_H
 #define TIERKV_BASE_JSON_BODY_OBJECT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Why a body was refused: an HTTP status, a stable error code for programs, and a message for

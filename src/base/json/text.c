@@ -7,10 +7,10 @@
 
 #include <string.h>
 
-_Static_assert(JSON_PART_BYTES >= JSON_ESCAPE_BYTES * BYTE_BLOCK + JSON_BLOCK_BEYOND,
-               "room for any block");
-_Static_assert(JSON_SLACK_BYTES >= BYTE_BLOCK + JSON_BLOCK_BEYOND,
-               "blanks behind a text, and what is written beyond");
+static_assert(JSON_PART_BYTES >= JSON_ESCAPE_BYTES * BYTE_BLOCK + JSON_BLOCK_BEYOND,
+              "room for any block");
+static_assert(JSON_SLACK_BYTES >= BYTE_BLOCK + JSON_BLOCK_BEYOND,
+              "blanks behind a text, and what is written beyond");
 
 /* Returns a mask of the block's control characters that have a short escape: \b \t \n \f \r. */
 static uint64_t short_escape_mask(const unsigned char *block)

@@ -6,7 +6,6 @@
 #ifndef TIERKV_BASE_JSON_TEXT_H
 #define TIERKV_BASE_JSON_TEXT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

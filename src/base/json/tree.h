@@ -4,7 +4,6 @@
 #ifndef TIERKV_BASE_JSON_TREE_H
 #define TIERKV_BASE_JSON_TREE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Both limits are high enough for the largest transaction of the etcd API. */

@@ -3,7 +3,6 @@
 #ifndef TIERKV_BASE_SYNTAX_SETTINGS_H
 #define TIERKV_BASE_SYNTAX_SETTINGS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #include "client/cli/output_filter.h"
 #include "tierkv/client.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -68,7 +68,7 @@ int job_signal_wait(const sigset_t *signals, uint64_t until_ms)
 
 /* ---- Executing the command in the guard's child ---- */
 
-static _Noreturn void command_execute(char **arguments, const sigset_t *mask, pid_t guard)
+[[noreturn]] static void command_execute(char **arguments, const sigset_t *mask, pid_t guard)
 {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != guard) {
@@ -197,7 +197,7 @@ static void guard_watch(struct guard *guard)
 
 /* The body of the guard process: forks the command, watches it, and exits with the command's exit
  * status. */
-static _Noreturn void guard_run(struct guard *guard, char **arguments, const sigset_t *mask)
+[[noreturn]] static void guard_run(struct guard *guard, char **arguments, const sigset_t *mask)
 {
     prctl(PR_SET_NAME, "lock-guard");
     prctl(PR_SET_PDEATHSIG, SIGNAL_LOOK);

@@ -15,7 +15,6 @@
 #define TIERKV_CLIENT_CLI_JOB_H
 
 #include <signal.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include <time.h>

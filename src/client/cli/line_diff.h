@@ -2,7 +2,6 @@
 #ifndef TIERKV_CLIENT_CLI_LINE_DIFF_H
 #define TIERKV_CLIENT_CLI_LINE_DIFF_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

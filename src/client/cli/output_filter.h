@@ -11,7 +11,6 @@
 #define TIERKV_CLIENT_CLI_OUTPUT_FILTER_H
 
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

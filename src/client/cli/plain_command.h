@@ -4,8 +4,6 @@
 #ifndef TIERKV_CLIENT_CLI_PLAIN_COMMAND_H
 #define TIERKV_CLIENT_CLI_PLAIN_COMMAND_H
 
-#include <stdbool.h>
-
 /* Whether the system lacks /bin/sh. */
 bool plain_command_is_required(void);
 
@@ -15,6 +13,6 @@ int plain_command_check(const char *option, const char *command);
 
 /* Replaces this process by the command, with the variables of the present environment. After a
  * failure, prints why, and exits as a shell does: with 127 if there is no such program. */
-_Noreturn void plain_command_execute(const char *option, const char *command);
+[[noreturn]] void plain_command_execute(const char *option, const char *command);
 
 #endif

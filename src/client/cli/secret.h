@@ -6,8 +6,6 @@
 #ifndef TIERKV_CLIENT_CLI_SECRET_H
 #define TIERKV_CLIENT_CLI_SECRET_H
 
-#include <stdbool.h>
-
 /* Reads the first line of a file. The path "-" means standard input, whose other lines stay unread.
  */
 int secret_read(const char *path, char **ret_secret);

@@ -3,7 +3,6 @@
 #ifndef TIERKV_CLIENT_CLI_SHELL_H
 #define TIERKV_CLIENT_CLI_SHELL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

@@ -6,8 +6,6 @@
  */
 #include "client/cli/size_advice.h"
 
-#include <stdbool.h>
-
 /* Places in the lists of "sizes". */
 enum step { STEP_HALF, STEP_NOW, STEP_TWICE, STEP_FOUR_TIMES, STEPS };
 

@@ -428,7 +428,7 @@ static void doubt_update(const struct call *call, const struct exchange_answer *
 
 static enum verdict judge_tls(const struct tierkv_client *client, struct progress *progress)
 {
-    _Static_assert(ENDPOINTS_MAX <= 64, "each endpoint has a bit");
+    static_assert(ENDPOINTS_MAX <= 64, "each endpoint has a bit");
     if (!progress->at_leader) {
         progress->tls_failed |= UINT64_C(1) << client->cursor;
     }

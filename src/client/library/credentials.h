@@ -5,8 +5,6 @@
 
 #include "tierkv/client.h"
 
-#include <stdbool.h>
-
 /* The struct owns all its strings. A string is NULL if it is not set. */
 struct credentials {
     /* Paths of the CA file, the client certificate and its private key. */

@@ -3,7 +3,6 @@
 #ifndef TIERKV_CLIENT_LIBRARY_ENDPOINT_H
 #define TIERKV_CLIENT_LIBRARY_ENDPOINT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Buffer size for "host:port" or "https://host:port", including the NUL. */

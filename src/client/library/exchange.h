@@ -6,7 +6,6 @@
 #include "client/library/credentials.h"
 #include "client/library/endpoint.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -23,7 +23,7 @@ static const char *token_extract(const char *text, size_t n, char ret_token[stat
     }
     struct plain_text_place place;
     if (!plain_text_check(text, n, &place)) {
-        static _Thread_local char fault[128];
+        static thread_local char fault[128];
         snprintf(fault, sizeof(fault), "line %zu, column %zu: " PLAIN_TEXT_NOT_UTF8, place.line,
                  place.column);
         return fault;

@@ -5,8 +5,6 @@
 
 #include "tierkv/client.h"
 
-#include <stdbool.h>
-
 enum client_tls {
     CLIENT_TLS_AS_WRITTEN, /* Use TLS only for endpoints with https:// */
     CLIENT_TLS_PREFERRED,  /* Try TLS first, and use plain HTTP if the node has no TLS */

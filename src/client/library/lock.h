@@ -9,8 +9,6 @@
 
 #include "tierkv/client.h"
 
-#include <stdbool.h>
-
 struct lock_turns {
     uint64_t began_ms, wait_ms;
     /* True once a server has been reached. Until then a failure is not retried, since the endpoints

@@ -3,7 +3,6 @@
 #define TIERKV_CLIENT_LIBRARY_REVOCATION_H
 
 #include <curl/curl.h>
-#include <stdbool.h>
 
 /* Whether libcurl uses OpenSSL. The check works with no other TLS library. */
 bool revocation_is_supported(void);

@@ -10,8 +10,6 @@
 
 #include "tierkv/client.h"
 
-#include <stdbool.h>
-
 /* Options and state for reloading credentials. Unused fields are zero. The strings are borrowed. */
 struct rotation {
     const char *secret_path; /* File with the token, or with the password of `user`; or NULL */

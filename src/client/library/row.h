@@ -5,7 +5,6 @@
 #include "tierkv/client.h"
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* The names of the tiers, the fastest first. */
 #define ROW_TIERS 3

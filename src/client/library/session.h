@@ -5,8 +5,6 @@
 
 #include "tierkv/client.h"
 
-#include <stdbool.h>
-
 /* The error codes of a call whose ID token is missing in the file, or was found bad by a server. */
 #define SESSION_FILE_CODE  "id_token_file"
 #define SESSION_TOKEN_CODE "bad_id_token"

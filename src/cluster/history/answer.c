@@ -18,10 +18,10 @@ static size_t text_copy(char *to, const void *text, size_t n)
 void history_authorship_copy(const struct volume_entry_change *change,
                              struct history_authorship *authorship)
 {
-    _Static_assert(sizeof(authorship->author) == COMMAND_AUTHOR_BYTES_MAX &&
-                       sizeof(authorship->note) == COMMAND_NOTE_BYTES_MAX &&
-                       sizeof(authorship->user) == COMMAND_USER_BYTES_MAX,
-                   "every text fits");
+    static_assert(sizeof(authorship->author) == COMMAND_AUTHOR_BYTES_MAX &&
+                      sizeof(authorship->note) == COMMAND_NOTE_BYTES_MAX &&
+                      sizeof(authorship->user) == COMMAND_USER_BYTES_MAX,
+                  "every text fits");
     authorship->author_len = text_copy(authorship->author, change->author, change->author_len);
     authorship->note_len = text_copy(authorship->note, change->note, change->note_len);
     authorship->user_len =

@@ -3,7 +3,6 @@
 #ifndef TIERKV_CLUSTER_HISTORY_BLOCK_H
 #define TIERKV_CLUSTER_HISTORY_BLOCK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

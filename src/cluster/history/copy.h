@@ -9,7 +9,6 @@
 #ifndef TIERKV_CLUSTER_HISTORY_COPY_H
 #define TIERKV_CLUSTER_HISTORY_COPY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 
 #include "cluster/history/span.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The list's capacity: eight times the pending erasures that a leader allows. An erasure that finds

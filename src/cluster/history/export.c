@@ -42,7 +42,7 @@ struct cursor {
     uint64_t after; /* The last revision sent, or the last sequence number of a version store */
     uint64_t begin, end; /* The range of revisions sent in this run */
 };
-_Static_assert(sizeof(struct cursor) == HISTORY_CURSOR_WORDS * sizeof(uint64_t), "it is carried");
+static_assert(sizeof(struct cursor) == HISTORY_CURSOR_WORDS * sizeof(uint64_t), "it is carried");
 
 struct piece {
     struct history_copy *copy;

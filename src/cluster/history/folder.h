@@ -21,7 +21,6 @@
 #ifndef TIERKV_CLUSTER_HISTORY_FOLDER_H
 #define TIERKV_CLUSTER_HISTORY_FOLDER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

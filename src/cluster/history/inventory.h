@@ -16,7 +16,6 @@
 
 #include "base/damage_site.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef TIERKV_CLUSTER_HISTORY_OUTCOME_QUEUE_H
 #define TIERKV_CLUSTER_HISTORY_OUTCOME_QUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -404,7 +404,7 @@ static int volume_begin(const struct step *step)
 /* Whether the disk can read at all. Tries the draft's first block, bypassing the page cache. */
 static bool disk_reads(const struct rewrite *rewrite)
 {
-    _Alignas(BLOCK_BYTES) unsigned char block[BLOCK_BYTES];
+    alignas(BLOCK_BYTES) unsigned char block[BLOCK_BYTES];
     const int fd =
         file_open_direct(rewrite->draft.folder, VOLUME_REWRITE_DRAFT, O_RDONLY, BLOCK_BYTES);
     return fd >= 0 && file_close(fd, file_read(fd, block, sizeof(block), 0) > 0 ? 0 : -1) == 0;

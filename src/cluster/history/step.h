@@ -10,8 +10,6 @@
 
 #include "base/clock.h"
 
-#include <stdbool.h>
-
 #define STEP_MS        20
 #define STEP_UNLIMITED UINT64_MAX /* A deadline that never comes */
 #define STEP_PAUSED    1

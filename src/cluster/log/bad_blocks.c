@@ -26,7 +26,7 @@ void log_bad_blocks_note(struct log_bad_blocks *bad, struct log_block block)
  * Returns 0 or a positive errno number. */
 static int block_try(int fd, uint64_t offset)
 {
-    _Alignas(LOG_BLOCK_BYTES) unsigned char block[LOG_BLOCK_BYTES];
+    alignas(LOG_BLOCK_BYTES) unsigned char block[LOG_BLOCK_BYTES];
     if (fd < 0) {
         return errno;
     }

@@ -7,7 +7,6 @@
 #ifndef TIERKV_CLUSTER_LOG_BAD_BLOCKS_H
 #define TIERKV_CLUSTER_LOG_BAD_BLOCKS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #ifndef TIERKV_CLUSTER_LOG_DISK_H
 #define TIERKV_CLUSTER_LOG_DISK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -18,7 +18,7 @@ struct group_header {
     uint32_t type, zero;
     uint64_t check;
 };
-_Static_assert(sizeof(struct group_header) == LOG_HEADER_BYTES, "stored on disk");
+static_assert(sizeof(struct group_header) == LOG_HEADER_BYTES, "stored on disk");
 
 struct stored_segment_header {
     uint32_t magic, version;
@@ -26,8 +26,8 @@ struct stored_segment_header {
     uint32_t bytes, zero;
     uint64_t check;
 };
-_Static_assert(sizeof(struct stored_segment_header) == LOG_SEGMENT_HEADER_FIXED_BYTES,
-               "stored on disk");
+static_assert(sizeof(struct stored_segment_header) == LOG_SEGMENT_HEADER_FIXED_BYTES,
+              "stored on disk");
 
 /* Computes the checksum of a header and its payload. It leaves out the header's last field, which
  * stores the checksum. */

@@ -17,7 +17,6 @@
 #ifndef TIERKV_CLUSTER_LOG_LOG_H
 #define TIERKV_CLUSTER_LOG_LOG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -61,7 +61,7 @@ void log_lost_set(struct log *log, struct log_position lost)
  * is NULL, all copies are written. */
 static int write_copies(struct log *log, const struct record *record, const struct record *copies)
 {
-    _Alignas(LOG_BLOCK_BYTES) unsigned char block[LOG_BLOCK_BYTES] = {0};
+    alignas(LOG_BLOCK_BYTES) unsigned char block[LOG_BLOCK_BYTES] = {0};
     int error = 0;
     memcpy(block, record, sizeof(*record));
     for (unsigned copy = 0; copy < LOG_DISK_COPIES && error == 0; copy++) {
@@ -74,7 +74,7 @@ static int write_copies(struct log *log, const struct record *record, const stru
 
 int log_vote_load(struct log *log, uint64_t *ret_term, uint64_t *ret_vote)
 {
-    _Alignas(LOG_BLOCK_BYTES) unsigned char block[LOG_BLOCK_BYTES];
+    alignas(LOG_BLOCK_BYTES) unsigned char block[LOG_BLOCK_BYTES];
     struct record copies[LOG_DISK_COPIES] = {0};
     int read_error = 0;
     struct record newest = {0};

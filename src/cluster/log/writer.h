@@ -3,7 +3,6 @@
 #ifndef TIERKV_CLUSTER_LOG_WRITER_H
 #define TIERKV_CLUSTER_LOG_WRITER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

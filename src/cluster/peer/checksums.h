@@ -13,7 +13,6 @@
 #define TIERKV_CLUSTER_PEER_CHECKSUMS_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Adds all checksums to `bytes`, the encoded prefix and head of `message`. */

@@ -4,7 +4,6 @@
 #ifndef TIERKV_CLUSTER_PEER_CONNECT_H
 #define TIERKV_CLUSTER_PEER_CONNECT_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 struct connect;

@@ -13,7 +13,6 @@
 #ifndef TIERKV_CLUSTER_PEER_IDENTITY_H
 #define TIERKV_CLUSTER_PEER_IDENTITY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

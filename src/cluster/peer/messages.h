@@ -15,7 +15,6 @@
 #define TIERKV_CLUSTER_PEER_MESSAGES_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #define MESSAGE_PREFIX_BYTES 16

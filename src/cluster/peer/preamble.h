@@ -28,7 +28,6 @@
 #ifndef TIERKV_CLUSTER_PEER_PREAMBLE_H
 #define TIERKV_CLUSTER_PEER_PREAMBLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum preamble_kind {

@@ -11,7 +11,6 @@
 
 #include "security/tls/tls.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -50,7 +50,7 @@ static enum tls_greeting_result refuse_with_tls_error(struct tls_greeting *greet
  * as another. */
 static bool may_be_node(const struct tls_names *names, uint64_t raft_id)
 {
-    _Static_assert(TLS_NAME_BYTES <= GRANTS_NAME_BYTES_MAX + 1, "an identity has room for a name");
+    static_assert(TLS_NAME_BYTES <= GRANTS_NAME_BYTES_MAX + 1, "an identity has room for a name");
     for (size_t i = 0; i < names->n; i++) {
         const char *name = names->names[i];
         if (identity_raft_id(name) == raft_id) {

@@ -11,7 +11,6 @@
 #ifndef TIERKV_CLUSTER_PEER_WINDOW_H
 #define TIERKV_CLUSTER_PEER_WINDOW_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

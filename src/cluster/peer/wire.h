@@ -17,7 +17,6 @@
 #include "cluster/peer/preamble.h"
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <uv.h>
 

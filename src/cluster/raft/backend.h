@@ -20,7 +20,6 @@
 #include "cluster/raft/segment_bases.h"
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

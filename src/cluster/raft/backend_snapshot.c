@@ -16,7 +16,7 @@ struct contents {
     uint64_t cluster_id;
     uint64_t index;
 };
-_Static_assert(sizeof(struct contents) == BACKEND_SNAPSHOT_BYTES, "as declared");
+static_assert(sizeof(struct contents) == BACKEND_SNAPSHOT_BYTES, "as declared");
 
 void backend_snapshot_contents(uint64_t cluster_id, raft_index index,
                                unsigned char ret_bytes[BACKEND_SNAPSHOT_BYTES])

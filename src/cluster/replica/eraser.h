@@ -16,7 +16,6 @@
 #define TIERKV_CLUSTER_REPLICA_ERASER_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct replica;

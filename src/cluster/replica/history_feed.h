@@ -12,7 +12,6 @@
 #define TIERKV_CLUSTER_REPLICA_HISTORY_FEED_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The history stores an outcome above HISTORY_FEED_LARGE_BYTES at once. While such outcomes exceed

@@ -12,7 +12,6 @@
 #include "state/command/command.h"
 #include "tiers/tiers.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 
 #include "tiers/tiers.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -13,7 +13,6 @@
 #define TIERKV_CLUSTER_REPLICA_READ_LEASE_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct replica;

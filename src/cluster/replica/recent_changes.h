@@ -9,7 +9,6 @@
 #ifndef TIERKV_CLUSTER_REPLICA_RECENT_CHANGES_H
 #define TIERKV_CLUSTER_REPLICA_RECENT_CHANGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -13,7 +13,6 @@
 #include "cluster/replica/options.h"
 #include "cluster/replica/status.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -79,7 +79,7 @@ static void fill_member(const struct replica *replica, const struct raft_server 
 
 static void import_fill(const struct state_import *import, struct replica_status *status)
 {
-    _Static_assert(sizeof(status->import.source) == sizeof(import->source), "the source fits");
+    static_assert(sizeof(status->import.source) == sizeof(import->source), "the source fits");
     status->import.is_running = import->is_running;
     status->import.is_aborted = import->is_aborted;
     status->import.began_ms = import->began_ms;

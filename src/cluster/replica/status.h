@@ -2,7 +2,6 @@
 #ifndef TIERKV_CLUSTER_REPLICA_STATUS_H
 #define TIERKV_CLUSTER_REPLICA_STATUS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #include "cluster/replica/brake.h"
 
 #include <raft.h>
-#include <stdbool.h>
 
 struct replica;
 

@@ -5,7 +5,6 @@
 
 #include <raft.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

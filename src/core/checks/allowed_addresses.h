@@ -12,8 +12,6 @@
 #ifndef TIERKV_CORE_CHECKS_ALLOWED_ADDRESSES_H
 #define TIERKV_CORE_CHECKS_ALLOWED_ADDRESSES_H
 
-#include <stdbool.h>
-
 /* printf format of the error message. Its argument is the refused address. */
 #define ALLOWED_ADDRESSES_REFUSAL                                                                  \
     "%s is not allowed: a check may call only the address from which it was registered, and the "  \

@@ -7,8 +7,6 @@
 #ifndef TIERKV_CORE_CHECKS_REDIRECT_H
 #define TIERKV_CORE_CHECKS_REDIRECT_H
 
-#include <stdbool.h>
-
 /* The state of a chain of redirects. Initialise it with zeros. */
 struct redirect {
     char *url; /* URL of the next request; NULL before the first redirect */

@@ -2,7 +2,6 @@
  * blocks, and each block is charged to the request's memory account. */
 #include "core/kv/arena.h"
 
-#include <stdalign.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -17,8 +17,8 @@ struct mark {
     char bounds[2 * TIERS_KEY_BYTES_MAX];
 };
 
-static _Thread_local struct mark marks[MARKS_MAX];
-static _Thread_local uint64_t uses;
+static thread_local struct mark marks[MARKS_MAX];
+static thread_local uint64_t uses;
 
 static bool mark_fits(const struct mark *mark, uint64_t revision, const struct kv_span *span)
 {

@@ -26,7 +26,7 @@ struct memo {
     struct grants_identity identity;
 };
 
-static _Thread_local struct memo memos[MEMOS_MAX];
+static thread_local struct memo memos[MEMOS_MAX];
 
 static struct memo *memo_of(const struct kv_call *call)
 {

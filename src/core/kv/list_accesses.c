@@ -84,7 +84,7 @@ static bool lookups_take(size_t n, uint64_t now_ms)
 {
     /* `paid` is the time until which the rate limit is used up, in units of 1/LOOKUPS_PER_MS
      * milliseconds. Each lookup advances it by one. */
-    static _Thread_local uint64_t paid, draws;
+    static thread_local uint64_t paid, draws;
 
     if (paid > (now_ms + LOOKUP_BURST_MS) * LOOKUPS_PER_MS) {
         draws++;

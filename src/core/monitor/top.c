@@ -131,7 +131,7 @@ static void prefixes_count(struct table *table, const struct tiers_observed *sam
 /* Returns true once in `stride` calls, at random. */
 static bool is_drawn(uint32_t stride)
 {
-    static _Thread_local uint64_t random;
+    static thread_local uint64_t random;
 
     random = random * 6364136223846793005u + 1442695040888963407u;
     return (random >> 32) * stride >> 32 == 0;

@@ -20,7 +20,6 @@
 #define TIERKV_CORE_STORAGE_BACKUPS_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #define TIERKV_CORE_STORAGE_LEFTOVERS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* Looks for leftovers beside the engine's folders, and returns whether there are any. A folder that
  * cannot be read counts as a leftover. Blocks. */

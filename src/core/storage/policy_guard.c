@@ -70,7 +70,7 @@ static struct {
     pthread_key_t caller_key; /* Its destructor takes an ending thread off the list */
 } guard;
 
-static _Thread_local struct caller self;
+static thread_local struct caller self;
 
 /* ---- On the threads that ask for ranks ---- */
 

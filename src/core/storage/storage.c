@@ -117,7 +117,7 @@ static int options_apply(struct storage *storage, struct tiers_options *options,
                          const char *keep_warm, enum tiers_finding *ret_found, char *error_text,
                          size_t error_text_size)
 {
-    _Static_assert(CONFIG_PREFIX_BYTES_MAX == TIERS_LONG_KEY_BYTES_MAX, "any key can be a prefix");
+    static_assert(CONFIG_PREFIX_BYTES_MAX == TIERS_LONG_KEY_BYTES_MAX, "any key can be a prefix");
     const size_t n = config_prefixes_count(keep_warm);
     struct config_prefix *prefixes = calloc(n + 1, sizeof(*prefixes));
     struct tiers_key *keys = calloc(n + 1, sizeof(*keys));

@@ -4,7 +4,6 @@
 #ifndef TIERKV_CORE_WATCH_RANGES_H
 #define TIERKV_CORE_WATCH_RANGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -13,7 +13,6 @@
 #define TIERKV_FRONT_DNS_MESSAGE_H
 
 #include <arpa/nameser.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

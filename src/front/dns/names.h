@@ -5,7 +5,6 @@
 
 #include "front/dns/question.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

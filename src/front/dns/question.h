@@ -3,7 +3,6 @@
 #ifndef TIERKV_FRONT_DNS_QUESTION_H
 #define TIERKV_FRONT_DNS_QUESTION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum dns_subject {

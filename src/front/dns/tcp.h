@@ -10,8 +10,6 @@
 #include "front/dns/watch.h"
 #include "runtime/listeners.h"
 
-#include <stdbool.h>
-
 struct dns_connection;
 
 struct dns_tcp_listener {

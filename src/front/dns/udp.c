@@ -54,7 +54,7 @@ static bool is_local(const struct msghdr *message)
 static bool datagram_answer(const struct dns_udp_socket *socket)
 {
     uint8_t query[DNS_QUERY_BYTES_MAX], response[DNS_UDP_BYTES_MAX];
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in6_pktinfo))];
+    alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in6_pktinfo))];
     struct sockaddr_storage client;
     struct iovec part = {.iov_base = query, .iov_len = sizeof(query)};
     struct msghdr message = {.msg_name = &client,

@@ -8,7 +8,6 @@
 #ifndef TIERKV_FRONT_GRPC_FRONT_H
 #define TIERKV_FRONT_GRPC_FRONT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct loop_connection;

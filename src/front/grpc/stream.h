@@ -65,7 +65,7 @@ struct grpc_stream {
     struct deadline deadline;
     struct grpc_call call;
     /* The endpoint's private state. call.own points here. */
-    _Alignas(16) char own[];
+    alignas(16) char own[];
 };
 
 /* Creates a stream for the method in session->head. Returns NULL if memory runs out. */

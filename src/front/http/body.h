@@ -6,7 +6,6 @@
 #include "base/json/body_object.h"
 #include "cluster/replica/replica.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

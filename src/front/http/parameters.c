@@ -292,7 +292,7 @@ bool parameters_parse_texts(const struct parameter_list *list, const char *text,
                             char error_text[URI_ERROR_BYTES])
 {
     const char *const begin = text, *const end = text + n;
-    _Alignas(max_align_t) char values[PARAMETERS_STRUCT_BYTES];
+    alignas(max_align_t) char values[PARAMETERS_STRUCT_BYTES];
     struct parsing parsing = {
         .parameters = list, .values = values, .room = room, .error_text = error_text};
 

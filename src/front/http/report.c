@@ -29,7 +29,7 @@ struct asker {
     struct source source;
     char name[GRANTS_NAME_BYTES_MAX + 1];
 };
-_Static_assert(sizeof(struct asker) == 26 + GRANTS_NAME_BYTES_MAX + 1, "it has no padding");
+static_assert(sizeof(struct asker) == 26 + GRANTS_NAME_BYTES_MAX + 1, "it has no padding");
 
 /* A report that another member has asked for. */
 struct remote {

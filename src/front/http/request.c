@@ -18,7 +18,7 @@
 /* The memory of a runner that may outlast its HTTP request. It is stored in request->lent. */
 struct lasting {
     struct caller caller;
-    _Alignas(max_align_t) char runner[];
+    alignas(max_align_t) char runner[];
 };
 
 bool request_client_is_gone(const h2o_req_t *req)

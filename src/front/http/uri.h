@@ -3,7 +3,6 @@
 #ifndef TIERKV_FRONT_HTTP_URI_H
 #define TIERKV_FRONT_HTTP_URI_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -39,7 +39,7 @@ struct websocket {
     bool wants_room;
     bool ended; /* The endpoint receives and sends no more messages */
     bool broken;
-    _Alignas(16) char own[];
+    alignas(16) char own[];
 };
 
 static void turn_ask(struct websocket *socket)

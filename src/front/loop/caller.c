@@ -78,7 +78,7 @@ static void certificate_identify(const struct grants *grants, const struct tls_n
             break;
         }
     }
-    _Static_assert(sizeof(identity->name) == TLS_NAME_BYTES, "every name fits");
+    static_assert(sizeof(identity->name) == TLS_NAME_BYTES, "every name fits");
     identity->kind = names->is_node ? GRANTS_IDENTITY_NODE : GRANTS_IDENTITY_CERTIFICATE;
     memcpy(identity->name, chosen, strlen(chosen) + 1);
 }

@@ -15,7 +15,6 @@
 #define TIERKV_FRONT_LOOP_COLD_TURN_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,8 +6,6 @@
 #define H2O_USE_LIBUV 0
 #include <h2o.h>
 
-#include <stdbool.h>
-
 /* Decodes a value of the Basic scheme into a user name and a password, both allocated from `pool`.
  * Returns false if the value has another scheme. A malformed Basic value yields an empty name. */
 bool credentials_basic_read(h2o_mem_pool_t *pool, h2o_iovec_t value, h2o_iovec_t *ret_name,

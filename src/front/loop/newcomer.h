@@ -8,8 +8,6 @@
 #ifndef TIERKV_FRONT_LOOP_NEWCOMER_H
 #define TIERKV_FRONT_LOOP_NEWCOMER_H
 
-#include <stdbool.h>
-
 #define NEWCOMER_TEXT "this node does not have the cluster's state yet: ask another node"
 
 struct loop;

@@ -116,7 +116,7 @@ void password_replies(struct loop *loop)
 bool password_login(struct loop *loop, const struct grants_identity *identity, bool slides,
                     char ret_login[static PASSWORD_LOGIN_BYTES])
 {
-    _Static_assert(PASSWORD_LOGIN_BYTES == TOKEN_TEXT_BYTES, "a login fits");
+    static_assert(PASSWORD_LOGIN_BYTES == TOKEN_TEXT_BYTES, "a login fits");
     const struct grants *grants = loop_grants(loop);
     if (identity->kind != GRANTS_IDENTITY_PASSWORD || !grants_identity_holds(grants, identity)) {
         return false;

@@ -101,7 +101,7 @@ struct range_cache {
     struct bucket *buckets;
     size_t n_buckets;
     struct {
-        _Alignas(64) pthread_mutex_t mutex;
+        alignas(64) pthread_mutex_t mutex;
     } locks[LOCKS];
 
     pthread_mutex_t tracked_mutex;
@@ -585,7 +585,7 @@ struct range_cache *range_cache_new(struct tiers *tiers, struct budget *budget)
 {
     const size_t room = budget_max(budget) / BUDGET_PART + tiers_hot_loan_max(tiers);
     const size_t n_buckets = BUCKETS_MIN + room / BUCKET_ROOM_BYTES;
-    struct range_cache *cache = aligned_alloc(_Alignof(struct range_cache), sizeof(*cache));
+    struct range_cache *cache = aligned_alloc(alignof(struct range_cache), sizeof(*cache));
     if (cache == NULL) {
         return NULL;
     }

@@ -4,7 +4,6 @@
 #ifndef TIERKV_FRONT_SERVER_METRICS_PORT_H
 #define TIERKV_FRONT_SERVER_METRICS_PORT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef TIERKV_RUNTIME_ACCESS_TRACE_HASHER_H
 #define TIERKV_RUNTIME_ACCESS_TRACE_HASHER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

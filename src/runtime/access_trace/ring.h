@@ -4,9 +4,7 @@
 #ifndef TIERKV_RUNTIME_ACCESS_TRACE_RING_H
 #define TIERKV_RUNTIME_ACCESS_TRACE_RING_H
 
-#include <stdalign.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

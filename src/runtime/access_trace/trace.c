@@ -27,7 +27,7 @@
  * exit. */
 #define STOP_MS 1000
 
-_Static_assert(TIERS_VALUE_BYTES_MAX < ACCESS_SIZE_UNKNOWN, "an access has room for each size");
+static_assert(TIERS_VALUE_BYTES_MAX < ACCESS_SIZE_UNKNOWN, "an access has room for each size");
 
 struct access_lane {
     struct access_lane *next; /* Constant once the lane is in the list */

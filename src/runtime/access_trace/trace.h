@@ -10,7 +10,6 @@
 #ifndef TIERKV_RUNTIME_ACCESS_TRACE_TRACE_H
 #define TIERKV_RUNTIME_ACCESS_TRACE_TRACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 
 #include "runtime/settings/config_table.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

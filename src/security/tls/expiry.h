@@ -4,7 +4,6 @@
 
 #include "security/tls/pem.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Returns the earliest expiry of the certificates. */

@@ -13,7 +13,6 @@
 #ifndef TIERKV_SECURITY_TLS_TLS_H
 #define TIERKV_SECURITY_TLS_TLS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

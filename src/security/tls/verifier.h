@@ -10,7 +10,6 @@
 
 #include "security/tls/pem.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The trusted authorities. A zeroed verifier trusts nobody. */

@@ -25,7 +25,6 @@
 #ifndef TIERKV_STATE_BACKUP_FORMAT_H
 #define TIERKV_STATE_BACKUP_FORMAT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

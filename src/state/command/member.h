@@ -4,7 +4,6 @@
 #ifndef TIERKV_STATE_COMMAND_MEMBER_H
 #define TIERKV_STATE_COMMAND_MEMBER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

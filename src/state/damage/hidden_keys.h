@@ -8,7 +8,6 @@
 #ifndef TIERKV_STATE_DAMAGE_HIDDEN_KEYS_H
 #define TIERKV_STATE_DAMAGE_HIDDEN_KEYS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct tiers;

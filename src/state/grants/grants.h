@@ -8,7 +8,6 @@
 #define TIERKV_STATE_GRANTS_GRANTS_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -21,9 +21,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert(3 + NAMING_NODE_BYTES_MAX + NAMING_ID_BYTES_MAX + COMMAND_ID_BYTES <=
-                   TIERS_KEY_BYTES_MAX,
-               "the key of a row has room for every item");
+static_assert(3 + NAMING_NODE_BYTES_MAX + NAMING_ID_BYTES_MAX + COMMAND_ID_BYTES <=
+                  TIERS_KEY_BYTES_MAX,
+              "the key of a row has room for every item");
 
 /* ---- Storing and loading the rows of catalog items ---- */
 

@@ -43,7 +43,7 @@ static int row_write(const struct state_import *import, struct store *store)
                                 import->ended,
                                 import->floor,
                                 import->began_ms};
-    _Static_assert(sizeof(numbers) == NUMBERS_BYTES, "the row has all numbers");
+    static_assert(sizeof(numbers) == NUMBERS_BYTES, "the row has all numbers");
     unsigned char value[NUMBERS_BYTES + COMMAND_IMPORT_SOURCE_BYTES_MAX];
     const size_t n = strlen(import->source);
 

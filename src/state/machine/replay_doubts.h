@@ -14,7 +14,6 @@
 #ifndef TIERKV_STATE_MACHINE_REPLAY_DOUBTS_H
 #define TIERKV_STATE_MACHINE_REPLAY_DOUBTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -14,7 +14,6 @@
 #include "state/command/member.h"
 #include "tiers/tiers.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

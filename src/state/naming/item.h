@@ -8,7 +8,6 @@
 #ifndef TIERKV_STATE_NAMING_ITEM_H
 #define TIERKV_STATE_NAMING_ITEM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #include "unit/front/dns/ask.h"
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <sys/socket.h>
 #include <unistd.h>
 

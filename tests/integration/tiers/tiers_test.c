@@ -19,7 +19,7 @@
 #define HOT_BYTES   "2MiB"
 #define WARM_BYTES  "4MiB"
 /* 62.5 MiB of values against 6 MiB of hot and warm. */
-_Static_assert((long)N_KEYS *VALUE_BYTES > 10L * (6 << 20), "data is not ten times the tiers");
+static_assert((long)N_KEYS * VALUE_BYTES > 10L * (6 << 20), "data is not ten times the tiers");
 
 static const char *const flags[] = {"--hot-bytes=" HOT_BYTES,    "--warm-bytes=" WARM_BYTES,
                                     "--flush-interval=100ms",    "--flush-bytes=512KiB",

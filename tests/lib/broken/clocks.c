@@ -4,7 +4,6 @@
  *   CLOCK_FILE   holds an int64_t: how many seconds the wall clock is ahead. The test may change it at any time
  *   CLOCK_BOOT   a number for the machine's boot. Each boot has another uptime */
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,7 +30,7 @@ __attribute__((constructor)) static void environment_read(void)
 int time_shifted(clockid_t clock, struct timespec *ret_time)
 {
     const int rv = time_really(clock, ret_time);
-    static _Thread_local unsigned n_readings;
+    static thread_local unsigned n_readings;
     int64_t ahead_s;
 
     if (clock == CLOCK_REALTIME && pread(fd, &ahead_s, sizeof(ahead_s), 0) == sizeof(ahead_s)) {

@@ -217,7 +217,7 @@ static void perform_last(const struct libc_op *op, const char *path, const char 
 
 /* ---- Fates ---- */
 
-static _Noreturn void die(const struct libc_op *op, const char *path, const char *new_path)
+[[noreturn]] static void die(const struct libc_op *op, const char *path, const char *new_path)
 {
     is_ending = true;
     switch (the_plan->fate) {

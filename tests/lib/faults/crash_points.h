@@ -67,7 +67,7 @@ void crash_points_arm(const char *root, const char *graves, const struct crash_p
 void crash_points_restart(void);
 
 /* Ends the process and loses everything that was not synced. */
-_Noreturn void crash_points_power_off(void);
+[[noreturn]] void crash_points_power_off(void);
 
 /* The hook for layers that do not call the C library; see libc_faults.h. Takes over every operation
  * on files below the root. */

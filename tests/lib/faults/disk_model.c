@@ -51,7 +51,7 @@ static struct name names[NAMES_MAX];
 static size_t n_names;
 static unsigned n_graves;
 
-static _Noreturn void broken(const char *what, const char *path)
+[[noreturn]] static void broken(const char *what, const char *path)
 {
     fprintf(stderr, "disk_model: cannot %s %s: %s\n", what, path, strerror(errno));
     _exit(3);

@@ -8,7 +8,6 @@
 #ifndef TIERKV_TESTS_FAULTS_LIBC_FAULTS_H
 #define TIERKV_TESTS_FAULTS_LIBC_FAULTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 #include <sys/uio.h>

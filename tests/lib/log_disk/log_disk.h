@@ -7,7 +7,6 @@
 
 #include "lib/random.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

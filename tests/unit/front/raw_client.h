@@ -2,7 +2,6 @@
 #ifndef TIERKV_TESTS_RAW_CLIENT_H
 #define TIERKV_TESTS_RAW_CLIENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -58,7 +58,7 @@ static void members_answer(const struct member *member, char *text, size_t size)
 static void answer_as_node(void *context, const struct stub_request *request,
                            struct stub_answer *answer)
 {
-    static _Thread_local char text[1024];
+    static thread_local char text[1024];
     struct member *member = context;
     answer->status = 200;
     answer->body = text;

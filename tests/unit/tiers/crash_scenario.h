@@ -94,7 +94,7 @@ struct scenario {
 };
 
 /* Ends a run that found a defect. */
-__attribute__((format(printf, 2, 3))) static _Noreturn inline void
+[[noreturn]] __attribute__((format(printf, 2, 3))) static inline void
 scenario_defect(const struct scenario *scenario, const char *format, ...)
 {
     va_list arguments;

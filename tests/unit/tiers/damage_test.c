@@ -31,7 +31,7 @@ static uint64_t runs(void)
 }
 
 /* Opens what is damaged, reads and works, and looks at every answer. */
-static _Noreturn void child(struct scenario *scenario, enum scenario_kind kind)
+[[noreturn]] static void child(struct scenario *scenario, enum scenario_kind kind)
 {
     struct tiers_position position;
     signal(SIGSEGV, SIG_DFL);

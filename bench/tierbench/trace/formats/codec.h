@@ -2,7 +2,6 @@
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_CODEC_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_CODEC_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The input and output of a codec. Each step() advances `in_at` and `out_at`. */

@@ -2,7 +2,6 @@
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_INPUT_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_FORMATS_INPUT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The size of one read. It is small enough to stay in the CPU cache between reading and parsing. */

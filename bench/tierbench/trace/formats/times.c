@@ -1,6 +1,8 @@
 /* Converts decimal numbers and dates to microseconds, in whole numbers and whatever the locale. */
 #include "tierbench/trace/formats/times.h"
 
+#include <stdckdint.h>
+
 enum time_unit time_unit_of(struct text name)
 {
     if (text_is(name, "s")) {
@@ -100,7 +102,7 @@ bool duration_parse(struct text text, enum time_unit unit, uint64_t *ret_us)
         number /= 10;
     }
     for (; exponent > 0; exponent--) {
-        if (__builtin_mul_overflow(number, 10, &number)) {
+        if (ckd_mul(&number, number, 10)) {
             return false;
         }
     }

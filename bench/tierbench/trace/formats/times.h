@@ -4,6 +4,8 @@
 
 #include "tierbench/trace/formats/values.h"
 
+#include <stdckdint.h>
+
 enum time_unit { UNIT_UNKNOWN, UNIT_S, UNIT_MS, UNIT_US, UNIT_NS };
 
 /* Returns the unit named s, ms, us or ns, or else UNIT_UNKNOWN. */
@@ -33,7 +35,7 @@ ALWAYS_INLINE bool time_parse(struct text text, enum time_unit unit, uint64_t *r
         return true;
     }
     uint64_t factor = unit == UNIT_US ? 1 : unit == UNIT_MS ? 1000 : 1000000;
-    return !__builtin_mul_overflow(number, factor, ret_us);
+    return !ckd_mul(ret_us, number, factor);
 }
 
 static inline uint64_t ttl_of_us(uint64_t us)

@@ -9,6 +9,8 @@
 
 #include "tierbench/trace/formats/times.h"
 
+#include <stdckdint.h>
+
 #define N_COLUMNS 7
 enum { KEY_SIZE, VALUE_SIZE, CLIENT, OPERATION, TTL, N_AFTER_KEY };
 
@@ -35,7 +37,7 @@ ALWAYS_INLINE const char *twitter_convert(struct twitter *twitter, struct text l
     }
     if (!number_parse_32(after[KEY_SIZE], &key_size) ||
         !number_parse_32(after[VALUE_SIZE], &value_size) ||
-        __builtin_add_overflow(key_size, value_size, &record->size)) {
+        ckd_add(&record->size, key_size, value_size)) {
         return "the size is not a number below 2^32";
     }
     if ((record->op = op_parse(&twitter->ops, after[OPERATION], op_of_word)) == 0) {

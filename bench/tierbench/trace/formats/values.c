@@ -1,6 +1,7 @@
 /* The slow paths of parsing a field: long numbers, word comparisons, and names of operations. */
 #include "tierbench/trace/formats/values.h"
 
+#include <stdckdint.h>
 #include <strings.h>
 
 bool number_parse_long(struct text text, uint64_t *ret_number)
@@ -12,9 +13,8 @@ bool number_parse_long(struct text text, uint64_t *ret_number)
         return false;
     }
     for (size_t n = (text.length - i - 1) % 8 + 1; i < text.length; i += n, n = 8) {
-        if (!digits_parse(text.bytes + i, n, &eight) ||
-            __builtin_mul_overflow(number, 100000000, &number) ||
-            __builtin_add_overflow(number, eight, &number)) {
+        if (!digits_parse(text.bytes + i, n, &eight) || ckd_mul(&number, number, 100000000) ||
+            ckd_add(&number, number, eight)) {
             return false;
         }
     }

@@ -3,7 +3,6 @@
 #define TIERKV_CLIENT_CLI_CERTIFICATES_ISSUE_H
 
 #include <openssl/x509v3.h>
-#include <stdbool.h>
 
 /* Servers treat a certificate as a node's certificate if one of its DNS names has this suffix. */
 #define ISSUE_NODE_SUFFIX ".node.tierkv"

@@ -4,7 +4,6 @@
 #define TIERKV_CLIENT_CLI_DELIVERY_DISK_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/stat.h>
 #include <sys/types.h>

@@ -15,7 +15,6 @@
 #define TIERKV_CLIENT_CLI_DELIVERY_MIRROR_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 /* Creates a mirror, and stores the path for the candidate in `ret_candidate`. Returns false and
  * sets errno on failure. Call mirrors_remove() even after a failure. */

@@ -286,7 +286,7 @@ static void environment_enter(char **environment)
     descriptors_seal();
 }
 
-static _Noreturn void execute(char **arguments, char **environment)
+[[noreturn]] static void execute(char **arguments, char **environment)
 {
     environment_enter(environment);
     execvp(arguments[0], arguments);

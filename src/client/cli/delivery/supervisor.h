@@ -74,6 +74,6 @@ int supervisor_hook_code(void);
 int supervisor_restart(char **arguments, const struct settings *variables, uint64_t grace_ms);
 void supervisor_signal(int number);
 /* Replaces this process by the command. */
-_Noreturn void supervisor_become(char **arguments, const struct settings *variables);
+[[noreturn]] void supervisor_become(char **arguments, const struct settings *variables);
 
 #endif

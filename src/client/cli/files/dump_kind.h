@@ -5,7 +5,6 @@
 #define TIERKV_CLIENT_CLI_FILES_DUMP_KIND_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 enum dump_kind { DUMP_NONE, DUMP_TIERKV, DUMP_CONSUL, DUMP_ETCD };
 

@@ -13,7 +13,6 @@
 #include "client/cli/files/pace.h"
 
 #include <assert.h>
-#include <stdalign.h>
 #include <stdlib.h>
 
 #define RUN_BYTES       (12u << 20)

@@ -4,7 +4,6 @@
 #ifndef TIERKV_CLIENT_CLI_FILES_KEY_ORDER_H
 #define TIERKV_CLIENT_CLI_FILES_KEY_ORDER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #include "client/cli/import/splitter.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #ifndef TIERKV_CLIENT_CLI_IMPORT_RETRY_H
 #define TIERKV_CLIENT_CLI_IMPORT_RETRY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

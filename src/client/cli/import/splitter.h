@@ -14,7 +14,6 @@
 #include "base/text.h"
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

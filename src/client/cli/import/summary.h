@@ -4,8 +4,6 @@
 #ifndef TIERKV_CLIENT_CLI_IMPORT_SUMMARY_H
 #define TIERKV_CLIENT_CLI_IMPORT_SUMMARY_H
 
-#include <stdbool.h>
-
 /* Adds an entry such as "earlier versions" to the list after "not copied: ". Duplicates are
  * ignored. */
 __attribute__((format(printf, 1, 2))) void summary_omit(const char *format, ...);

@@ -12,7 +12,6 @@
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_JUDGE_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_JUDGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -33,7 +33,6 @@
 #include "cluster/raft/driver/log_cache.h"
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

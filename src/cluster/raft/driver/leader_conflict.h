@@ -12,7 +12,6 @@
 #define TIERKV_CLUSTER_RAFT_DRIVER_LEADER_CONFLICT_H
 
 #include <raft.h>
-#include <stdbool.h>
 
 struct driver;
 

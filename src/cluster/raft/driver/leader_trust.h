@@ -26,7 +26,6 @@
 #ifndef TIERKV_CLUSTER_RAFT_DRIVER_LEADER_TRUST_H
 #define TIERKV_CLUSTER_RAFT_DRIVER_LEADER_TRUST_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct driver;

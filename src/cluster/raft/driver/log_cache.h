@@ -9,7 +9,6 @@
 #define TIERKV_CLUSTER_RAFT_DRIVER_LOG_CACHE_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Memory from raft_malloc that holds the payloads of one or more entries. */

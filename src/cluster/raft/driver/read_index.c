@@ -41,7 +41,7 @@
  * beyond those belong to other kinds of probes, such as those of in_flight.c. */
 #define NONCE_BITS 52
 
-_Static_assert(DRIVER_PROMISE_MS_MAX <= UINT8_MAX, "the indexes of read rounds span 2^60 at most");
+static_assert(DRIVER_PROMISE_MS_MAX <= UINT8_MAX, "the indexes of read rounds span 2^60 at most");
 
 raft_index driver_probe_encode(struct driver_probe probe)
 {

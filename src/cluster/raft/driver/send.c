@@ -21,7 +21,7 @@
  * whole message has arrived. */
 #define MESSAGE_BYTES_MAX (1u << 20)
 /* Each payload has at least 8 bytes, so a message cannot exceed the receiver's limit on entries. */
-_Static_assert(MESSAGE_BYTES_MAX / 8 < MESSAGE_ENTRIES_MAX, "peers take a message's entries");
+static_assert(MESSAGE_BYTES_MAX / 8 < MESSAGE_ENTRIES_MAX, "peers take a message's entries");
 /* A peer with more bytes waiting receives only heartbeats until it reads them. */
 #define QUEUED_BYTES_MAX (16u << 20)
 /* Replaces QUEUED_BYTES_MAX for a server without a vote. The limit is lower because there may be

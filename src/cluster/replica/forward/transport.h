@@ -19,7 +19,6 @@
 #define TIERKV_CLUSTER_REPLICA_FORWARD_TRANSPORT_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

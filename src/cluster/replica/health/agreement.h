@@ -18,7 +18,6 @@
 #ifndef TIERKV_CLUSTER_REPLICA_HEALTH_AGREEMENT_H
 #define TIERKV_CLUSTER_REPLICA_HEALTH_AGREEMENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* How many recent fingerprints (hashes of the state, one for each applied entry) a node remembers.

@@ -8,7 +8,6 @@
 #ifndef TIERKV_CLUSTER_REPLICA_HEALTH_DISK_ROOM_H
 #define TIERKV_CLUSTER_REPLICA_HEALTH_DISK_ROOM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

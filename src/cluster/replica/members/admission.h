@@ -11,7 +11,6 @@
 #include "state/machine/state.h"
 
 #include <raft.h>
-#include <stdbool.h>
 
 #define ADMISSION_REASON_BYTES 1024
 

@@ -5,7 +5,6 @@
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_CHANGE_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -15,8 +15,8 @@
 /* A member counts as supporting a version by the release that it reports. If this program's release
  * were older than the newest row, its cluster would never reach that version. */
 #define RELEASE_CHECK(number, major, minor)                                                        \
-    _Static_assert(10000 * (major) + 100 * (minor) <= TIERKV_VERSION_NUMBER,                       \
-                   "raise tierkv/version.h to the first release of cluster version " #number);
+    static_assert(10000 * (major) + 100 * (minor) <= TIERKV_VERSION_NUMBER,                        \
+                  "raise tierkv/version.h to the first release of cluster version " #number);
 CLUSTER_VERSION_TABLE(RELEASE_CHECK, CLUSTER_VERSION_SKIP)
 
 /* Returns the sum of the cluster versions that the rows of the member table list. It changes when

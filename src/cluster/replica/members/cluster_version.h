@@ -14,7 +14,6 @@
 #ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_CLUSTER_VERSION_H
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_CLUSTER_VERSION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct replica;

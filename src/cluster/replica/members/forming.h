@@ -13,7 +13,6 @@
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_FORMING_H
 
 #include <raft.h>
-#include <stdbool.h>
 
 struct replica;
 

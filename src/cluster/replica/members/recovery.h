@@ -3,7 +3,6 @@
 #ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_RECOVERY_H
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_RECOVERY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -19,7 +19,6 @@
 #ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_SURVIVORS_H
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_SURVIVORS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct replica;

@@ -8,7 +8,6 @@
 #define TIERKV_CLUSTER_REPLICA_TRANSFER_DISK_SHORTAGE_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The free space of one disk at the beginning of a transfer. */

@@ -257,7 +257,7 @@ const char *transfer_fetch_shortage(const struct replica *replica)
 {
     const struct transfer_fetching *fetching = &replica->fetching;
     const bool waits = fetching->fetch == NULL || !atomic_load(&fetching->fetch->has_called);
-    _Static_assert(sizeof(fetching->shortage.text) <= REPLICA_REFUSAL_BYTES, "for the status");
+    static_assert(sizeof(fetching->shortage.text) <= REPLICA_REFUSAL_BYTES, "for the status");
     return waits ? fetching->shortage.text : "";
 }
 

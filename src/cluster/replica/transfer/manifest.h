@@ -17,7 +17,6 @@
 #define TIERKV_CLUSTER_REPLICA_TRANSFER_MANIFEST_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -32,7 +32,6 @@
 
 #include <raft.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <time.h>
 
 struct replica;

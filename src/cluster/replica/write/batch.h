@@ -7,7 +7,6 @@
 #include "cluster/replica/queue.h"
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef TIERKV_FRONT_HTTP_H2O_FRAMING_H
 #define TIERKV_FRONT_HTTP_H2O_FRAMING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Whether the request has at most one Content-Length or Transfer-Encoding header in total. `head`

@@ -4,7 +4,7 @@
 #include "base/text.h"
 
 #define MESSAGE "this port serves no gRPC: start the node with etcd-listen, and use that port"
-_Static_assert(sizeof(MESSAGE) - 1 == 0x4c, "the length in grpc_refusal_fields()");
+static_assert(sizeof(MESSAGE) - 1 == 0x4c, "the length in grpc_refusal_fields()");
 
 /* A call's path is /PACKAGE.SERVICE/METHOD. No route that takes a POST begins like that, so a value
  * may still be sent with gRPC's content type. */

@@ -54,8 +54,8 @@ static struct {
     void (*socket_close)(h2o_socket_t *);
 } library;
 static _Atomic(h2o_socket_cb) library_on_read;
-static _Thread_local bool accepting;
-static _Thread_local struct parsing *parsing;
+static thread_local bool accepting;
+static thread_local struct parsing *parsing;
 
 /* ---- Rate-limiting the requests that the client cancels or libh2o refuses ---- */
 

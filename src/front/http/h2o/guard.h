@@ -13,7 +13,6 @@
 #ifndef TIERKV_FRONT_HTTP_H2O_GUARD_H
 #define TIERKV_FRONT_HTTP_H2O_GUARD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct loop_connection;

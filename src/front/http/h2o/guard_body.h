@@ -10,8 +10,6 @@
 #define H2O_USE_LIBUV 0
 #include <h2o.h>
 
-#include <stdbool.h>
-
 /* Returns "at least " if the body may have been truncated, else "". Error messages put this before
  * the size of the body. */
 const char *guard_body_at_least(const h2o_req_t *req);

@@ -20,7 +20,7 @@ static struct {
     uintptr_t begin, end; /* Address range of the library's code */
     void (*update_timestamp_cache)(h2o_context_t *);
 } library;
-static _Thread_local bool writes_date;
+static thread_local bool writes_date;
 
 /* Export the functions below, so that libh2o calls them instead of the originals. */
 #pragma GCC visibility push(default)

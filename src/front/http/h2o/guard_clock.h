@@ -8,8 +8,6 @@
 #ifndef TIERKV_FRONT_HTTP_H2O_GUARD_CLOCK_H
 #define TIERKV_FRONT_HTTP_H2O_GUARD_CLOCK_H
 
-#include <stdbool.h>
-
 /* Whether libh2o calls this module's overrides instead of the original functions. guard_is_linked()
  * includes this check. */
 bool guard_clock_is_linked(void);

@@ -3,7 +3,6 @@
 #ifndef TIERKV_FRONT_HTTP_H2O_GUARD_FRAMES_H
 #define TIERKV_FRONT_HTTP_H2O_GUARD_FRAMES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef TIERKV_FRONT_HTTP_H2O_GUARD_HEADERS_H
 #define TIERKV_FRONT_HTTP_H2O_GUARD_HEADERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -53,7 +53,7 @@ struct phr_chunked_decoder {
     uint8_t digits, state;
     uint16_t extra;
 };
-_Static_assert(sizeof(struct phr_chunked_decoder) == 16, "the library has room for 16 bytes");
+static_assert(sizeof(struct phr_chunked_decoder) == 16, "the library has room for 16 bytes");
 
 typedef int parse_request(const char *, size_t, const char **, size_t *, const char **, size_t *,
                           int *, struct phr_header *, size_t *, size_t);

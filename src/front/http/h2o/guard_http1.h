@@ -4,8 +4,6 @@
 #ifndef TIERKV_FRONT_HTTP_H2O_GUARD_HTTP1_H
 #define TIERKV_FRONT_HTTP_H2O_GUARD_HTTP1_H
 
-#include <stdbool.h>
-
 /* Returns whether the dynamic linker resolves libh2o's parser functions to our overrides. */
 bool guard_http1_is_linked(void);
 

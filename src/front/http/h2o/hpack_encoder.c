@@ -80,7 +80,7 @@ enum {
     KEPT_CONTENT_LENGTH,
     KEPT_N
 };
-_Static_assert(KEPT_N == HPACK_ENCODER_KEPT_N, "each has its place");
+static_assert(KEPT_N == HPACK_ENCODER_KEPT_N, "each has its place");
 
 static struct hpack_field_kept *kept_find(struct hpack_encoder *fields, const h2o_iovec_t *name)
 {

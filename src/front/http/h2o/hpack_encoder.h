@@ -16,7 +16,6 @@
 #define H2O_USE_LIBUV 0
 #include <h2o.h>
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Headers of every HTTP/1 and HTTP/2 response for which libh2o has no predefined name. */

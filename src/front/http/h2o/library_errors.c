@@ -20,7 +20,6 @@
 
 #include <dlfcn.h>
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

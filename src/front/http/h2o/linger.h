@@ -11,7 +11,6 @@
 #ifndef TIERKV_FRONT_HTTP_H2O_LINGER_H
 #define TIERKV_FRONT_HTTP_H2O_LINGER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct loop_connection;

@@ -17,8 +17,6 @@
 
 #include "lib/random.h"
 
-#include <stdbool.h>
-
 struct word {
     const char *name; /* NULL ends a list */
     const char *pattern;

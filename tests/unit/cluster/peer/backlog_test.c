@@ -27,7 +27,7 @@ static void on_done(void *owner)
 static void line_open(double bytes_per_ms, double round_trip_ms)
 {
     backlog_clear(&backlog);
-    line = (__typeof__(line)){
+    line = (typeof(line)){
         .bytes_per_ms = bytes_per_ms, .round_trip_ms = round_trip_ms, .now_ms = 1000};
     n_done = 0;
     assert_true(backlog_receive(&backlog, SLICE_RECEIPT, SLICE_RECEIPT_BYTES, line.now_ms));

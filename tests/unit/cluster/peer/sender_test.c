@@ -12,7 +12,7 @@ static size_t n_writes, written_bytes;
 int uv_write(uv_write_t *req, uv_stream_t *handle, const uv_buf_t bufs[], unsigned nbufs,
              uv_write_cb cb)
 {
-    __typeof__(uv_write) *real;
+    typeof(uv_write) *real;
     *(void **)&real = dlsym(RTLD_NEXT, "uv_write");
     n_writes++;
     for (unsigned i = 0; i < nbufs; i++) {

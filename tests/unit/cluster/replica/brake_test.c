@@ -3,8 +3,6 @@
 
 #include "cluster/replica/brake.h"
 
-#include <stdbool.h>
-
 #define MIB          (UINT64_C(1) << 20)
 #define WRITE_BYTES  UINT64_C(300)
 #define PAUSE_MS_MAX 250

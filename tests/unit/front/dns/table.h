@@ -4,7 +4,6 @@
 
 #include "front/dns/answer.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>

@@ -211,7 +211,7 @@ static _Atomic bool work_is_costly;
 /* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): the system's own are reserved */
 int clock_gettime(clockid_t clock, struct timespec *ret_now)
 {
-    static _Thread_local time_t added_s;
+    static thread_local time_t added_s;
     const int result = (int)syscall(SYS_clock_gettime, clock, ret_now);
     if (clock == CLOCK_THREAD_CPUTIME_ID) {
         added_s += work_is_costly ? 60 : 0;

@@ -26,12 +26,12 @@ static const char *_Atomic user; /* Replaces the name of the sender, unless NULL
 #define SLOW    's'
 #define QUICK   'q'
 
-__typeof__(form_rule_check) check_held __asm__("__wrap_form_rule_check");
-__typeof__(form_schema_new) schema_counted __asm__("__wrap_form_schema_new");
-__typeof__(form_schema_free) schema_freed __asm__("__wrap_form_schema_free");
-__typeof__(form_schema_bytes) schema_sized __asm__("__wrap_form_schema_bytes");
-__typeof__(write_gate_submit) submit_counted __asm__("__wrap_write_gate_submit");
-__typeof__(write_gate_submit) submit_real __asm__("__real_write_gate_submit");
+typeof(form_rule_check) check_held __asm__("__wrap_form_rule_check");
+typeof(form_schema_new) schema_counted __asm__("__wrap_form_schema_new");
+typeof(form_schema_free) schema_freed __asm__("__wrap_form_schema_free");
+typeof(form_schema_bytes) schema_sized __asm__("__wrap_form_schema_bytes");
+typeof(write_gate_submit) submit_counted __asm__("__wrap_write_gate_submit");
+typeof(write_gate_submit) submit_real __asm__("__real_write_gate_submit");
 
 enum form_result check_held(const struct form_rule *rule, const struct form_key *key,
                             struct form_fault *ret_fault)

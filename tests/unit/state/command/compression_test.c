@@ -7,7 +7,6 @@
 #include "base/bytes.h"
 #include "lib/random.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

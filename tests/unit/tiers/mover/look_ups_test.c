@@ -11,7 +11,7 @@
 #define KEYS        1200
 #define VALUE_BYTES 2000
 
-static _Thread_local size_t n_look_ups; /* Of user keys */
+static thread_local size_t n_look_ups; /* Of user keys */
 
 int find_real(struct warm_view *view, struct warm_name *name,
               struct warm_entry *ret_entry) __asm__("__real_warm_find_entry");

@@ -6,7 +6,6 @@
 #include "lib/random.h"
 #include "tiers/policy.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -268,7 +268,7 @@ struct async_get {
 static void async_check(struct async_get *get, int status, const struct tiers_record *record)
 {
     struct reading *reading = get->reading;
-    static _Thread_local unsigned char scratch[MODEL_VALUE_BYTES_MAX];
+    static thread_local unsigned char scratch[MODEL_VALUE_BYTES_MAX];
     reading->reads++;
     if (status == 0) {
         reading->wrong += !model_value_check(get->number, record, scratch) ||

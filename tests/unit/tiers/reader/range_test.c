@@ -389,7 +389,7 @@ struct past_page {
 static bool row_is_right(const struct tiers_range *range, const struct tiers_row *row,
                          size_t number, const struct model_key *at)
 {
-    static _Thread_local unsigned char value[MODEL_VALUE_BYTES_MAX];
+    static thread_local unsigned char value[MODEL_VALUE_BYTES_MAX];
     char key[32];
     size_t key_len = model_key_text(number, key);
     if (row->key_len != key_len || memcmp(row->key, key, key_len) != 0 ||

@@ -51,7 +51,7 @@ TEST(nothing_of_a_record_overlaps_whatever_the_lengths)
             assert_true(tail >= record->bytes + key_len + value_len);
             assert_true(tail + sizeof(struct tiers_record_tail) <=
                         begin + malloc_usable_size(hot_entry_of(record)));
-            assert_int_equal((uintptr_t)tail % _Alignof(struct tiers_record_tail), 0);
+            assert_int_equal((uintptr_t)tail % alignof(struct tiers_record_tail), 0);
             tiers_record_release(record);
         }
     }

@@ -243,7 +243,7 @@ static int blocks_new(void)
 /* Whether all blocks are read at once and right, beside an fsync, which always takes a thread. */
 static bool blocks_read(struct uring *ring, int fd, int other_fd)
 {
-    static _Alignas(BLOCK_BYTES) unsigned char blocks[BLOCKS][BLOCK_BYTES];
+    static alignas(BLOCK_BYTES) unsigned char blocks[BLOCKS][BLOCK_BYTES];
     struct uring_op ops[BLOCKS + 1];
     bool good = true;
     memset(blocks, 0xff, sizeof(blocks));

@@ -257,7 +257,7 @@ static void child_failed(void *context, int error, const char *detail)
 }
 
 /* Opens what is damaged, has it verified, and then reads all of it. */
-static _Noreturn void child(struct scrubbed *s)
+[[noreturn]] static void child(struct scrubbed *s)
 {
     struct tiers_reader *reader = NULL;
     unsigned char *scratch = malloc(MODEL_VALUE_BYTES_MAX);

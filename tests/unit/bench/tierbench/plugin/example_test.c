@@ -6,7 +6,6 @@
 #include "lib/whole_file.h"
 #include "tiers/testing.h"
 
-#include <stdbool.h>
 #include <unistd.h>
 
 #define STRICT     " -Wall -Wextra -Werror "

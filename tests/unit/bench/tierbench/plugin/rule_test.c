@@ -13,7 +13,7 @@ static const char source[] =
     "static const char *defect;\n"
     "static int is(const char *name) { return strcmp(defect, name) == 0; }\n"
     "static unsigned rank(const struct tiers_key_use *use) {\n"
-    "    static _Thread_local unsigned calls;\n"
+    "    static thread_local unsigned calls;\n"
     "    if (is(\"crashes\")) abort();\n"
     "    while (is(\"hangs\")) {}\n"
     "    if (is(\"writes\")) ((struct tiers_key_use *)use)->count = 99;\n"

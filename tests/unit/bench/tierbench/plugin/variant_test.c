@@ -3,7 +3,6 @@
 
 #include "lib/temp_folder.h"
 
-#include <stdbool.h>
 #include <unistd.h>
 
 static int folder_enter(void **state)

@@ -2,7 +2,6 @@
  * than room. */
 #include "lib/test.h"
 #include <math.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "tierbench/run/process_usage.h"

@@ -6,7 +6,6 @@
 #include "lib/whole_file.h"
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -172,7 +172,7 @@ static void on_put(struct raft_io_snapshot_put *request, int status)
 static void append(struct raft_io *io, uv_loop_t *loop, raft_index from, raft_index to)
 {
     for (raft_index index = from; index <= to; index++) {
-        _Alignas(8) char payload[ENTRY_BYTES];
+        alignas(8) char payload[ENTRY_BYTES];
         struct raft_io_append request = {.data = io};
         struct raft_entry entry = {.term = term_of(index),
                                    .type = RAFT_COMMAND,

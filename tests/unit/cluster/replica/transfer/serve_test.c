@@ -16,7 +16,7 @@
 static _Atomic uint64_t sent_bytes, n_breaks, waited_s, n_senders;
 static pthread_key_t sender_key;
 static _Atomic bool stays_broken, drops_large, time_flies;
-static _Thread_local bool is_sender;
+static thread_local bool is_sender;
 
 static void sender_ends(void *unused)
 {
