@@ -110,7 +110,8 @@ foreach(source ${unit_sources})
   endif()
   if(folder MATCHES "^client/cli" AND NOT folder MATCHES "/formats$") # The command line is no library
     string(REGEX REPLACE "_test$" ".c" tested ${name})
-    target_sources(${program} PRIVATE ${PROJECT_SOURCE_DIR}/src/${folder}/${tested})
+    target_sources(${program} PRIVATE ${PROJECT_SOURCE_DIR}/src/${folder}/${tested}
+                                      ${PROJECT_SOURCE_DIR}/src/client/cli/output_filter.c)
   endif()
   if(folder STREQUAL "cluster/history")
     target_link_libraries(${program} PRIVATE history_stories)
