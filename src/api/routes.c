@@ -20,6 +20,7 @@
 #include "api/native/undo.h"
 #include "api/native/watch.h"
 #include "api/native/watchers.h"
+#include "api/native/when.h"
 #include "api/ops/backup.h"
 #include "api/ops/backup_history.h"
 #include "api/ops/console.h"
@@ -89,6 +90,16 @@ static const struct parameter_list
     of_unlock = LIST("lease", unlock_list),
     of_member = LIST("force", member_list);
 
+/* ---- Query parameters that take a time instead of a revision ---- */
+
+static const struct route_time
+    get_times[] = {{"revision", ROUTE_TIME_STATE}, {"after", ROUTE_TIME_AFTER}, {0}},
+    put_times[] = {{"from", ROUTE_TIME_STATE}, {0}},
+    list_times[] = {{"revision", ROUTE_TIME_STATE}, {0}},
+    undo_times[] = {{"revert", ROUTE_TIME_STATE}, {"since", ROUTE_TIME_AFTER}, {"to", ROUTE_TIME_STATE}, {"until", ROUTE_TIME_STATE}, {0}},
+    watch_times[] = {{"after", ROUTE_TIME_RESUME}, {0}},
+    history_times[] = {{"before", ROUTE_TIME_BEFORE}, {0}};
+
 /* ---- The native API's routes: paths, methods, required rights and handlers ---- */
 
 #define READS      "GET, HEAD"
@@ -97,21 +108,22 @@ static const struct parameter_list
 
 /* The table is searched in order, so the most frequent requests come first. */
 static const struct route rows[] = {
-    {ROUTE_BELOW("/key/"),                 .methods = READS,    .rights = GRANTS_RIGHT_READ,    .rest_handler = key_get_endpoint, .reads_query = true, .headers = ROUTE_HEADER_ETAGS},
-    {ROUTE_BELOW("/key/"),                 .methods = "PUT",    .rights = GRANTS_RIGHT_WRITE,   .write = key_put_endpoint, .parameters = &of_put, .headers = OF_KEY},
+    {ROUTE_BELOW("/key/"),                 .methods = READS,    .rights = GRANTS_RIGHT_READ,    .rest_handler = key_get_endpoint, .times = get_times, .reads_query = true, .headers = ROUTE_HEADER_ETAGS},
+    {ROUTE_BELOW("/key/"),                 .methods = "PUT",    .rights = GRANTS_RIGHT_WRITE,   .write = key_put_endpoint, .times = put_times, .parameters = &of_put, .headers = OF_KEY},
     {ROUTE_BELOW("/key/"),                 .methods = "PATCH",  .rights = GRANTS_RIGHT_WRITE,   .write = key_patch_endpoint, .parameters = &of_key, .headers = OF_KEY},
     {ROUTE_BELOW("/key/"),                 .methods = "DELETE", .rights = GRANTS_RIGHT_WRITE,   .write = key_delete_endpoint, .parameters = &of_key, .headers = OF_KEY},
-    {ROUTE_AT("/key"),                     .methods = READS,    .rights = GRANTS_RIGHT_READ,    .handler = list_endpoint, .reads_query = true},
+    {ROUTE_AT("/key"),                     .methods = READS,    .rights = GRANTS_RIGHT_READ,    .handler = list_endpoint, .times = list_times, .reads_query = true},
     {ROUTE_LIKE("/key", ""),               .methods = "POST",   .rights = GRANTS_RIGHT_WRITE,   .write = keys_post_endpoint, .parameters = &of_post, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_AT("/key"),                     .methods = "DELETE", .rights = GRANTS_RIGHT_WRITE,   .write = list_delete_endpoint, .parameters = &of_prefix, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_AT("/txn"),                     .methods = "POST",   .rights = TXN_RIGHTS,           .write = txn_endpoint, .parameters = &of_txn, .headers = ROUTE_HEADER_ORIGIN},
-    {ROUTE_AT("/undo"),                    .methods = "POST",   .rights = GRANTS_RIGHT_READ,    .write = undo_endpoint, .reads_query = true, .headers = ROUTE_HEADER_ORIGIN},
-    {ROUTE_AT("/watch"),                   .methods = "POST",   .rights = GRANTS_RIGHT_WATCH,   .handler = watch_endpoint, .reads_query = true},
-    {ROUTE_AT("/watch"),                   .methods = READS,    .rights = GRANTS_RIGHT_WATCH,   .handler = watch_endpoint, .reads_query = true, .report = watchers_sign_off_report},
-    {ROUTE_AT("/history"),                 .methods = READS,    .rights = GRANTS_RIGHT_READ,    .handler = history_prefix_endpoint, .reads_query = true},
-    {ROUTE_BELOW("/history/"),             .methods = READS,    .rights = GRANTS_RIGHT_READ,    .rest_handler = history_endpoint, .reads_query = true},
+    {ROUTE_AT("/undo"),                    .methods = "POST",   .rights = GRANTS_RIGHT_READ,    .write = undo_endpoint, .times = undo_times, .reads_query = true, .headers = ROUTE_HEADER_ORIGIN},
+    {ROUTE_AT("/watch"),                   .methods = "POST",   .rights = GRANTS_RIGHT_WATCH,   .handler = watch_endpoint, .times = watch_times, .reads_query = true},
+    {ROUTE_AT("/watch"),                   .methods = READS,    .rights = GRANTS_RIGHT_WATCH,   .handler = watch_endpoint, .times = watch_times, .reads_query = true, .report = watchers_sign_off_report},
+    {ROUTE_AT("/history"),                 .methods = READS,    .rights = GRANTS_RIGHT_READ,    .handler = history_prefix_endpoint, .times = history_times, .reads_query = true},
+    {ROUTE_BELOW("/history/"),             .methods = READS,    .rights = GRANTS_RIGHT_READ,    .rest_handler = history_endpoint, .times = history_times, .reads_query = true},
     {ROUTE_AT("/history"),                 .methods = "DELETE", .rights = GRANTS_RIGHT_ADMIN,   .write = erase_prefix_endpoint, .parameters = &of_prefix, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_BELOW("/history/"),             .methods = "DELETE", .rights = GRANTS_RIGHT_ADMIN,   .write = erase_key_endpoint, .headers = ROUTE_HEADER_ORIGIN},
+    {ROUTE_AT("/revision"),                .methods = READS,    .rights = GRANTS_RIGHT_READ | GRANTS_RIGHT_WATCH, .handler = when_endpoint, .reads_query = true},
     {ROUTE_BELOW("/lock/"),                .methods = "POST",   .rights = GRANTS_RIGHT_LOCK,    .write = lock_endpoint},
     {ROUTE_BELOW("/lock/"),                .methods = "DELETE", .rights = GRANTS_RIGHT_LOCK,    .write = lock_release_endpoint, .parameters = &of_unlock},
     {ROUTE_AT("/lock"),                    .methods = READS,    .rights = GRANTS_RIGHT_READ | GRANTS_RIGHT_LOCK, .handler = list_locks_endpoint, .reads_query = true},
@@ -220,11 +232,9 @@ static bool is_write(const h2o_req_t *req, const struct route *route)
            (route->report == NULL || !(target_has(req, "node=") || target_has(req, "ticket=")));
 }
 
-static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
+static void handle(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
 {
-    if (!route_takes(route, req->method)) {
-        method_refuse(req, loop, path);
-    } else if (is_write(req, route)) {
+    if (is_write(req, route)) {
         write_dispatch(req, loop, route, path);
     } else if (route->headers != ROUTE_HEADER_ETAGS && !preferences_match_holds(req, 0)) {
         respond_error(req, loop, 412, "changed", "only one key has an ETag for If-Match",
@@ -235,6 +245,17 @@ static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *rout
         report_begin(req, loop, route);
     } else if (route->reads_query || query_read_none(req, loop)) {
         route_call(req, loop, route, path);
+    }
+}
+
+static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
+{
+    if (!route_takes(route, req->method)) {
+        method_refuse(req, loop, path);
+    } else if (req->query_at != SIZE_MAX && route->times != NULL) {
+        when_resolve(req, loop, route, handle);
+    } else {
+        handle(req, loop, route, path);
     }
 }
 

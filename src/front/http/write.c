@@ -150,13 +150,14 @@ static void request_id_bind(const struct grants_identity *identity, XXH128_canon
 
 /* Sets the request's id to a hash of Idempotency-Key, method, path, body and conditions. So only an
  * identical request counts as a retry. Otherwise a client that reuses an Idempotency-Key for
- * another write would lose that write. */
+ * another write would lose that write. The path is the one that the client sent, because an age in
+ * it stands for another revision at each retry. */
 static void request_id_make(h2o_req_t *req, struct loop *loop, const struct headers *found)
 {
     const XXH128_hash_t parts[] = {
-        header_hash(found->id),    header_hash(req->method),
-        header_hash(req->path),    XXH3_128bits(req->entity.base, req->entity.len),
-        header_hash(found->match), header_hash(found->none_match),
+        header_hash(found->id),       header_hash(req->method),
+        header_hash(req->input.path), XXH3_128bits(req->entity.base, req->entity.len),
+        header_hash(found->match),    header_hash(found->none_match),
     };
     XXH128_canonical_t *id = h2o_mem_alloc_pool(&req->pool, sizeof(*id));
 
