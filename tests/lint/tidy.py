@@ -25,7 +25,7 @@ ROOT = os.getcwd()
 WITHOUT_ANALYZER = "-checks=-clang-analyzer-*"
 JOBS = len(os.sched_getaffinity(0))
 PASSED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "tierkv/tidy"
-TIDY = os.path.realpath(shutil.which("clang-tidy") or shutil.which("clang-tidy-14") or "clang-tidy")
+TIDY = os.path.realpath(shutil.which("clang-tidy-22") or sys.exit("clang-tidy-22 is missing: run deploy/install check"))
 
 
 def commands_of(files: list[str]) -> dict[str, dict[str, Command]]:
