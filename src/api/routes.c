@@ -34,6 +34,7 @@
 #include "api/ops/top.h"
 #include "core/kv/lease_rule.h"
 #include "front/http/api.h"
+#include "front/http/probe_checks.h"
 #include "front/http/query.h"
 #include "front/http/respond.h"
 #include "front/http/write.h"
@@ -252,7 +253,7 @@ static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *rout
 {
     if (!route_takes(route, req->method)) {
         method_refuse(req, loop, path);
-    } else if (req->query_at != SIZE_MAX && route->times != NULL) {
+    } else if (route->times != NULL && when_may_occur(req, route)) {
         when_resolve(req, loop, route, handle);
     } else {
         handle(req, loop, route, path);
@@ -303,7 +304,11 @@ const struct http_api api_routes = {
 
 static bool probe_admit(h2o_req_t *req, struct loop *loop, h2o_iovec_t path)
 {
-    static const char *const probes[] = {"/livez", "/readyz", "/status", "/metrics"};
+    static const char *const probes[] = {"/readyz", "/status", "/metrics"};
+
+    if (probe_checks_is_livez(path.base, path.len)) {
+        return true;
+    }
     for (size_t i = 0; i < sizeof(probes) / sizeof(probes[0]); i++) {
         if (h2o_memis(path.base, path.len, probes[i], strlen(probes[i]))) {
             return true;

@@ -7,6 +7,7 @@
 #include "api/native/keys.h"
 #include "api/native/row.h"
 #include "api/native/txn_body.h"
+#include "api/native/when.h"
 #include "base/json/text.h"
 #include "base/json/writer.h"
 #include "front/http/forward.h"
@@ -199,9 +200,38 @@ static void body_error_respond(struct run *run, const struct body_error *error)
                        *error->place != '\0' ? field : "");
 }
 
-/* Parses the body, and starts the transaction. Sends an error response if the body is invalid. */
-static void run_new(const struct write_request *write, enum mode mode)
+static void run_new(const struct write_request *write, enum mode mode, struct txn_time time);
+
+/* A transaction that waits for the revision of its time. It is allocated in the request's pool. */
+struct postponed {
+    struct write_request write;
+    enum mode mode;
+    struct when when;
+};
+
+static void run_resume(h2o_req_t *, struct loop *, uint64_t revision, void *context)
 {
+    const struct postponed *postponed = context;
+
+    run_new(&postponed->write, postponed->mode, (struct txn_time){postponed->when, revision});
+}
+
+/* Drops the run, looks up the time, and begins again. */
+static void run_postpone(struct run *run, const struct write_request *write, enum mode mode,
+                         struct when when)
+{
+    h2o_req_t *req = request_take(run->runner.request);
+    struct postponed *postponed = h2o_mem_alloc_pool(&req->pool, sizeof(*postponed));
+
+    *postponed = (struct postponed){*write, mode, when};
+    when_look_up(req, write->loop, "unchanged_since", when, run_resume, postponed);
+}
+
+/* Parses the body, and starts the transaction. Sends an error response if the body is invalid.
+ * `time` is all zero until the body's time has been looked up. */
+static void run_new(const struct write_request *write, enum mode mode, struct txn_time time)
+{
+    const bool is_resumed = time.when.kind != WHEN_REVISION;
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
     const uint64_t given = mode != MODE_ROWS ? write->query.given : 0;
@@ -228,11 +258,15 @@ static void run_new(const struct write_request *write, enum mode mode)
                                     call->value_bytes_max, &error);
     } else {
         branch = txn_body_read(&call->arena, req->entity.base, req->entity.len,
-                               call->value_bytes_max, &error);
+                               call->value_bytes_max, &time, &error);
     }
     if (branch == NULL ||
         !options_choose(branch, (given & TXN_GIVEN_READ) != 0, &options, &error)) {
         body_error_respond(run, &error);
+        return;
+    }
+    if (time.when.kind != WHEN_REVISION && !is_resumed) {
+        run_postpone(run, write, mode, time.when);
         return;
     }
     if (options.txn.is_read_only) {
@@ -258,11 +292,11 @@ static void run_new(const struct write_request *write, enum mode mode)
 void txn_endpoint(const struct write_request *write)
 {
     if (native_json_fits(write->req, write->loop)) {
-        run_new(write, write->query.dry_run ? MODE_DRY_RUN : MODE_TXN);
+        run_new(write, write->query.dry_run ? MODE_DRY_RUN : MODE_TXN, (struct txn_time){0});
     }
 }
 
 void txn_rows_endpoint(const struct write_request *write)
 {
-    run_new(write, MODE_ROWS);
+    run_new(write, MODE_ROWS, (struct txn_time){0});
 }

@@ -25,6 +25,7 @@ struct place {
     struct body_error *error;
     struct arena *arena;
     size_t value_bytes_max;
+    struct txn_time *time;
 };
 
 static bool refuse(const struct place *place, const char *what)
@@ -155,6 +156,35 @@ static bool has_only_fields(const struct place *place, const struct body_object 
     return true;
 }
 
+/* Parses the field unchanged_since, which may be a time. */
+static bool since_find(const struct place *place, const struct body_object *object,
+                       uint64_t *ret_revision)
+{
+    const struct body_member *member = body_object_find(object, "unchanged_since");
+    struct txn_time *time = place->time;
+    struct when when;
+
+    if (member == NULL) {
+        return true;
+    }
+    if ((member->kind != BODY_NUMBER && member->kind != BODY_TEXT) ||
+        !when_parse(member->value, member->value_len, &when)) {
+        return refuse(place, "unchanged_since must be " WHEN_ALLOWED);
+    }
+    if (when.kind == WHEN_REVISION) {
+        *ret_revision = when.value;
+        return true;
+    }
+    if (time->when.kind != WHEN_REVISION &&
+        (time->when.kind != when.kind || time->when.value != when.value)) {
+        return refuse(place,
+                      "a transaction takes one time: GET /revision names the revisions of others");
+    }
+    time->when = when;
+    *ret_revision = time->revision;
+    return true;
+}
+
 /* Parses a condition that has "prefix": true. A prefix without keys is as it was at revision 0. */
 static bool prefix_condition_read(const struct place *place, const struct body_object *object,
                                   struct kv_compare *compare)
@@ -170,8 +200,7 @@ static bool prefix_condition_read(const struct place *place, const struct body_o
                       "a condition on a prefix has exactly one of unchanged_since and exists");
     }
     if (!has_only_fields(place, object, names) || !flag_find(place, object, "not", &is_not) ||
-        !flag_find(place, object, "exists", &exists) ||
-        !number_find(place, object, "unchanged_since", &revision)) {
+        !flag_find(place, object, "exists", &exists) || !since_find(place, object, &revision)) {
         return false;
     }
     compare->target = KV_COMPARE_PREFIX;
@@ -427,10 +456,11 @@ static struct kv_branch *branch_keep(const struct place *place, const struct kv_
 }
 
 struct kv_branch *txn_body_read(struct arena *arena, const char *bytes, size_t n,
-                                size_t value_bytes_max, struct body_error *ret_error)
+                                size_t value_bytes_max, struct txn_time *time,
+                                struct body_error *ret_error)
 {
     static const char *const names[] = {"if", "then", "else", NULL};
-    const struct place place = {"the body", ret_error, arena, value_bytes_max};
+    const struct place place = {"the body", ret_error, arena, value_bytes_max, time};
     struct items conditions = {.read = condition_read, .size = sizeof(struct kv_compare)};
     struct items success = {.read = operation_read, .size = sizeof(struct kv_op)},
                  failure = success;
@@ -461,7 +491,7 @@ struct kv_branch *txn_body_read(struct arena *arena, const char *bytes, size_t n
 struct kv_branch *txn_body_read_rows(struct arena *arena, const char *bytes, size_t n,
                                      size_t value_bytes_max, struct body_error *ret_error)
 {
-    const struct place place = {"the body", ret_error, arena, value_bytes_max};
+    const struct place place = {"the body", ret_error, arena, value_bytes_max, NULL};
     struct items rows = {.read = row_read, .size = sizeof(struct kv_op)};
     struct body_object object;
 

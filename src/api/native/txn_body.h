@@ -5,12 +5,20 @@
 #define TIERKV_API_NATIVE_TXN_BODY_H
 
 #include "base/json/body_object.h"
+#include "base/when.h"
 #include "core/kv/request.h"
+
+/* The one time that a transaction's conditions may have in `unchanged_since`. */
+struct txn_time {
+    struct when when;  /* Set by the parser. It stays a WHEN_REVISION if the body has no time */
+    uint64_t revision; /* Set by the caller: the parser puts it in place of the time */
+};
 
 /* Parses a transaction, and allocates the result in the arena. On failure, returns NULL and fills
  * `ret_error`, which names the place, such as then[2]. */
 struct kv_branch *txn_body_read(struct arena *arena, const char *bytes, size_t n,
-                                size_t value_bytes_max, struct body_error *ret_error);
+                                size_t value_bytes_max, struct txn_time *time,
+                                struct body_error *ret_error);
 /* Like txn_body_read(), but parses a response of GET /key?prefix= into a transaction that puts all
  * its keys. */
 struct kv_branch *txn_body_read_rows(struct arena *arena, const char *bytes, size_t n,

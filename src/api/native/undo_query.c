@@ -127,7 +127,7 @@ static const char *contradiction_of(const struct query *query, bool has_body)
     if (query->until != ABSENT && query->revert != ABSENT) {
         return "until goes only with since or to";
     }
-    if (query->until != ABSENT && query->until < since) {
+    if (query->until != ABSENT && query->until < since && query->next.bytes == NULL) {
         return "until must not be before since or to";
     }
     if (query->author.bytes != NULL && query->since == ABSENT) {

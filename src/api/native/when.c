@@ -1,4 +1,4 @@
-/* Looks up the times in a request's query with kv_when(), one after the other, before the request's
+/* Looks up the times in a request with kv_when(), one after the other, before the request's
  * handler runs. So a handler works at one revision, however long it waits or often it retries. */
 #include "api/native/when.h"
 
@@ -25,46 +25,62 @@ struct pending {
 struct lookup {
     struct runner runner; /* Must be the first field */
     struct when when;
-    struct pending pending;
+    const char *name;
+    bool is_exclusive_end; /* The result is the first revision after the time */
+    when_found *found;
+    void *context;
 };
 
-/* ---- Reading and changing the query ---- */
+/* ---- Reading and changing the parameters ---- */
 
 /* Returns the encoded value of the first parameter with this name, or a NULL `base`. */
-static h2o_iovec_t value_find(const h2o_req_t *req, const char *name)
+static h2o_iovec_t form_find(h2o_iovec_t form, const char *name)
 {
     const size_t name_len = strlen(name);
-    const char *end = req->path.base + req->path.len;
 
-    for (const char *at = req->path.base + req->query_at, *next; at != NULL; at = next) {
-        at++;
-        next = memchr(at, '&', (size_t)(end - at));
-        const size_t n = (size_t)((next != NULL ? next : end) - at);
-        if (n > name_len && at[name_len] == '=' && memcmp(at, name, name_len) == 0) {
-            return h2o_iovec_init(at + name_len + 1, n - name_len - 1);
+    for (size_t at = 0, n; at < form.len; at += n + 1) {
+        const char *pair = form.base + at, *end = memchr(pair, '&', form.len - at);
+        n = end != NULL ? (size_t)(end - pair) : form.len - at;
+        if (n > name_len && pair[name_len] == '=' && memcmp(pair, name, name_len) == 0) {
+            return h2o_iovec_init(pair + name_len + 1, n - name_len - 1);
         }
     }
     return h2o_iovec_init(NULL, 0);
 }
 
-/* Replaces the parameter's value by a revision, and returns the new "NAME=REVISION". */
-static h2o_iovec_t value_replace(h2o_req_t *req, const char *name, uint64_t revision)
+static h2o_iovec_t query_find(const h2o_req_t *req, const char *name)
 {
-    const h2o_iovec_t value = value_find(req, name);
-    const size_t before = (size_t)(value.base - req->path.base), behind = before + value.len;
+    const size_t at = req->query_at != SIZE_MAX ? req->query_at + 1 : req->path.len;
+
+    return form_find(h2o_iovec_init(req->path.base + at, req->path.len - at), name);
+}
+
+/* Like query_find(), but also searches the body of POST /watch, which continues the query. */
+static h2o_iovec_t value_find(const h2o_req_t *req, const struct route_time *time)
+{
+    const h2o_iovec_t value = query_find(req, time->name);
+    const bool has_form = time->meaning == ROUTE_TIME_RESUME &&
+                          h2o_memis(req->method.base, req->method.len, H2O_STRLIT("POST"));
+
+    return value.base == NULL && has_form ? form_find(req->entity, time->name) : value;
+}
+
+static void value_replace(h2o_req_t *req, const struct route_time *time, uint64_t revision)
+{
+    h2o_iovec_t *whole = query_find(req, time->name).base != NULL ? &req->path : &req->entity;
+    const h2o_iovec_t value = value_find(req, time);
+    const size_t before = (size_t)(value.base - whole->base), behind = before + value.len;
     char number[NUMBER_BYTES];
 
     const size_t n = (size_t)snprintf(number, sizeof(number), "%" PRIu64, revision);
-    req->path =
-        h2o_concat(&req->pool, h2o_iovec_init(req->path.base, before), h2o_iovec_init(number, n),
-                   h2o_iovec_init(req->path.base + behind, req->path.len - behind));
-    return h2o_iovec_init(req->path.base + before - strlen(name) - 1, strlen(name) + 1 + n);
+    *whole = h2o_concat(&req->pool, h2o_iovec_init(whole->base, before), h2o_iovec_init(number, n),
+                        h2o_iovec_init(whole->base + behind, whole->len - behind));
 }
 
 /* Returns the read level that the query asks for. The handler refuses an invalid one later. */
 static struct uri_query level_of(h2o_req_t *req)
 {
-    const h2o_iovec_t level = value_find(req, "level"), bound = value_find(req, "max_stale");
+    const h2o_iovec_t level = query_find(req, "level"), bound = query_find(req, "max_stale");
     struct uri_query query = {0};
     char error_text[URI_ERROR_BYTES];
 
@@ -88,66 +104,96 @@ static void value_refuse(h2o_req_t *req, struct loop *loop, const char *name)
     respond_error(req, loop, 400, "invalid_query", message, RESPOND_OUTCOME_NOT_APPLIED);
 }
 
-/* ---- Replacing the times of a request ---- */
+/* ---- Looking up one time ---- */
 
-static void pending_resolve(h2o_req_t *req, struct loop *loop, struct pending pending);
-
-static void resolved(struct runner *runner)
+static void looked_up(struct runner *runner)
 {
-    struct pending pending = ((struct lookup *)runner)->pending;
-    const struct route_time *time = pending.time++;
+    const struct lookup *lookup = (struct lookup *)runner;
 
     runner->call.stale.index = 0; /* The handler's own read tells the age of its data */
     if (native_call_failed(runner, false)) {
         return;
     }
-    const uint64_t revision = runner->call.revision + (time->meaning == ROUTE_TIME_BEFORE);
+    const uint64_t revision = runner->call.revision + lookup->is_exclusive_end;
     h2o_req_t *req = request_take(runner->request);
-    if (revision == 0 && time->meaning == ROUTE_TIME_STATE) {
-        value_answer_compacted(req, runner->loop, 1,
-                               "that time is before the store's first write: name a later one");
-        return;
-    }
-    const h2o_iovec_t pair = value_replace(req, time->name, revision);
+    const size_t bytes = strlen(lookup->name) + 1 + NUMBER_BYTES;
+    char *pair = h2o_mem_alloc_pool(&req->pool, bytes);
+    const size_t n = (size_t)snprintf(pair, bytes, "%s=%" PRIu64, lookup->name, revision);
+
     h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("tierkv-resolved"), 0, NULL,
-                          pair.base, pair.len);
-    pending_resolve(req, runner->loop, pending);
+                          pair, n);
+    lookup->found(req, runner->loop, revision, lookup->context);
 }
 
-static void lookup_begin(h2o_req_t *req, struct loop *loop, struct when when,
-                         struct pending pending)
+static void lookup_begin(h2o_req_t *req, struct loop *loop, const char *name, struct when when,
+                         bool is_exclusive_end, when_found *found, void *context)
 {
     const struct uri_query level = level_of(req);
-    struct lookup *lookup = native_call_new(req, loop, &level, sizeof(*lookup), resolved);
+    struct lookup *lookup = native_call_new(req, loop, &level, sizeof(*lookup), looked_up);
 
     if (lookup == NULL) {
         return;
     }
     lookup->when = when;
-    lookup->pending = pending;
-    lookup->runner.call.redirects = false; /* Only the handler knows whether it needs the leader */
+    lookup->name = name;
+    lookup->is_exclusive_end = is_exclusive_end;
+    lookup->found = found;
+    lookup->context = context;
+    /* Only the handler knows whether it needs the leader, and only it uses an Idempotency-Key. */
+    lookup->runner.call.redirects = false;
+    lookup->runner.request->id = NULL;
+    lookup->runner.call.request_id = (struct kv_bytes){0};
     kv_when(&lookup->runner.call, &lookup->when);
     runner_run(&lookup->runner);
 }
 
-static bool is_overridden(const h2o_req_t *req, const struct route_time *time)
+void when_look_up(h2o_req_t *req, struct loop *loop, const char *name, struct when when,
+                  when_found *found, void *context)
 {
-    const ssize_t i = h2o_find_header_by_str(&req->headers, H2O_STRLIT("last-event-id"), -1);
+    lookup_begin(req, loop, name, when, false, found, context);
+}
 
-    return time->meaning == ROUTE_TIME_RESUME && i >= 0 && req->headers.entries[i].value.len > 0;
+/* ---- Replacing the times of a request ---- */
+
+static void pending_resolve(h2o_req_t *req, struct loop *loop, struct pending pending);
+
+static void resolved(h2o_req_t *req, struct loop *loop, uint64_t revision, void *context)
+{
+    struct pending pending = *(struct pending *)context;
+    const struct route_time *time = pending.time++;
+
+    if (revision == 0 && time->meaning == ROUTE_TIME_STATE) {
+        value_answer_compacted(req, loop, 1,
+                               "that time is before the store's first write: name a later one");
+        return;
+    }
+    value_replace(req, time, revision);
+    pending_resolve(req, loop, pending);
+}
+
+/* Whether the request continues an earlier one, and brings that one's revision along: a watch in
+ * the header Last-Event-ID, and an undo in its cursor. */
+static bool is_overridden(const h2o_req_t *req, const struct pending *pending)
+{
+    if (pending->time->meaning == ROUTE_TIME_RESUME) {
+        const ssize_t i = h2o_find_header_by_str(&req->headers, H2O_STRLIT("last-event-id"), -1);
+        return i >= 0 && req->headers.entries[i].value.len > 0;
+    }
+    return pending->route->write != NULL && query_find(req, "next").base != NULL;
 }
 
 /* Begins the look-up of the next time, or calls the handler if none is left. */
 static void pending_resolve(h2o_req_t *req, struct loop *loop, struct pending pending)
 {
     for (; pending.time->name != NULL; pending.time++) {
-        const h2o_iovec_t value = value_find(req, pending.time->name);
+        const h2o_iovec_t value = value_find(req, pending.time);
+        char text[3 * WHEN_TEXT_BYTES_MAX + 1]; /* Percent-encoding triples a byte */
         struct when when;
         if (value.base == NULL) {
             continue;
         }
-        char *text = h2o_mem_alloc_pool(&req->pool, value.len + 1);
-        const long n = uri_query_decode(value.base, value.len, text);
+        const long n =
+            value.len < sizeof(text) ? uri_query_decode(value.base, value.len, text) : -1;
         if (n < 0 || !when_parse(text, (size_t)n, &when)) {
             value_refuse(req, loop, pending.time->name);
             return;
@@ -155,14 +201,19 @@ static void pending_resolve(h2o_req_t *req, struct loop *loop, struct pending pe
         if (when.kind == WHEN_REVISION) {
             continue;
         }
-        if (!is_overridden(req, pending.time)) {
-            lookup_begin(req, loop, when, pending);
+        if (!is_overridden(req, &pending)) {
+            struct pending *kept = h2o_mem_alloc_pool(&req->pool, sizeof(*kept));
+            *kept = pending;
+            lookup_begin(req, loop, pending.time->name, when,
+                         pending.time->meaning == ROUTE_TIME_BEFORE, resolved, kept);
             return;
         }
-        /* A stream may resume long after its time has left the history. */
-        (void)value_replace(req, pending.time->name, 0);
+        /* By now an age has moved, and a time may have left the history. Any revision will do. */
+        value_replace(req, pending.time, 1);
     }
-    pending.handler(req, loop, pending.route, h2o_iovec_init(req->path.base, req->query_at));
+    pending.handler(req, loop, pending.route,
+                    req->query_at != SIZE_MAX ? h2o_iovec_init(req->path.base, req->query_at)
+                                              : req->path);
 }
 
 void when_resolve(h2o_req_t *req, struct loop *loop, const struct route *route,

@@ -99,6 +99,7 @@ TEST_WITH(a_member_whose_disk_is_later_than_the_others_stops_and_keeps_its_data,
     cluster_node_start(cluster, 2);
     eventually(NODE(cluster, 2), "GET /readyz", 503, "~wrong_data");
     assert_true(answered("~Copy its directories"));
+    expect(NODE(cluster, 2), "GET /livez/serializable_read", 200, "=ok\n");
     expect(NODE(cluster, 2), "GET /key/only?level=stale", 503, "");
 
     /* The operator's way to its writes */

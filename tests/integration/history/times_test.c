@@ -121,6 +121,42 @@ TEST(the_last_event_id_overrides_a_time)
            "{'events':[{'value':'three'}]}");
 }
 
+TEST(a_watch_takes_a_time_in_its_body)
+{
+    expect(any(), "POST /watch prefix=a&after=%s&prefix=b&wait=0s", 200,
+           "{'events':[{'value':'three'}]}", second);
+    expect_resolved("after=12");
+    expect(any(), "POST /watch?after=%s prefix=a&prefix=b", 200, "{'events':[{'value':'three'}]}",
+           second);
+    expect(any(), "POST /watch?after=0s prefix=a&after=0s", 400, "~invalid_query");
+}
+
+#define UNCHANGED(key, when)                                                                       \
+    "{\"key\":\"" key "\",\"prefix\":true,\"unchanged_since\":\"" when "\"}"
+
+TEST(a_transaction_compares_prefixes_with_one_time)
+{
+    expect(any(), "POST /txn {\"if\":[" UNCHANGED("a", "%s") "]}", 200, "{'succeeded':false}",
+           second);
+    expect_resolved("unchanged_since=12");
+    expect(any(), "POST /txn {\"if\":[" UNCHANGED("y", "%s") "," UNCHANGED("z", "%s") "]}", 200,
+           "{'succeeded':true}", second, second);
+    expect(any(), "POST /txn {\"if\":[" UNCHANGED("y", "1s") "," UNCHANGED("z", "2s") "]}", 400,
+           "~one time");
+    expect(any(), "POST /txn {\"if\":[" UNCHANGED("a", "2999-01-01T00:00:00Z") "]}", 400,
+           "~future_time");
+    expect(any(), "POST /txn {\"if\":[{\"key\":\"a\",\"revision\":\"1s\"}]}", 400, "~whole number");
+}
+
+TEST(an_undo_takes_times)
+{
+    expect(any(), "POST /undo?prefix=a&since=%s&until=0s&dry_run", 200,
+           "{'since':12,'until':13,'changed':1}", second);
+    expect(any(), "POST /undo?key=a&to=%s&dry_run", 200, "{'since':12,'changed':1}", second);
+    expect_resolved("to=12");
+    expect(any(), "POST /undo?prefix=a&to=" LONG_AGO, 410, "~first write");
+}
+
 TEST(the_history_is_filtered_by_author)
 {
     expect(any(), "GET /history/a?author=ann", 200,
@@ -166,4 +202,15 @@ TEST(a_search_for_an_author_is_bounded_and_commands_go_on)
     expect(any(), "GET /history?prefix=a&author=job", 200, "{'revisions':[],'next':16}");
     expect_script("t history a --author job", 0, "two");
     expect_script("t history --prefix a --author job", 0, "job");
+}
+
+TEST(a_repeated_transaction_with_an_age_is_applied_once)
+{
+    for (size_t i = 0; i < 2; i++) {
+        expect(any(),
+               "POST /txn\nIdempotency-Key: again\n\n{\"if\":[" UNCHANGED(
+                   "z", "0s") "],"
+                              "\"then\":[{\"put\":\"y\",\"value\":1}]}",
+               200, "{'revision':1016,'succeeded':true}");
+    }
 }
