@@ -154,6 +154,9 @@ bool change_failed(struct runner *runner, bool is_write)
 
 static void op_complete(const struct write_query *query, struct kv_change *op)
 {
+    if (op->type == KV_CHANGE_DELETE) {
+        return; /* Its route has other parameters, so the bits of query->given mean other things */
+    }
     op->lease = query->lease;
     op->expires_ms = change_expires_ms(query->ttl_ms);
     /* A rollback names the flags of the earlier version. */
