@@ -179,6 +179,8 @@ class OpenApi(unittest.TestCase):
                        "watch?key=app/color&after=1"):
             self.call(f"GET /{target}")
         self.call("POST /watch?after=1", {"prefix": ["app/", "web/"]})
+        self.call("GET /revision?at=0s")
+        self.call("POST /undo?prefix=app/&since=1&dry_run&values", {"keys": ["app/color"]})
         self.call("GET /key/never", status=404)
         self.call("GET /key/l?meta")
         self.call("GET /key?prefix=app/&start=app/d&count")
