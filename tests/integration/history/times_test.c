@@ -214,3 +214,24 @@ TEST(a_repeated_transaction_with_an_age_is_applied_once)
                200, "{'revision':1016,'succeeded':true}");
     }
 }
+
+TEST(the_pages_of_an_undo_keep_the_revisions_of_the_first)
+{
+    static char body[32 << 10];
+
+    for (int half = 0; half < 2; half++) {
+        char *end = body;
+        for (int i = 0; i < 2100; i++) {
+            end += sprintf(end, "%c\"p/%d%d\":1", i == 0 ? '{' : ',', half, i);
+        }
+        expect(any(), "POST /key %s}", 200, "", body);
+    }
+    expect(any(), "POST /undo?prefix=p/&since=%s&until=0s&dry_run&in_steps", 200, "{'until':1018}",
+           second);
+    char *next = strdup(answered_text("next"));
+    expect(any(), "PUT /key/later 1", 200, "");
+    expect(any(), "POST /undo?prefix=p/&since=%s&until=0s&dry_run&in_steps&next=%s", 200,
+           "{'since':12,'until':1018}", second, next);
+    assert_null(http_header(&answer, "tierkv-resolved"));
+    free(next);
+}

@@ -100,6 +100,8 @@ static const struct rights_probe routes[] = {
     {ASK("POST", "/undo?prefix=a/&since=0&dry_run&values"),
      .needs = {PREFIX(GRANTS_RIGHT_READ, "a/")}, SHOWS},
     {.path = "/watch?key=a/k&after=0", .needs = {KEY(GRANTS_RIGHT_WATCH, "a/k")}, SHOWS},
+    {ASK("POST", "/watch?after=0"), .body = "prefix=a/",
+     .needs = {PREFIX(GRANTS_RIGHT_WATCH, "a/")}, SHOWS},
     {.path = "/revision?at=0s", .needs = {{.rights = GRANTS_RIGHT_READ | GRANTS_RIGHT_WATCH}}},
     {.path = "/history/a/k", .needs = {READ}, SHOWS},
     {.path = "/history?prefix=a/", .needs = {READ}, .filters = true, SHOWS},

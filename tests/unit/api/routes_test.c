@@ -282,7 +282,8 @@ SERVER_TEST(no_native_write_ignores_a_parameter)
             if (status != 400 && (status != 405 || is_own)) {
                 fail_msg("%s %s%s: %ld", methods[k], row->path, rest, status);
             }
-            assert_true(!is_own || row->write != NULL);
+            /* POST /watch only reads. */
+            assert_true(!is_own || row->write != NULL || strcmp(row->path, "/watch") == 0);
             n_refused += status == 400;
         }
     }
