@@ -2,7 +2,7 @@
 #include "front/http/uri.h"
 
 #include "base/number.h"
-#include "cluster/history/versions.h"
+#include "cluster/replica/operation.h"
 #include "front/http/parameters.h"
 
 #include <stdio.h>

@@ -221,7 +221,9 @@ void write_dispatch(h2o_req_t *req, struct loop *loop, const struct route *route
     struct headers found = {0};
 
     headers_find(req, &found);
-    const bool has_query = req->query_at != SIZE_MAX && !route->reads_query;
+    /* In a row with a report, `reads_query` speaks of the report. */
+    const bool handler_parses = route->reads_query && route->report == NULL;
+    const bool has_query = req->query_at != SIZE_MAX && !handler_parses;
     if ((has_query && !query_read(&write, route->parameters)) ||
         !conditions_read(&write, &found, route->headers) ||
         (has_origin && !origin_read(&write, &found))) {
