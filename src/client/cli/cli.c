@@ -28,6 +28,14 @@ int cli_report(const struct cli *cli, int error)
         fprintf(stderr, "tierkv: %s\n", detail);
         return CLI_FAILED;
     }
+    if (error == TIERKV_NOT_FOUND && strcmp(code, "no_such_path") == 0) {
+        fprintf(stderr,
+                "tierkv: the server does not know this request: %s\n"
+                "tierkv: if it is older than this tierkv, upgrade the cluster, or use the tierkv "
+                "of its release\n",
+                detail);
+        return CLI_REFUSED;
+    }
     snprintf(what, sizeof(what), "%s", tierkv_strerror(error));
     if (cli->client != NULL && session_was_refused(cli->client)) {
         snprintf(what, sizeof(what), "cannot sign in");
