@@ -15,7 +15,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 /* If a change set may be split into several transactions and has more bytes than this, it is split
  * immediately, without first trying to send it as one transaction. */
@@ -161,16 +160,6 @@ static int part_write(void *context, const struct change_set *part)
     return changes_finish(part->changes);
 }
 
-/* Says what Ctrl-C leaves behind, and lets the signal end the process. */
-static void interruption_tell(int number)
-{
-    static const char text[] = "\ntierkv: interrupted: a part of the changes may be written. The "
-                               "same command finishes the job\n";
-    (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
-    signal(number, SIG_DFL);
-    raise(number);
-}
-
 static int steps_write(const struct change_set *change_set)
 {
     int code = dry_run_send(change_set);
@@ -179,9 +168,8 @@ static int steps_write(const struct change_set *change_set)
     }
     struct writing writing = {.change_set = change_set};
     struct sigaction before;
-    if (sigaction(SIGINT, NULL, &before) == 0 && before.sa_handler == SIG_DFL) {
-        signal(SIGINT, interruption_tell);
-    }
+    sigaction(SIGINT, NULL, &before);
+    changes_interruption_announce();
     for (; writing.round < 2 && code == CLI_OK; writing.round++) {
         code = change_set_each(change_set, CHANGE_SET_WRITE, writing.round, part_write, &writing);
     }

@@ -8,8 +8,10 @@
 #include "client/library/row.h"
 
 #include <inttypes.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define RATE_PAUSE_MS 1000
 
@@ -76,6 +78,21 @@ static struct step step_of(const struct changes *changes, size_t first, size_t f
     return step;
 }
 
+bool changes_rate_wait(const struct changes *changes, int status, bool is_first)
+{
+    const struct tierkv_client *client = changes->cli->client;
+    if (status != TIERKV_UNAVAILABLE || changes->total == 0 ||
+        strcmp(client->code, "quota_exceeded") != 0) {
+        return false;
+    }
+    if (is_first) {
+        progress_clear();
+        fprintf(stderr, "tierkv: the next step waits: %s\n", tierkv_client_error_text(client));
+    }
+    call_sleep(client, RATE_PAUSE_MS);
+    return true;
+}
+
 /* Sends a step. Returns 0 or a TIERKV_ code. */
 static int changes_send(struct changes *changes, const struct step *step)
 {
@@ -95,18 +112,27 @@ static int changes_send(struct changes *changes, const struct step *step)
             status = call_txn(client, step->conditions, step->n_conditions, step->operations,
                               step->n, options | CALL_MAY_SPLIT, &changes->revision);
         }
-        /* A quota may limit the write rate under a key prefix. If the server has rejected this
-         * transaction for that reason, and an earlier transaction was already written, pause and
-         * retry, so that the command does not stop halfway. */
-        if (status != TIERKV_UNAVAILABLE || changes->total == 0 ||
-            strcmp(client->code, "quota_exceeded") != 0) {
+        if (!changes_rate_wait(changes, status, is_first)) {
             return status;
         }
-        if (is_first) {
-            progress_clear();
-            fprintf(stderr, "tierkv: the next step waits: %s\n", tierkv_client_error_text(client));
-        }
-        call_sleep(client, RATE_PAUSE_MS);
+    }
+}
+
+/* Says what Ctrl-C leaves behind, and lets the signal end the process. */
+static void interruption_tell(int number)
+{
+    static const char text[] = "\ntierkv: interrupted: a part of the changes may be written. The "
+                               "same command finishes the job\n";
+    (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
+    signal(number, SIG_DFL);
+    raise(number);
+}
+
+void changes_interruption_announce(void)
+{
+    struct sigaction present;
+    if (sigaction(SIGINT, NULL, &present) == 0 && present.sa_handler == SIG_DFL) {
+        signal(SIGINT, interruption_tell);
     }
 }
 
@@ -223,6 +249,9 @@ int changes_report(const struct changes *changes)
         printf("{\"keys\":%zu,\"revision\":%" PRIu64, changes->total, changes->revision);
         if (changes->transients.n_left_out > 0) {
             printf(",\"left_out\":%zu", changes->transients.n_left_out);
+        }
+        if (changes->n_stayed > 0) {
+            printf(",\"stayed\":%zu", changes->n_stayed);
         }
         puts("}");
     } else if (changes->total > 0) {

@@ -14,7 +14,8 @@ struct changes {
     struct tierkv_condition conditions[CHANGES_MAX];
     struct tierkv_operation operations[CHANGES_MAX];
     size_t n_conditions, n, bytes;
-    size_t total; /* Number of changes that were written so far */
+    size_t total;    /* Number of changes that were written so far */
+    size_t n_stayed; /* Keys that an undo has not changed, because of other writes */
     uint64_t revision;
     /* The most changes of a transaction, once the server has found a larger one too slow to check.
      * Until then 0. */
@@ -56,6 +57,12 @@ int changes_put_alone(struct tierkv_client *client, const struct tierkv_operatio
  * the key at fault if it is known. Returns the exit code. */
 int changes_fail(const struct cli *cli, int status, const struct tierkv_operation *operations,
                  size_t n);
+/* A quota may limit the write rate, but a command must not stop halfway. If that quota has refused a
+ * step with the TIERKV_ code `status`, and an earlier step is written, this pauses and returns true.
+ * The caller then sends the step again. The step's first pause prints the reason. */
+bool changes_rate_wait(const struct changes *changes, int status, bool is_first);
+/* Makes Ctrl-C say that the same command finishes the job, unless the signal has a handler. */
+void changes_interruption_announce(void);
 /* After a failure, tells how many keys were changed before it, if any. */
 void changes_tell_earlier(const struct changes *changes);
 /* Prints how many keys were changed, and how many were skipped because they have a lease, a lock or

@@ -51,7 +51,7 @@ struct cli {
     bool dry_run, allow_empty, show_secrets;
     /* Three command-line flags:
      * - --keep-ttl: an import changes no key's expiry.
-     * - --include-transient: import and rollback also change keys with a lease, a lock or a TTL
+     * - --include-transient: an import or undo also changes keys with a lease, a lock or a TTL
      *   (see transient.h). backup --revision saves keys whose lease has ended as permanent keys.
      * - --need-write: a dry run fails if the user may not write. */
     bool keep_ttl, include_transient, need_write;
@@ -176,6 +176,7 @@ int cli_run_patch(struct cli *cli, char **arguments, int n);
 int cli_run_put(struct cli *cli, char **arguments, int n);
 int cli_run_render(struct cli *cli, char **arguments, int n);
 int cli_run_role(struct cli *cli, char **arguments, int n);
+int cli_run_revert(struct cli *cli, char **arguments, int n);
 int cli_run_rollback(struct cli *cli, char **arguments, int n);
 int cli_run_rollout(struct cli *cli, char **arguments, int n);
 int cli_run_rule(struct cli *cli, char **arguments, int n);

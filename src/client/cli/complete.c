@@ -190,7 +190,7 @@ static int word_complete(struct cli *cli, char **words, int at, const struct pla
     } else if (strcmp(verb->name, "check") == 0 && at > first + 1 && *words[at - 1] != '-') {
         /* The argument is a file name. Print nothing, so that the shell completes it. */
     } else if (begins(verb->arguments, "KEY") || begins(verb->arguments, "[PREFIX]") ||
-               begins(verb->arguments, "PREFIX")) {
+               begins(verb->arguments, "PREFIX") || strcmp(words[at - 1], "--prefix") == 0) {
         keys_print(cli, place);
     }
     return cli_print_finish();

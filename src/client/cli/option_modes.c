@@ -19,7 +19,10 @@ static const struct need {
 } needs[] = {
     {"del erase", "force", "prefix"},
     {"backup", "include-transient", "revision"},
-    {"import rollback", "need-write context show-secrets", "dry-run"},
+    {"import revert rollback", "need-write context show-secrets", "dry-run"},
+    {"revert", "since", "prefix"},
+    {"revert", "until author", "since"},
+    {"rollback", "in-steps", "prefix"},
 
     {"import put", "bake gate tolerate", "rollout"},
     {"import put", "hold", "hosts"},

@@ -1,5 +1,5 @@
 /* Finds the keys that have changed since an earlier revision, and provides the old and the new
- * version of each. `tierkv diff`, `rollback` and `backup` use this. revision_diff.c describes the
+ * version of each. `tierkv diff` and `backup` use this. revision_diff.c describes the
  * steps. */
 #ifndef TIERKV_CLIENT_CLI_REVISION_DIFF_H
 #define TIERKV_CLIENT_CLI_REVISION_DIFF_H

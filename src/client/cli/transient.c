@@ -1,5 +1,5 @@
-/* Decides how import and rollback treat transient keys, which have a lease, a lock or a TTL.
- * `wanted` is the key in the source (a file or an earlier revision), and `stored` is the key in the
+/* Decides how an import treats transient keys, which have a lease, a lock or a TTL.
+ * `wanted` is the key in the source (a file), and `stored` is the key in the
  * cluster. transient.h states the policy. */
 #include "client/cli/transient.h"
 
@@ -37,11 +37,6 @@ static bool is_owned(const struct tierkv_row *row)
     return row != NULL && (row->lease != 0 || row->holder != 0);
 }
 
-bool transient_cannot_return(const struct tierkv_row *row)
-{
-    return is_owned(row) || (row->expires_ms != 0 && transient_left_ms(row) == 0);
-}
-
 bool transient_loses_ttl(const struct cli *cli, const struct tierkv_row *wanted,
                          const struct tierkv_row *stored)
 {
@@ -49,17 +44,23 @@ bool transient_loses_ttl(const struct cli *cli, const struct tierkv_row *wanted,
            transient_kind(wanted) == NULL;
 }
 
-/* Counts a transient key in *n, and prints a message such as "left out: KEY has a lease". Only the
- * first NAMED_MAX keys of each counter are printed. */
-static void count_and_print_key(size_t *n, const char *before, const struct tierkv_row *row,
-                                const char *verb)
+void transient_name(size_t *n, const char *before, const struct tierkv_row *row, const char *after)
 {
     if (++*n <= NAMED_MAX) {
         progress_clear();
         fprintf(stderr, "tierkv: %s", before);
         cli_write_line(stderr, row->key, row->key_len, KEY_COLUMNS);
-        fprintf(stderr, " %s %s\n", verb, transient_kind(row));
+        fprintf(stderr, " %s\n", after);
     }
+}
+
+/* Calls transient_name() for a message such as "left out: KEY has a lease". */
+static void count_and_print_key(size_t *n, const char *before, const struct tierkv_row *row,
+                                const char *verb)
+{
+    char after[64];
+    snprintf(after, sizeof(after), "%s %s", verb, transient_kind(row));
+    transient_name(n, before, row, after);
 }
 
 void transients_leave(struct transients *transients, const struct tierkv_row *stored)
@@ -87,9 +88,10 @@ static uint64_t ttl_choose(const struct cli *cli, const struct tierkv_row *wante
                                                      : 0;
 }
 
-struct tierkv_operation transients_put(const struct cli *cli, struct transients *transients,
-                                       const struct tierkv_row *wanted,
-                                       const struct tierkv_row *stored)
+/* Returns the put that writes `wanted`; it borrows the key and the value. */
+static struct tierkv_operation put_make(const struct cli *cli, struct transients *transients,
+                                        const struct tierkv_row *wanted,
+                                        const struct tierkv_row *stored)
 {
     const uint64_t ttl_ms = ttl_choose(cli, wanted, stored);
     if (transient_kind(stored) != NULL && ttl_ms == 0) {
@@ -125,7 +127,7 @@ bool transients_operation(const struct cli *cli, struct transients *transients,
         count_and_print_key(&transients->n_left_out, "left out: ", wanted, "had");
         return false;
     }
-    *ret_operation = transients_put(cli, transients, wanted, stored);
+    *ret_operation = put_make(cli, transients, wanted, stored);
     return true;
 }
 

@@ -1,12 +1,12 @@
-/* A transient key has a lease, a lock or a TTL. Commands such as import and rollback change many
- * keys that the user has not named, so they treat transient keys with care:
+/* A transient key has a lease, a lock or a TTL. An import changes many keys that the user has not
+ * named, so it treats transient keys with care:
  *
- * - They do not change a key that has a lease or a lock.
- * - They do not delete a transient key.
- * - They do not recreate a transient key as a permanent one.
- * - A written key expires no earlier than it does in the source (the file or the earlier revision).
+ * - It does not change a key that has a lease or a lock.
+ * - It does not delete a transient key.
+ * - It does not recreate a transient key as a permanent one.
+ * - A written key expires no earlier than it does in the source, such as a file.
  *
- * With import's --keep-ttl no key's expiry changes. With --include-transient the source alone decides.
+ * With --keep-ttl no key's expiry changes. With --include-transient the source alone decides.
  *
  * Below, `wanted` is the key in the source, and `stored` is the key in the cluster.
  */
@@ -29,22 +29,15 @@ struct transients {
 const char *transient_kind(const struct tierkv_row *row);
 /* Returns the remaining TTL of the key, or 0 if it has expired or has no TTL. */
 uint64_t transient_left_ms(const struct tierkv_row *row);
-/* Returns whether this version of a key cannot be recreated as it was: it has a lease or a lock, or
- * its TTL has expired. */
-bool transient_cannot_return(const struct tierkv_row *row);
 /* Returns whether the command will remove the TTL of the cluster's key `stored`, because the
  * source's key `wanted` is permanent. The key then needs a put even if both have the same value. */
 bool transient_loses_ttl(const struct cli *cli, const struct tierkv_row *wanted,
                          const struct tierkv_row *stored);
 
-/* Returns the put that writes `wanted`; it borrows the key and the value. `stored` is NULL if the
- * key is absent. If transients->n_kept is not 0, send the put with CALL_KEEPS, which makes the
- * server preserve the key's lease and expiry. */
-struct tierkv_operation transients_put(const struct cli *cli, struct transients *transients,
-                                       const struct tierkv_row *wanted,
-                                       const struct tierkv_row *stored);
-/* Builds the operation for a key that the user has not named: a put as by transients_put(), or a
- * delete if `wanted` is NULL. Returns false, and tells the user, if the key must be left out. */
+/* Builds the operation for a key that the user has not named: a put that borrows the key and value
+ * of `wanted`, or a delete if that is NULL. Returns false, and tells the user, if the key must be
+ * left out. If transients->n_kept is not 0, send the put with CALL_KEEPS, which makes the server
+ * preserve the key's lease and expiry. */
 bool transients_operation(const struct cli *cli, struct transients *transients,
                           const struct tierkv_row *wanted, const struct tierkv_row *stored,
                           struct tierkv_operation *ret_operation);
@@ -56,6 +49,9 @@ bool transients_block(const struct cli *cli, struct transients *transients,
                       bool shows_ttls, bool skips);
 /* Refuses the import if any key blocks it. Returns an exit code. */
 int transients_blocking_refuse(const struct transients *transients);
+/* Counts a key in *n, and prints its name between two texts. Only the first hundred keys of each
+ * counter are printed. */
+void transient_name(size_t *n, const char *before, const struct tierkv_row *row, const char *after);
 /* Counts a transient key that the command skips, and tells the user its name. */
 void transients_leave(struct transients *transients, const struct tierkv_row *stored);
 /* Tells the user how many transient keys the command has skipped, if any. */

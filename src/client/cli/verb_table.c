@@ -205,18 +205,27 @@ static const char history_details[] =
     "Keys that you may not read are left out. Standard error says how to get older revisions, or\n"
     "where the history ends. The exit code is 1 if the history has no change of the prefix.\n"
     "\n"
-    "rollback --prefix returns to the state just after a revision. So to undo a revision, name "
-    "the\n"
-    "one below it in the list:\n"
+    "To undo a revision of the list:\n"
     "\n"
     "  tierkv history --prefix shop/\n"
-    "  tierkv rollback --prefix shop/ 41 --dry-run\n";
+    "  tierkv revert 41 --dry-run\n";
+
+static const char revert_details[] =
+    "Takes back one REVISION, or the changes of --prefix after --since. Each key gets the value\n"
+    "from before its first chosen change, or is deleted. A key that another write has changed\n"
+    "since then stays, and is named. The exit code is then 1.\n"
+    "\n"
+    "  tierkv revert 41\n"
+    "  tierkv revert --prefix tenants/ --since 2h --author nightly-job --dry-run\n"
+    "\n"
+    "More than 4096 keys, or max-body-bytes, need --in-steps. Keys with a lease, a lock or a TTL\n"
+    "are treated as by rollback --prefix.\n" PREFIX_DETAILS;
 
 static const char rollback_details[] =
-    "The key gets the value that it had at REVISION: see tierkv history. With --prefix all keys\n"
-    "that begin with KEY become what they were. Nothing is changed that somebody else has changed\n"
-    "in the meantime. All earlier values are read into memory first. More than 4096 keys, or\n"
-    "max-body-bytes, are changed in several steps.\n"
+    "The key gets the value that it had at REVISION, which may be a time (RFC 3339) or an age\n"
+    "(10m). With --prefix all keys that begin with KEY become what they were. To keep the changes\n"
+    "of others, use tierkv revert. More than 4096 keys, or max-body-bytes, need --in-steps. A key\n"
+    "that is written while --prefix runs stays, and is named. The exit code is then 1.\n"
     "\n"
     "A key keeps its lease or lock. It loses a TTL that it did not have, and a permanent key "
     "stays\n"
@@ -453,6 +462,8 @@ const struct cli_verb cli_verbs[] = {
          .actions = "grant renew get end"),
     VERB("history", "KEY", 1, 1, cli_run_history,
          "Print the changes of a key or prefix, newest first.", .details = history_details),
+    VERB("revert", "[REVISION]", 0, 1, cli_run_revert,
+         "Take back chosen changes, and leave all others.", .details = revert_details),
     VERB("rollback", "KEY REVISION", 2, 2, cli_run_rollback, "Set a key to the value that it had.",
          .details = rollback_details),
     VERB("rollout", "ACTION PREFIX", 2, 2, cli_run_rollout,

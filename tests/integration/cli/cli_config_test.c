@@ -197,12 +197,10 @@ TEST(a_rollback_takes_a_large_value_of_control_characters)
     EXPECT(value, 0, "", "get", "control/a");
 }
 
-/* The connection stalls in the third value. */
-TEST(a_rollback_reads_all_keys_and_then_takes_one_revision)
+TEST(a_rollback_of_large_values_takes_one_revision)
 {
     static char value[400000];
     char revision[24];
-    struct process_result result;
     memset(value, 'v', sizeof(value) - 1);
     for (char key[] = "first/a"; key[6] <= 'c'; key[6]++) {
         free(RUN(0, value, "put", key, "-"));
@@ -211,16 +209,6 @@ TEST(a_rollback_reads_all_keys_and_then_takes_one_revision)
     for (char key[] = "first/a"; key[6] <= 'c'; key[6]++) {
         put(key, "new");
     }
-    struct tap *tap = tap_open(cluster_address(cluster, 0), "then\":[");
-    tap_allow(tap, sizeof(value) * 5 / 2);
-    process_run((const char *const[]){TIERKV_PATH, "-t", "1s", "-e", tap_address(tap), "rollback",
-                                      "--prefix", "first/", revision, NULL},
-                "", 0, 120000, &result);
-    assert_int_not_equal(result.status, 0);
-    assert_int_equal(tap_take_count(tap), 0);
-    free(result.output);
-    free(result.errors);
-    tap_close(tap);
     const uint64_t last = put("mark", "");
     EXPECT("3 keys, revision ", 0, "", "rollback", "--prefix", "first/", revision);
     assert_int_equal(put("mark", ""), last + 2);

@@ -580,8 +580,8 @@ TEST(secret_values_are_masked)
     expect(
         "t user grant writer reader; no 4 as writer rollback --prefix j/ $(<first); t get j/open",
         0,
-        "key j/s/key has changed since then. Ask an administrator, or choose a prefix without "
-        "it\n2");
+        "key \"j/s/key\" needs\ntierkv: ask an administrator, or choose a prefix without the "
+        "secret key\n2");
 }
 
 static struct tierkv_client *client_open(uint32_t timeout_ms)

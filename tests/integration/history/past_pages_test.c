@@ -153,9 +153,9 @@ static void rollback_expect(const char *prefix, uint64_t revision, const char *o
                             uint64_t gets_max)
 {
     const uint64_t gets = gets_count();
-    struct process_result result =
-        process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-e", cluster_address(cluster, 0), "rollback",
-                         "--prefix", prefix, textf("%" PRIu64, revision), "--timeout=60s", NULL);
+    struct process_result result = process_run_list(
+        WAIT_MS_MAX, TIERKV_PATH, "-e", cluster_address(cluster, 0), "rollback", "--prefix", prefix,
+        textf("%" PRIu64, revision), "--timeout=60s", "--in-steps", NULL);
     assert_int_equal(result.status, 0);
     assert_memory_equal(result.output, output, strlen(output));
     process_result_free(&result);

@@ -45,7 +45,7 @@ exit 0
 output lock:4 read:4 read,write:0 read,write,watch:0 write:4
 $ allowed rollback --prefix app/ $(<good)
 exit 0
-output lock:4 read:4 read,write:4 read,write,watch:0 write:4
+output lock:4 read:4 read,write:0 read,write,watch:0 write:4
 $ allowed del --prefix app/absent/
 exit 0
 output lock:4 read:4 read,write:0 read,write,watch:0 write:0

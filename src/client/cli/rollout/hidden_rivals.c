@@ -110,7 +110,7 @@ static int folder_check(const struct rivals *rivals, const char *staged, bool ha
     return has_written ? CLI_FAILED : CLI_REFUSED;
 }
 
-int hidden_rivals_check(const struct rivals *rivals, const struct change_set *change_set)
+int hidden_rivals_check(const struct rivals *rivals, bool has_written)
 {
     const struct rival_scope *scope = &rivals->scope;
     if (scope->prefix == NULL && scope->into == NULL && scope->n == 0) {
@@ -120,7 +120,7 @@ int hidden_rivals_check(const struct rivals *rivals, const struct change_set *ch
     if (staged == NULL) {
         return cli_no_memory();
     }
-    const int code = folder_check(rivals, staged, change_set_size(change_set) > 0);
+    const int code = folder_check(rivals, staged, has_written);
     free(staged);
     return code;
 }

@@ -5,8 +5,8 @@
 
 #include "client/cli/rollout/rivals.h"
 
-/* Call this after `change_set` was written. If the user may not read the rollouts of the scope, and
+/* Call this after the command's write. If the user may not read the rollouts of the scope, and
  * one of its hosts keeps a rollout's candidate, prints an error. Returns an exit code. */
-int hidden_rivals_check(const struct rivals *rivals, const struct change_set *change_set);
+int hidden_rivals_check(const struct rivals *rivals, bool has_written);
 
 #endif

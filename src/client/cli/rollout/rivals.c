@@ -426,7 +426,7 @@ int rivals_overrule(struct rivals *rivals, const struct change_set *change_set)
         if (code != CLI_OK) {
             return code;
         }
-        return hidden_rivals_check(rivals, change_set);
+        return hidden_rivals_check(rivals, false);
     }
     for (size_t i = 0; i < rivals->n; i++) {
         const struct rival *rival = &rivals->list[i];
@@ -456,5 +456,41 @@ int rivals_overrule(struct rivals *rivals, const struct change_set *change_set)
     if (code != CLI_OK) {
         return code;
     }
-    return hidden_rivals_check(rivals, change_set);
+    return hidden_rivals_check(rivals, true);
+}
+
+/* Aborts one rollout if it began before the command, and changes a key of the scope. Returns like
+ * rival_end(). */
+static int scope_defend(const struct rivals *rivals, const struct rival *rival)
+{
+    static const struct change_set nothing;
+    enum rival_conflict rivalry;
+    const int status = keys_judge(rivals, rival, &nothing, &rivalry);
+    if (status != 0 || rivalry == RIVAL_CONFLICT_NONE || !rival_is_earlier(rivals, rival)) {
+        return status;
+    }
+    if (rivals->cli->dry_run) {
+        rival_tell("note: writing this would abort", rival, rivalry, "");
+        return 0;
+    }
+    return rival_end(rivals->cli, rival, rivalry, false);
+}
+
+int rivals_abort_in_scope(const struct rivals *rivals, bool has_written)
+{
+    for (size_t i = 0; i < rivals->n; i++) {
+        const int status = scope_defend(rivals, &rivals->list[i]);
+        if (status == 0) {
+            continue;
+        }
+        const int code = status == RIVAL_STAYS ? CLI_FAILED : rival_fail(rivals, status);
+        if (code != RIVALS_AGAIN) {
+            fputs("tierkv: the keys are rolled back, but a rollout may still run\n", stderr);
+        }
+        return code;
+    }
+    if (rivals->cli->dry_run) {
+        return CLI_OK;
+    }
+    return hidden_rivals_check(rivals, has_written);
 }

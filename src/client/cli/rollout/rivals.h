@@ -18,7 +18,7 @@
 
 #include "client/cli/rollout/stage.h"
 
-/* Returned instead of an exit code if a rival has ended by itself. Nothing was written. The caller
+/* Returned instead of an exit code if a rival has ended by itself. The caller
  * must start again with rivals_read(). */
 #define RIVALS_AGAIN (-1)
 
@@ -88,6 +88,9 @@ void rivals_mention(const struct rivals *rivals, const struct change_set *change
 /* Writes `change_set` like change_set_write(), and aborts its rivals. If the server refuses the
  * change set, no rival is aborted. May return RIVALS_AGAIN. */
 int rivals_overrule(struct rivals *rivals, const struct change_set *change_set);
+/* Call this after the server has rolled the scope back. Aborts the rollouts that rivals_read() has
+ * found before, if they change a key of the scope. May return RIVALS_AGAIN. */
+int rivals_abort_in_scope(const struct rivals *rivals, bool has_written);
 /* Aborts the rivals that started before the command, without writing `change_set`. If the server
  * refuses a dry run of the change set, no rival is aborted. May return RIVALS_AGAIN. */
 int rivals_displace(struct rivals *rivals, const struct change_set *change_set);
