@@ -5,7 +5,7 @@
 
 hard_disk_measures=(start overwrites most deletes expiry demotion compaction purge scrubber filling backup export transfer
     folders defragment)
-past_measures=(rollback catch-up puts)
+past_measures=(rollback revert catch-up puts)
 delete_measures=(prefix ranges lease ttl)
 large_measures=(load reads puts history crash backup restore join delete import rocksdb)
 
@@ -121,7 +121,7 @@ part_past() {
     local seconds keys value_bytes values=text memory memory_mib data limited_by flags=() chosen
     store_defaults seconds=30 keys=300000 value_bytes=100 memory=256
     store_limit "$memory"
-    measures_choose rollback catch-up
+    measures_choose rollback revert catch-up
     if ((${#chosen[@]})); then
         note "past: values of $value_bytes B; $limited_by"
         loads_run past python3 bench/disk/past.py

@@ -1,4 +1,4 @@
-"""The loads of `bench/server --only past`: what a large rollback and a watch far behind cost."""
+"""The loads of `bench/server --only past`: what a large undo and a watch far behind cost."""
 import base64
 import json
 import shutil
@@ -7,6 +7,7 @@ from pathlib import Path
 
 from bench import Server, options_parser, row, value_of
 from harness import Stage, expect
+from revert import revert
 
 WATCHED_KEYS = 2000
 BATCH_KEYS = 250
@@ -22,7 +23,7 @@ def rollback(node: Server) -> None:
     for prefix in sorted({key[:-4] for key in values}):
         node.ask("DELETE", f"/key?prefix=app/{prefix}")
     node.await_flush()
-    rollback_s = node.command(limit_s, "rollback", "--prefix", "app/", str(revision))
+    rollback_s = node.command(limit_s, "rollback", "--prefix", "app/", str(revision), "--in-steps")
     text = node.stage.run("tierkv", "-e", node.address, "--timeout=1m", "export", "app/", "--format=json")
     present = json.loads(text)
     row(f"rollback of {keys} deleted keys, s, beside their import", rollback_s, import_s, "<=3x")
@@ -74,7 +75,7 @@ def main() -> None:
         for name in options.measures:
             (node.folder / "cold").mkdir(parents=True)
             node.start()
-            {"rollback": rollback, "catch-up": catch_up}[name](node)
+            {"rollback": rollback, "revert": revert, "catch-up": catch_up}[name](node)
             node.kill()
             shutil.rmtree(node.folder)
 
