@@ -63,6 +63,14 @@ static bool makes_permanent(const struct undo_policy *policy, const struct undo_
     return policy->includes_transient || (policy->revives && !exists(&entry->now));
 }
 
+/* A permanent key that has got a lease will end with it, so the wanted value alone does not restore
+ * it. But a named key keeps its lease, and then no write would change anything. */
+static bool has_unwanted_lease(const struct undo_policy *policy, const struct undo_entry *entry)
+{
+    return end_of(&entry->now) == END_LEASE && end_of(&entry->then) == END_NONE &&
+           (policy->includes_transient || !policy->is_named);
+}
+
 /* Returns why the key is left out, or NULL if it is not. */
 static const char *reason_to_leave(const struct undo_policy *policy, const struct undo_entry *entry)
 {
@@ -99,7 +107,7 @@ static void end_choose(const struct undo_policy *policy, struct undo_entry *entr
 void undo_verdict_set(const struct undo_policy *policy, struct undo_entry *entry)
 {
     assert(entry->is_overwritten || !entry->lacks_then);
-    if (undo_verdict_is_restored(entry)) {
+    if (undo_verdict_is_restored(entry) && !has_unwanted_lease(policy, entry)) {
         entry->action = UNDO_NOTHING;
         return;
     }

@@ -51,7 +51,7 @@ static inline bool undo_entry_writes(const struct undo_entry *entry)
     return entry->action == UNDO_PUT || entry->action == UNDO_DELETE;
 }
 
-/* Returns whether the key needs no write. */
+/* Returns whether the key has the wanted value and flags, and no unwanted TTL. */
 bool undo_verdict_is_restored(const struct undo_entry *entry);
 /* Sets the entry's verdict. Only an overwritten key may lack `then`. */
 void undo_verdict_set(const struct undo_policy *policy, struct undo_entry *entry);

@@ -161,6 +161,36 @@ TEST(transient_keys_are_left_out_unless_they_are_named_or_included)
            good);
 }
 
+TEST(a_key_that_has_only_got_a_lease_does_not_count_as_restored)
+{
+    expect(ROOT, "POST /lease {'ttl':'1h','lease':'1000'}", 200, "");
+    WRITE(ROOT, "PUT /key/m 0");
+    const uint64_t bad = WRITE(ROOT, "PUT /key/m?lease=1000 0");
+
+    expect(ROOT, "POST /undo?revert=" REVISION, 200,
+           "{'unchanged':0,'keys':[{'action':'leave','reason':'has_lease'}]}", bad);
+    expect(ROOT, "POST /undo?key=m&to=" REVISION, 200, "{'changed':0}", bad - 1);
+    expect(ROOT, "POST /undo?include_transient&revert=" REVISION, 200, "~loses_lease", bad);
+    expect(ROOT, "POST /undo?include_transient&revert=" REVISION, 200, "{'unchanged':1}", bad);
+    expect(ROOT, "DELETE /lease/1000", 200, "");
+    expect(ROOT, "GET /key/m?raw", 200, "=0");
+}
+
+TEST(a_lock_is_neither_released_nor_brought_back)
+{
+    const uint64_t before = WRITE(ROOT, "PUT /key/n/plain 0");
+    expect(ROOT, "POST /lease {'ttl':'1h','lease':'1001'}", 200, "");
+    expect(ROOT, "POST /lock/n/lock {'lease':'1001'}", 200, "");
+    const uint64_t held = WRITE(ROOT, "PUT /key/n/plain 1");
+
+    expect(ROOT, "POST /undo?prefix=n/&to=" REVISION, 200,
+           "{'changed':1,'keys':[{'key':'n/lock','reason':'has_lock'}]}", before);
+    expect(ROOT, "DELETE /lock/n/lock?lease=1001", 200, "");
+    expect(ROOT, "POST /undo?prefix=n/&to=" REVISION, 200,
+           "{'changed':1,'keys':[{'key':'n/lock','reason':'had_lock'}]}", held);
+    expect(ROOT, "GET /key/n/lock", 404, "");
+}
+
 TEST(steps_must_be_asked_for_and_an_interrupted_undo_is_finished_by_the_same_request)
 {
     struct totals first, second;
@@ -210,6 +240,7 @@ TEST(a_busy_key_stops_no_other_key)
     const uint64_t good = WRITE(ROOT, "PUT /key/g/busy good");
     fill("g/", 0, BATCH, "bad");
 
+    is_quiet = false;
     assert_int_equal(pthread_create(&writer, NULL, keep_busy, NULL), 0);
     WAIT_UNTIL(n_busy_writes > 3);
     const long status = ask(ROOT, "POST /undo?prefix=g/&to=" REVISION, good);
@@ -222,6 +253,38 @@ TEST(a_busy_key_stops_no_other_key)
     assert_int_equal(changed + stayed, BATCH + 1);
     assert_int_equal(named_status, 200);
     assert_int_equal(answered_number("stayed"), 0);
+}
+
+static atomic_size_t n_edited;
+
+static void *keep_editing(void *unused)
+{
+    while (!is_quiet && n_edited < BATCH) {
+        n_edited += ask(ROOT, "PUT /key/o/%04zu edited", (size_t)n_edited) == 200;
+    }
+    return NULL;
+}
+
+/* Each edit is of another key, so each attempt of the undo meets a new conflict. */
+TEST(no_edit_is_lost_between_the_search_and_the_write)
+{
+    pthread_t writer;
+    const uint64_t good = fill("o/", 0, BATCH, "good");
+    const uint64_t bad = fill("o/", 0, BATCH, "bad");
+
+    is_quiet = false;
+    assert_int_equal(pthread_create(&writer, NULL, keep_editing, NULL), 0);
+    WAIT_UNTIL(n_edited > 3);
+    const long status =
+        ask(ROOT, "POST /undo?prefix=o/&since=" REVISION "&until=" REVISION, good, bad);
+    is_quiet = true;
+    pthread_join(writer, NULL);
+    assert_int_equal(status, 200);
+    expect(ROOT, "GET /key?prefix=o/&limit=%d", 200, "", BATCH);
+    for (size_t i = 0; i < BATCH; i++) {
+        assert_string_equal(answered_text(textf("keys.%zu.value", i)),
+                            i < n_edited ? "edited" : "good");
+    }
 }
 
 TEST(the_result_must_fit_each_field_and_the_whole_schema)
