@@ -123,6 +123,12 @@ static void culprit_refuse(struct runner *runner, struct kv_bytes culprit)
     }
 }
 
+static bool blames_culprit(enum kv_error error)
+{
+    return error == KV_COMPACTED || error == KV_TOO_LARGE || error == KV_KEY_NOT_FOUND ||
+           error == KV_REFUSED || error == KV_DENIED;
+}
+
 static void done(struct runner *runner)
 {
     const struct kv_undo *undo = &((struct undoing *)runner)->undo;
@@ -135,7 +141,7 @@ static void done(struct runner *runner)
                  "one revision takes at most %d keys and %zu bytes: in_steps allows several",
                  UNDO_KEYS_MAX, undo->bytes_max);
         refuse(runner, 413, "needs_steps", message);
-    } else if (undo->culprit.n > 0 && call->cause == 0 && call->error != KV_UNKNOWN_CALLER) {
+    } else if (undo->culprit.n > 0 && blames_culprit(call->error)) {
         culprit_refuse(runner, undo->culprit);
     } else if (!native_call_failed(runner, !undo->is_dry)) {
         answer_write(&text, undo);

@@ -214,6 +214,7 @@ static enum kv_step attempt(struct kv_call *call)
     kv_attempt(call, NULL);
     (void)kv_grants_changed(call);
     undo->findings = (struct undo_findings){0};
+    undo->culprit = (struct kv_bytes){0};
     undo->is_unchecked = false;
     undo->next = *cursor;
     undo->next.n_growths = 0;
