@@ -1,0 +1,110 @@
+/* Real processes: POST /undo through a failover, and with a history that has dropped old changes.
+ * Each test has its own cluster. */
+#include "lib/expect.h"
+#include "lib/random.h"
+#include "lib/test.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define BATCH       2500
+#define BATCHES     2 /* More keys than one revision takes */
+#define STEPS_MAX   100
+#define NOISE_BYTES (64u << 10)
+#define REVISION    "%" PRIu64
+#define VIA(index)  NODE(cluster, index, .headers = {"tierkv-forward: true"})
+
+static struct cluster *cluster;
+
+/* Sets BATCHES * BATCH keys below t/. Returns the last revision. */
+static uint64_t fill(const char *author, const char *value)
+{
+    static char body[BATCH * 64];
+
+    for (size_t batch = 0; batch < BATCHES; batch++) {
+        char *at = body;
+        for (size_t i = 0; i < BATCH; i++) {
+            at += sprintf(at, "%c\"t/%04zu\":\"%s\"", i == 0 ? '{' : ',', batch * BATCH + i, value);
+        }
+        expect(VIA(0), "POST /key\ntierkv-by: %s\n\n%s}", 200, "", author, body);
+    }
+    return answered_number("revision");
+}
+
+/* Sends the undo to the node until it has written once. */
+static void first_write_run(size_t node, const char *target)
+{
+    char next[256] = "";
+
+    for (size_t i = 0; i < STEPS_MAX; i++) {
+        eventually(VIA(node), "POST %s%s", 200, "", target, next);
+        if (answered_json("revision") != NULL || answered_json("next") == NULL) {
+            return;
+        }
+        snprintf(next, sizeof(next), "&next=%s", answered_text("next"));
+    }
+    fail_msg("the undo does not write");
+}
+
+TEST_WITH(the_same_request_finishes_an_undo_after_a_failover, NULL, cluster_teardown)
+{
+    char target[128];
+    cluster = cluster_start(3, NULL);
+    const size_t leader = cluster_wait_leader(cluster), follower = (leader + 1) % 3;
+    snprintf(target, sizeof(target), "/undo?prefix=t/&in_steps&changed_by=job&since=" REVISION,
+             fill("customer", "good"));
+    fill("job", "bad");
+    expect(NODE(cluster, follower), "POST %s", 307, "", target);
+
+    first_write_run(follower, target);
+    const uint64_t n_first = answered_number("changed");
+    assert_in_range(n_first, 1, BATCHES * BATCH - 1);
+    cluster_node_kill(cluster, leader);
+    cluster_wait_leader(cluster);
+    first_write_run(follower, target);
+    assert_true(answered(textf("{'changed':" REVISION ",'unchanged':" REVISION ",'stayed':0}",
+                               BATCHES * BATCH - n_first, n_first)));
+
+    expect(VIA(follower), "POST %s", 200, "{'changed':0,'stayed':0}", target);
+    expect(VIA(follower), "GET /key?prefix=t/&limit=%d", 200, "~good", BATCHES * BATCH);
+    assert_false(answered("~bad"));
+    cluster_stop(cluster);
+}
+
+/* Writes more than the history holds, and waits until it has dropped the changes after `revision`. */
+static void push_out(uint64_t revision)
+{
+    static char value[NOISE_BYTES];
+
+    for (uint64_t seed = 1; seed <= 64; seed++) {
+        random_text(seed, value, sizeof(value));
+        expect(NODE(cluster, 0, .body = value), "PUT /key/noise/" REVISION, 200, "", seed);
+    }
+    eventually(VIA(0), "POST /undo?prefix=m/&dry_run&since=" REVISION, 410, "~compacted", revision);
+}
+
+TEST_WITH(cold_values_come_back_after_their_own_writes_have_left_the_history, NULL,
+          cluster_teardown)
+{
+    static const char *const flags[] = {"--history-bytes=2MiB", "--hot-bytes=1MiB",
+                                        "--warm-bytes=1MiB", "--flush-interval=50ms", NULL};
+    static char value[NOISE_BYTES];
+    cluster = cluster_start(1, flags);
+    random_text(0, value, sizeof(value));
+    expect(NODE(cluster, 0, .body = value), "PUT /key/m/changed?flags=7", 200, "");
+    expect(VIA(0), "PUT /key/m/same 0", 200, "");
+    const uint64_t good = answered_number("revision");
+    push_out(good);
+    eventually(VIA(0), "GET /key?prefix=m/changed&details", 200, "{'keys':[{'tier':'cold'}]}");
+
+    /* A revert needs the changes. A rollback needs only the versions. */
+    static const char *const undos[] = {"revert", "prefix=m/&to"};
+    for (size_t i = 0; i < 2; i++) {
+        expect(VIA(0), "POST /key {'m/changed':'x','m/new':'x'}", 200, "");
+        const uint64_t revision = i == 0 ? answered_number("revision") : good;
+        expect(VIA(0), "POST /undo?%s=" REVISION, 200, "{'changed':2}", undos[i], revision);
+        expect(VIA(0), "GET /key?prefix=m/", 200, "{'keys':[{'flags':7},{'key':'m/same'}]}");
+        assert_string_equal(answered_text("keys.0.value"), value);
+    }
+    cluster_stop(cluster);
+}
