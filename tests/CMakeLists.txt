@@ -216,7 +216,7 @@ foreach(source ${integration_sources})
   if(name MATCHES "(rights|(valid|repeated)_requests)_test$") # They compare their requests with the tables of the APIs
     target_link_libraries(integration_${name} PRIVATE ${libs_api})
   endif()
-  if(name STREQUAL "slow_steps_test")
+  if(name MATCHES "^(slow_steps|cli_revert)_test$")
     target_link_libraries(integration_${name} PRIVATE client_stub)
   endif()
   target_compile_options(integration_${name} PRIVATE ${test_code_options})

@@ -2,8 +2,10 @@
 #include "lib/cluster.h"
 #include "lib/process.h"
 #include "lib/test.h"
+#include "unit/client/library/stub.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 /* `t` runs tierkv. `ends CODE …` runs it too, expects that exit code, and keeps what it says in the
@@ -122,6 +124,29 @@ TEST(an_unclear_command_line_changes_nothing)
            "ends 2 revert --prefix line --since 1; ends 2 revert --prefix '' --since 1\n"
            "ends 2 revert --prefix line/ --since 1 --author ''; ends 2 revert soon\n"
            "ends 2 rollback line/a $bad --in-steps; ends 4 revert 99999999; has line/ 'line/a 1'");
+}
+
+/* Answers like a node of 0.8.0 that has no keys. */
+static void older_serve(void *context, const struct stub_request *request,
+                        struct stub_answer *answer)
+{
+    if (strncmp(request->path, "/key?", strlen("/key?")) == 0) {
+        *answer = (struct stub_answer){.status = 200, .body = "{\"revision\":1,\"keys\":[]}"};
+    } else {
+        *answer = (struct stub_answer){
+            .status = 404, .body = "{\"error\":{\"code\":\"no_such_path\",\"message\":\"\"}}"};
+    }
+}
+
+TEST(an_older_server_is_named_as_the_cause)
+{
+    struct stub *stub = stub_start(older_serve, NULL);
+    assert_int_equal(setenv("older", stub_endpoint(stub), 1), 0);
+    expect("for line in 'revert 1' 'revert --prefix a/ --since 1h' 'rollback a 1' "
+           "'rollback --prefix a/ 1'; do\n"
+           "  ends 4 -e $older $line; grep 'upgrade the cluster' said\n"
+           "done");
+    stub_stop(stub);
 }
 
 /* This case turns access control on, so it is the last. */
