@@ -167,6 +167,8 @@ def commands_work(site: Site) -> None:
         for step in OTHERS:
             site.run(way, *step)
         site.run(way, 0, f"rollback large {revision - 1}")
+        mistake = site.run(way, 0, "put mistake WAY").split()[-1]
+        site.run(way, 0, f"revert {mistake}")
         site.stage.write(f"{way}.token", site.run(way, 0, "login WAY").split()[-1])
         site.run(way, 0, "logout --token-file WAY.token")
         site.run(way, 4, "whoami --token-file WAY.token")
