@@ -109,7 +109,7 @@ static enum kv_step command_send(struct kv_call *call)
         return kv_go(call, attempt, KV_STEP_AGAIN);
     }
     /* The command and the response each take about as much as the findings. */
-    if (!budget_account_reserve(&call->account, call->kept.bytes)) {
+    if (!budget_account_reserve(&call->account, undo->findings_memory)) {
         return kv_fail_memory(call);
     }
     if (changes_of(undo) == 0 || (!asks_leader && (kinds & RULE_FORM) == 0)) {
@@ -166,6 +166,7 @@ static enum kv_step step_found(struct kv_call *call)
          (n_changes > 1 && cursor->bytes + undo->findings.bytes > undo->bytes_max))) {
         return kv_fail(call, KV_TOO_MANY_OPS);
     }
+    undo->findings_memory = call->kept.bytes;
     if (!changes_permit(call)) {
         return KV_STEP_DONE;
     }

@@ -105,6 +105,7 @@ struct kv_undo {
     /* Private to the files of the undo. */
     struct kv_span span;
     struct undo_search search;
+    size_t findings_memory; /* What `findings` take of call->kept */
     struct undo_schemas *schemas;
 };
 

@@ -10,6 +10,7 @@
  * threads then refuse the undo if it really changes a field, unless the caller forces it.
  */
 #include "base/form/rule.h"
+#include "base/number.h"
 #include "core/kv/undo.h"
 #include "state/rules/rules.h"
 
@@ -18,7 +19,10 @@
 
 #define DOCUMENT_KEYS_MAX  65536
 #define DOCUMENT_BYTES_MAX (8u << 20)
-#define TOO_LARGE          "its prefix has more than 65536 keys or 8 MiB"
+/* Reading and checking a document takes many times its size. So the limits shrink with the memory
+ * that one request may have: otherwise even a forced undo would fail for lack of it. */
+#define MEMORY_PER_DOCUMENT_BYTE   32
+#define FINDINGS_PER_DOCUMENT_BYTE 12 /* The part of it for the changes of all steps */
 
 struct undo_schemas {
     kv_resume *then;
@@ -37,6 +41,24 @@ static enum kv_step rule_next(struct kv_call *call);
 static struct undo_schemas *schemas_of(struct kv_call *call)
 {
     return ((struct kv_undo *)call->context)->schemas;
+}
+
+static size_t document_bytes_max(const struct kv_call *call)
+{
+    return number_least(DOCUMENT_BYTES_MAX,
+                        budget_max(call->account.budget) / MEMORY_PER_DOCUMENT_BYTE);
+}
+
+static size_t document_keys_max(const struct kv_call *call)
+{
+    return document_bytes_max(call) / (DOCUMENT_BYTES_MAX / DOCUMENT_KEYS_MAX);
+}
+
+static const char *size_obstacle(const struct kv_call *call)
+{
+    return document_bytes_max(call) < DOCUMENT_BYTES_MAX
+               ? "its prefix is too large for the memory-bytes of this node"
+               : "its prefix has more than 65536 keys or 8 MiB";
 }
 
 static struct form_key key_of(const struct kv_row *row)
@@ -168,15 +190,15 @@ static enum kv_step stored_taken(struct kv_call *call)
     if (call->fetch.is_lost) {
         return fetch_lost(call, stored_ask);
     }
-    return document_send(call, call->fetch.next.n > 0 ? TOO_LARGE : NULL);
+    return document_send(call, call->fetch.next.n > 0 ? size_obstacle(call) : NULL);
 }
 
 static enum kv_step stored_ask(struct kv_call *call)
 {
     call->fetch = (struct fetch){.span = schemas_of(call)->span,
                                  .values = true,
-                                 .keep = DOCUMENT_KEYS_MAX,
-                                 .bytes_enough = DOCUMENT_BYTES_MAX,
+                                 .keep = document_keys_max(call),
+                                 .bytes_enough = document_bytes_max(call),
                                  .bytes_max = SIZE_MAX,
                                  .peeks = true,
                                  .then = stored_taken};
@@ -189,11 +211,12 @@ static enum kv_step changes_found(struct kv_call *call)
 {
     struct undo_schemas *schemas = schemas_of(call);
 
+    if (schemas->all.n > document_keys_max(call) ||
+        call->kept.bytes > FINDINGS_PER_DOCUMENT_BYTE * document_bytes_max(call)) {
+        return document_send(call, size_obstacle(call));
+    }
     if (schemas->all.next.n == 0) {
         return stored_ask(call);
-    }
-    if (schemas->all.n > DOCUMENT_KEYS_MAX || call->kept.bytes > 4 * DOCUMENT_BYTES_MAX) {
-        return document_send(call, TOO_LARGE);
     }
     schemas->unsearched.from = schemas->all.next;
     return changes_search(call);

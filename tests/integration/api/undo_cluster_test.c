@@ -1,5 +1,5 @@
-/* Real processes: POST /undo through a failover, and with a history that has dropped old changes.
- * Each test has its own cluster. */
+/* Real processes: POST /undo through a failover, with little memory, and with a history that has
+ * dropped old changes. Each test has its own cluster. */
 #include "lib/expect.h"
 #include "lib/random.h"
 #include "lib/test.h"
@@ -68,6 +68,24 @@ TEST_WITH(the_same_request_finishes_an_undo_after_a_failover, NULL, cluster_tear
     expect(VIA(follower), "POST %s", 200, "{'changed':0,'stayed':0}", target);
     expect(VIA(follower), "GET /key?prefix=t/&limit=%d", 200, "~good", BATCHES * BATCH);
     assert_false(answered("~bad"));
+    cluster_stop(cluster);
+}
+
+TEST_WITH(a_document_that_is_too_large_for_the_node_can_be_forced, NULL, cluster_teardown)
+{
+    char target[128];
+    cluster = cluster_start(1, (const char *const[]){"--buffers-bytes-max=12MiB", NULL});
+    const uint64_t good = fill("customer", "1");
+    fill("job", "2");
+    expect(VIA(0),
+           "PUT /rules/t {'prefix':'','format':'json','schema':{'properties':"
+           "{'t':{'additionalProperties':{'type':'integer'}}}}}",
+           200, "");
+
+    expect(VIA(0), "POST /undo?prefix=t/&in_steps&to=" REVISION, 422, "~memory-bytes", good);
+    snprintf(target, sizeof(target), "/undo?prefix=t/&in_steps&force&to=" REVISION, good);
+    first_write_run(0, target);
+    expect(VIA(0), "GET /key/t/0000?raw", 200, "=1");
     cluster_stop(cluster);
 }
 
