@@ -7,12 +7,10 @@
  */
 #include "reader/private.h"
 
+#include "base/number.h"
 #include "profiler/profiler.h"
 #include "tiers/lists.h"
 #include "tiers/repair.h"
-
-/* tiers_reader_heat_add prefetches the access counters this many keys ahead. */
-#define HEAT_AHEAD 8
 
 int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
                       size_t key_len, struct tiers_read *read,
@@ -220,29 +218,63 @@ void tiers_reader_touch(struct tiers_reader *reader, enum tiers_space space,
     }
 }
 
+static bool is_hot(struct hot *hot, uint64_t hash, const struct tiers_access *access)
+{
+    const struct tiers_record *record = NULL;
+    const enum hot_found found =
+        hot_peek(hot, hash, TIERS_SPACE_USER, access->key, access->key_len, &record);
+
+    if (found != HOT_MISS) {
+        tiers_record_release(record);
+    }
+    return found == HOT_HIT;
+}
+
+/* Does the work of tiers_reader_heat_add for at most TIERS_PREFETCH_MAX keys.
+ *
+ * A list reads small values from the warm index even if the hot tier has them. While that tier has
+ * room, only the keys that it lacks are looked up, so that it gets them. The others count as hot. */
+static void batch_heat_add(struct tiers_reader *reader, enum tiers_tier tier,
+                           const struct tiers_access *accesses, size_t n)
+{
+    struct tiers *tiers = reader->tiers;
+    const bool fills_hot = tier == TIERS_TIER_WARM && tiers->hot_has_room;
+    const enum tiers_tier counted = fills_hot ? TIERS_TIER_HOT : tier;
+    uint64_t hashes[TIERS_PREFETCH_MAX];
+    struct tiers_access missing[TIERS_PREFETCH_MAX];
+    size_t n_missing = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        hashes[i] = record_key_hash(TIERS_SPACE_USER, accesses[i].key, accesses[i].key_len);
+        heat_prefetch(tiers->heat, hashes[i]);
+    }
+    if (fills_hot) {
+        hot_prefetch(tiers->hot, hashes, n);
+    }
+    for (size_t i = 0; i < n; i++) {
+        const struct tiers_access *access = &accesses[i];
+        if (fills_hot && !is_hot(tiers->hot, hashes[i], access)) {
+            missing[n_missing++] = *access;
+            continue;
+        }
+        heat_touch_listed(tiers->heat, hashes[i]);
+        profiler_listed(tiers->profiler, hashes[i], access);
+        reader_observe(reader, TIERS_OBSERVED_SHARE, TIERS_SPACE_USER, access->key, access->key_len,
+                       counted);
+    }
+    engine_count(counted == TIERS_TIER_HOT ? &reader->counters.hits_hot
+                                           : &reader->counters.hits_warm,
+                 n - n_missing);
+    if (n_missing > 0) {
+        tiers_reader_touch(reader, TIERS_SPACE_USER, missing, n_missing);
+    }
+}
+
 void tiers_reader_heat_add(struct tiers_reader *reader, enum tiers_tier tier,
                            const struct tiers_access *accesses, size_t n)
 {
-    uint64_t hashes[HEAT_AHEAD] = {0};
-
-    if (tier == TIERS_TIER_WARM && reader->tiers->hot_has_room) {
-        tiers_reader_touch(reader, TIERS_SPACE_USER, accesses, n);
-        return;
-    }
-    engine_count(tier == TIERS_TIER_HOT ? &reader->counters.hits_hot : &reader->counters.hits_warm,
-                 n);
-    for (size_t i = 0; i < n + HEAT_AHEAD; i++) {
-        uint64_t *hash = &hashes[i % HEAT_AHEAD];
-        if (i >= HEAT_AHEAD) {
-            heat_touch_listed(reader->tiers->heat, *hash);
-        }
-        if (i < n) {
-            *hash = record_key_hash(TIERS_SPACE_USER, accesses[i].key, accesses[i].key_len);
-            heat_prefetch(reader->tiers->heat, *hash);
-            profiler_listed(reader->tiers->profiler, *hash, &accesses[i]);
-            reader_observe(reader, TIERS_OBSERVED_SHARE, TIERS_SPACE_USER, accesses[i].key,
-                           accesses[i].key_len, tier);
-        }
+    for (size_t i = 0; i < n; i += TIERS_PREFETCH_MAX) {
+        batch_heat_add(reader, tier, accesses + i, number_least(n - i, TIERS_PREFETCH_MAX));
     }
 }
 
