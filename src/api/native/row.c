@@ -5,9 +5,12 @@
 #include "base/json/writer.h"
 #include "runtime/expiry_time.h"
 
+/* Room for the names and quotes of "key" and "value", and for the whole field "revision". */
+#define NAMES_BYTES 64
+
 const char *const row_tier_names[] = {"hot", "warm", "cold"};
 
-static char *number_write(char *out, const char *before, uint64_t number)
+static inline char *number_write(char *out, const char *before, uint64_t number)
 {
     if (number == 0) {
         return out;
@@ -35,17 +38,40 @@ char *row_numbers_write(char *out, const struct kv_row *row)
     return out;
 }
 
+static inline char *plain_write(char *out, const char *before, struct kv_bytes bytes)
+{
+    out = stpcpy(out, before);
+    if (bytes.n > 0) {
+        out = mempcpy(out, bytes.at, bytes.n);
+    }
+    *out++ = '"';
+    return out;
+}
+
+static char *revision_and_numbers_write(char *out, const struct kv_row *row)
+{
+    return row_numbers_write(number_write(out, ",\"revision\":", row->mod_revision), row);
+}
+
+/* A row of a short key and a short value that need no escapes is added in one piece. */
 void row_write(struct text *text, const struct kv_row *row, bool with_value)
 {
-    char numbers[64 + ROW_NUMBERS_BYTES];
+    char fields[NAMES_BYTES + 2 * JSON_SHORT_BYTES_MAX + ROW_NUMBERS_BYTES];
 
+    if (json_text_is_short_and_plain(row->key.at, row->key.n) &&
+        (!with_value || json_text_is_short_and_plain(row->value.at, row->value.n))) {
+        char *out = plain_write(fields, "\"key\":\"", row->key);
+        if (with_value) {
+            out = plain_write(out, ",\"value\":\"", row->value);
+        }
+        json_put_raw(text, NULL, fields, (size_t)(revision_and_numbers_write(out, row) - fields));
+        return;
+    }
     json_put_bytes(text, "key", row->key.at, row->key.n);
     if (with_value) {
         json_put_bytes(text, "value", row->value.n > 0 ? row->value.at : "", row->value.n);
     }
-    const char *end =
-        row_numbers_write(number_write(numbers, ",\"revision\":", row->mod_revision), row);
-    text_add(text, numbers, (size_t)(end - numbers));
+    text_add(text, fields, (size_t)(revision_and_numbers_write(fields, row) - fields));
 }
 
 void row_details_write(struct text *text, const struct kv_row *row)

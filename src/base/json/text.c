@@ -42,8 +42,46 @@ static const unsigned char *padded(unsigned char block[static BYTE_BLOCK], const
     return block;
 }
 
+/* Returns whether none of the word's 8 bytes is special. Each term sets the top bit of a byte of
+ * its kind. A carry or a borrow leaves only a byte that is special itself. */
+static bool word_is_plain(uint64_t word)
+{
+    const uint64_t below_blank = word - BYTE_BLOCK_EACH(' ');
+    const uint64_t above_tilde = word | (word + BYTE_BLOCK_EACH(1));
+    const uint64_t quote = (word ^ BYTE_BLOCK_EACH('"')) - BYTE_BLOCK_EACH(1);
+    const uint64_t backslash = (word ^ BYTE_BLOCK_EACH('\\')) - BYTE_BLOCK_EACH(1);
+
+    return ((below_blank | above_tilde | quote | backslash) & BYTE_BLOCK_EACH(0x80)) == 0;
+}
+
+bool json_text_is_short_and_plain(const char *bytes, size_t n)
+{
+    const unsigned char *at = (const unsigned char *)bytes;
+
+    if (n > JSON_SHORT_BYTES_MAX) {
+        return false;
+    }
+    if (n < 8) {
+        uint64_t word = BYTE_BLOCK_EACH(' ');
+        for (size_t i = 0; i < n; i++) {
+            word = word << 8 | at[i];
+        }
+        return word_is_plain(word);
+    }
+    for (size_t i = 0; i < n - 8; i += 8) {
+        if (!word_is_plain(byte_block_word(at + i))) {
+            return false;
+        }
+    }
+    return word_is_plain(byte_block_word(at + n - 8));
+}
+
 bool json_text_measure(const char *bytes, size_t n, size_t *ret_size)
 {
+    if (json_text_is_short_and_plain(bytes, n)) {
+        *ret_size = n;
+        return true;
+    }
     struct utf8_block check = {0};
     unsigned char last[BYTE_BLOCK];
     size_t size = n;

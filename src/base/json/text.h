@@ -9,10 +9,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define JSON_NUMBER_BYTES 20 /* Digits of UINT64_MAX */
-#define JSON_ESCAPE_BYTES 6  /* The longest escape of one byte: \u001f */
-#define JSON_SLACK_BYTES  80
-#define JSON_PART_BYTES   464 /* Enough room to escape any 64 bytes */
+#define JSON_NUMBER_BYTES    20 /* Digits of UINT64_MAX */
+#define JSON_ESCAPE_BYTES    6  /* The longest escape of one byte: \u001f */
+#define JSON_SLACK_BYTES     80
+#define JSON_PART_BYTES      464 /* Enough room to escape any 64 bytes */
+#define JSON_SHORT_BYTES_MAX 64
+
+/* Returns whether the bytes are at most JSON_SHORT_BYTES_MAX printable ASCII characters, of which
+ * none needs an escape. Most keys and many values are, and copying them is the fastest way. */
+bool json_text_is_short_and_plain(const char *bytes, size_t n);
 
 /* Returns whether the bytes are UTF-8, and so can be written as a JSON string. If so, *ret_size is
  * the size of the escaped string without its quotes. Reads the bytes once. */

@@ -251,3 +251,22 @@ TEST(numbers_have_the_digits_that_printf_gives_them)
         expect_digits(UINT64_MAX >> i);
     }
 }
+
+TEST(only_short_printable_ascii_without_escapes_is_plain)
+{
+    char text[JSON_SHORT_BYTES_MAX + 1];
+
+    memset(text, 'a', sizeof(text));
+    assert_true(json_text_is_short_and_plain(NULL, 0));
+    assert_false(json_text_is_short_and_plain(text, sizeof(text)));
+    for (size_t n = 1; n <= JSON_SHORT_BYTES_MAX; n++) {
+        for (size_t at = 0; at < n; at++) {
+            for (unsigned c = 0; c < 256; c++) {
+                text[at] = (char)c;
+                assert_int_equal(json_text_is_short_and_plain(text, n),
+                                 c >= ' ' && c <= '~' && c != '"' && c != '\\');
+            }
+            text[at] = " ~!#[]"[(n + at) % 6]; /* The neighbours of special characters */
+        }
+    }
+}
