@@ -106,7 +106,9 @@ static bool op_result(struct kv_call *call, struct branch_op *op, uint64_t *revi
     case KV_RANGE:
         break;
     }
-    if (!build_visible_rows(call, op, &result->kvs)) {
+    if (!call->txn.writes && !select_changes_rows(&request->range)) {
+        result->kvs = op->read->rows; /* Nothing changes these rows, so they need no copy */
+    } else if (!build_visible_rows(call, op, &result->kvs)) {
         return false;
     }
     result->revision = *revision;

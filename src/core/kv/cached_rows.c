@@ -1,22 +1,70 @@
 /* Keeps the rows of a range in the cache of lists, unencoded. See cached_rows.h.
  *
- * The cache holds them as a page whose blob has one part: the array of struct kv_row, and then the
- * key and the value of each row. The pointers in that array are meaningless. A reader copies the
- * part, because a transaction may change its rows.
+ * The cache holds them as a page whose blob has one part. Each row is a series of varints, and then
+ * its key and value. Most of the numbers are small, so a row of a small key takes less than half the
+ * memory of its struct kv_row with the key and the value.
  */
 #include "core/kv/cached_rows.h"
 
+#include "base/bytes.h"
 #include "core/kv/call.h"
 #include "core/kv/list_accesses.h"
 
+#include <assert.h>
 #include <string.h>
 
-static enum kv_step page_drop(struct kv_call *call)
+/* The fields of struct kv_row that are stored as varints, in their order. */
+#define ROW_NUMBERS(X)                                                                             \
+    X(key.n)                                                                                       \
+    X(value.n)                                                                                     \
+    X(create_revision)                                                                             \
+    X(mod_revision)                                                                                \
+    X(version)                                                                                     \
+    X(flags)                                                                                       \
+    X(expires_ms)                                                                                  \
+    X(claims.lease)                                                                                \
+    X(claims.holder)                                                                               \
+    X(claims.lock_index)                                                                           \
+    X(claims.lock_token)                                                                           \
+    X(value_bytes)                                                                                 \
+    X(tier)
+
+/* ---- Packing and unpacking rows ---- */
+
+static size_t rows_packed_bytes(const struct fetch *fetch)
 {
-    blob_release(call->page.blob);
-    blob_release(call->page.keys);
-    call->page = (struct kv_page){0};
-    return kv_go(call, call->fetch.then, KV_STEP_AGAIN);
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < fetch->rows.n; i++) {
+        const struct kv_row *row = &fetch->rows.rows[i];
+#define X(field) bytes += bytes_varint_size(row->field);
+        ROW_NUMBERS(X)
+#undef X
+        bytes += row->key.n + row->value.n;
+    }
+    return bytes;
+}
+
+/* Returns the end of its output. */
+static char *row_pack(char *out, const struct kv_row *row)
+{
+#define X(field) out = bytes_varint_put(out, row->field);
+    ROW_NUMBERS(X)
+#undef X
+    out = mempcpy(out, row->key.at, row->key.n);
+    return row->value.n > 0 ? mempcpy(out, row->value.at, row->value.n) : out;
+}
+
+/* Reads the next row. Its key and value point into the reader's bytes. */
+static void row_unpack(struct bytes_reader *reader, struct kv_row *row)
+{
+#define X(field) row->field = (typeof(row->field))bytes_get_varint(reader);
+    ROW_NUMBERS(X)
+#undef X
+    row->key.at = bytes_take(reader, row->key.n);
+    row->value.at = bytes_take(reader, row->value.n);
+    row->heat = 0;
+    row->is_gone = false;
 }
 
 /* Sets the output of call->fetch from call->page. Returns false if out of memory. */
@@ -24,26 +72,25 @@ static bool rows_unpack(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
     const struct kv_page *page = &call->page;
-    const size_t rows_bytes = page->n * sizeof(struct kv_row);
 
     fetch->is_cached = true;
     fetch->count = page->n;
-    fetch->bytes = page->blob->bytes - rows_bytes;
+    fetch->bytes = 0;
     call->revision = fetch->revision = fetch->present = page->revision;
     if (page->n == 0) {
         return true;
     }
-    const char *part = page->blob->parts->bytes;
-    struct kv_row *rows = arena_copy(&call->work, part, rows_bytes);
-    const char *at = arena_copy(&call->read, part + rows_bytes, fetch->bytes);
-    if (rows == NULL || at == NULL) {
+    struct kv_row *rows = arena_take(&call->work, page->n * sizeof(*rows));
+    const char *packed = arena_copy(&call->read, page->blob->parts->bytes, page->blob->bytes);
+    if (rows == NULL || packed == NULL) {
         return false;
     }
+    struct bytes_reader reader = bytes_reader_of(packed, page->blob->bytes);
     for (struct kv_row *row = rows; row < rows + page->n; row++) {
-        row->key.at = at;
-        row->value.at = at + row->key.n;
-        at += row->key.n + row->value.n;
+        row_unpack(&reader, row);
+        fetch->bytes += row->key.n + row->value.n;
     }
+    assert(!reader.failed && bytes_left(&reader) == 0);
     fetch->rows = (struct kv_rows){rows, page->n, page->n};
     return true;
 }
@@ -66,18 +113,30 @@ static bool rows_pack(struct kv_call *call)
         return false;
     }
     if (rows->n > 0) {
-        (void)text_room(&text, rows->n * sizeof(*rows->rows) + fetch->bytes);
-        text_add(&text, (const char *)rows->rows, rows->n * sizeof(*rows->rows));
-    }
-    for (size_t i = 0; i < rows->n; i++) {
-        text_add(&text, rows->rows[i].key.at, rows->rows[i].key.n);
-        text_add(&text, rows->rows[i].value.at, rows->rows[i].value.n);
+        char *out = text_room(&text, rows_packed_bytes(fetch));
+        if (out == NULL) {
+            return false;
+        }
+        for (size_t i = 0; i < rows->n; i++) {
+            out = row_pack(out, &rows->rows[i]);
+        }
+        text.n = (size_t)(out - text.bytes);
     }
     if (!blob_add(call->page.blob, &text)) {
         return false;
     }
     blob_complete(call->page.blob);
     return list_accesses_keys_note(call, &answer);
+}
+
+/* ---- Asking the cache, and filling it ---- */
+
+static enum kv_step page_drop(struct kv_call *call)
+{
+    blob_release(call->page.blob);
+    blob_release(call->page.keys);
+    call->page = (struct kv_page){0};
+    return kv_go(call, call->fetch.then, KV_STEP_AGAIN);
 }
 
 /* Offers the fetched rows to the cache. For rows that are lost or large, it offers an empty page

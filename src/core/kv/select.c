@@ -42,6 +42,11 @@ bool select_is_search(const struct kv_range *request)
     return (request->limit > 0 || is_filtered(request)) && select_keep(request) == SIZE_MAX;
 }
 
+bool select_changes_rows(const struct kv_range *request)
+{
+    return is_filtered(request) || !select_keeps_order(request) || request->keys_only;
+}
+
 /* Returns whether `revision` is between `min` and `max`, inclusive. A bound of 0 is ignored. */
 static bool is_within(uint64_t revision, int64_t min, int64_t max)
 {
@@ -116,7 +121,9 @@ size_t select_best(const struct kv_range *request, struct kv_rows *kvs)
 void select_keys(const struct kv_range *request, struct kv_rows kvs, uint64_t count, bool is_cut,
                  struct kv_result *ret_answer)
 {
-    filter(request, &kvs);
+    if (is_filtered(request)) {
+        filter(request, &kvs);
+    }
     if (!select_keeps_order(request)) {
         sort(request, &kvs);
     }

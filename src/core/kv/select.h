@@ -15,6 +15,8 @@ size_t select_keep(const struct kv_range *request);
 /* Returns whether the request is a "search": a limit or filter drops rows, and the remaining rows
  * may be anywhere in the range. */
 bool select_is_search(const struct kv_range *request);
+/* Returns whether select_keys() may write to the rows that it is given. */
+bool select_changes_rows(const struct kv_range *request);
 /* Returns whether the row passes the request's revision filters. */
 bool select_passes(const struct kv_range *request, const struct kv_row *row);
 /* Filters and sorts the rows in place, for a search with a limit. Returns how many of them are

@@ -86,6 +86,37 @@ TEST_WITH(a_repeated_get_is_cached_until_its_prefix_changes, NULL, cluster_teard
     assert_false(answered("~tierkv_range_shared_total 0\n"));
 }
 
+TEST_WITH(cached_rows_equal_those_that_were_read, NULL, cluster_teardown)
+{
+    start(1, NULL);
+    expect(FIRST, "POST /lock/a/lock {'ttl':'1h','value':'holder'}", 200, "{}");
+    expect(FIRST, "PUT /key/a/%%FF?flags=9223372036854775807 binary", 200, "{}");
+    expect(FIRST, "POST /lease {'ttl':'1h','lease':'9223372036854775807'}", 200, "{}");
+    expect(FIRST, "PUT /key/a/1?lease=9223372036854775807 %0200d", 200, "{}", 1);
+    expect(FIRST, "POST /key {'a/empty':''}", 200, "{}");
+    expect(FIRST, "POST /txn " GET_BOTH, 200, "{'results':[{'count':5},{'count':1}]}");
+    char *read = strdup(answer.body);
+    expect(FIRST, "POST /txn " GET_BOTH, 200, "{}");
+    assert_string_equal(answer.body, read);
+    free(read);
+
+    expect(FIRST, "PUT /key/b/1?ttl=1h z", 200, "{}");
+    for (int again = 0; again < 2; again++) {
+        expect(FIRST, "POST /txn " GET_BOTH, 200, "~'expires_ms':");
+    }
+    expect(FIRST, "GET /metrics", 200, "~tierkv_range_shared_total 5\n");
+}
+
+TEST_WITH(a_get_without_values_leaves_them_to_another_get_of_its_prefix, NULL, cluster_teardown)
+{
+    start(1, NULL);
+    expect(
+        FIRST,
+        "POST /txn {'then':[{'get':'b/','prefix':true},{'get':'b/','prefix':true,'values':false},"
+        "{'get':'b/','prefix':true}]}",
+        200, "{'results':[{'keys':[{'value':'z'}]},{'count':1},{'keys':[{'value':'z'}]}]}");
+}
+
 TEST_WITH(each_change_below_a_prefix_breaks_its_condition, NULL, cluster_teardown)
 {
     static const char *const changes[] = {
