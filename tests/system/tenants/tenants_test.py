@@ -1,5 +1,6 @@
 """Operates three nodes with many tenants: finds the load, notices backups, and follows the manual's steps for
-restoring one prefix and for coming from Redis. The last test needs redis-server and Python's package redis."""
+restoring one prefix and for coming from Redis. The last test needs redis-server and Python's package redis.
+"""
 import base64
 import http.client
 import importlib.util
@@ -33,7 +34,8 @@ def read_often(node: Node, path: str, body: Any = None) -> None:
 
 
 def last_backup_s(node: Node) -> int:
-    return int(re.findall(rb"(?m)^tierkv_backup_timestamp_seconds (\d+)$", node.request("GET", "/metrics")[1])[0])
+    metrics = node.request("GET", "/metrics")[1]
+    return int(re.findall(rb"(?m)^tierkv_backup_timestamp_seconds (\d+)$", metrics)[0])
 
 
 class Tenants(unittest.TestCase):
@@ -58,6 +60,12 @@ class Tenants(unittest.TestCase):
                                 capture_output=True, text=True, timeout=WAIT_S_MAX)
         self.assertNotEqual(result.returncode, 0)
         return result.stderr
+
+    def follow(self, steps: str) -> None:
+        """Runs steps of the manual, on free ports."""
+        for address in set(re.findall(r"127\.0\.0\.1:\d+", steps)):
+            steps = steps.replace(address, self.stage.free_address())
+        self.stage.run("bash", "-ec", f"trap 'jobs -p | xargs -r kill' EXIT\n{steps}")
 
     def test_top_names_six_busy_tenants_among_40000(self) -> None:
         for first in range(0, 40000, 4000):
@@ -102,22 +110,33 @@ class Tenants(unittest.TestCase):
         self.assertEqual((last_backup_s(sender), last_backup_s(other)), (sent_s, 0))
 
     def test_one_prefix_is_restored(self) -> None:
-        self.leader.api("POST", "/key", {"tenants/4711/a": "good", "tenants/4711/b": "good", "tenants/4712/a": "old"})
+        self.leader.api("POST", "/key",
+                        {"tenants/4711/a": "good", "tenants/4711/b": "good", "tenants/4712/a": "old"})
         self.tierkv("backup", "today.tierkv")
-        self.leader.api("POST", "/key", {"tenants/4711/a": "bad", "tenants/4711/c": "bad", "tenants/4712/a": "new"})
+        self.leader.api("POST", "/key",
+                        {"tenants/4711/a": "bad", "tenants/4711/c": "bad", "tenants/4712/a": "new"})
         self.leader.api("DELETE", "/key/tenants/4711/b")
         self.assertIn("Restore one prefix", self.refusal("import", "today.tierkv"))
-        steps = "".join(blocks("docs/operating/backup.md", "Restore one prefix"))
-        for address in set(re.findall(r"127\.0\.0\.1:\d+", steps)):
-            steps = steps.replace(address, self.stage.free_address())
-        self.stage.run("bash", "-ec", f"trap 'jobs -p | xargs -r kill' EXIT\n{steps}")
+        self.follow("".join(blocks("docs/operating/backup.md", "Restore one prefix")))
         self.assertEqual(json.loads(self.tierkv("export", "tenants/", "--format", "json")),
                          {"4711": {"a": "good", "b": "good"}, "4712": {"a": "new"}})
 
+    def test_a_prefix_is_exported_from_a_backup_with_users_without_a_token(self) -> None:
+        secured = Cluster(self.stage, str(TIERKVD), names=["secured"])
+        secured.add_root()
+        node = secured.nodes[0]
+        node.api("POST", "/key", {"tenants/4711/a": "guarded"})
+        self.tierkv("-e", node.address, "--token", node.token, "backup", "today.tierkv")
+        node.kill()
+        self.follow(blocks("docs/operating/backup.md", "Restore one prefix")[0])
+        (self.stage.folder / "today.tierkv").unlink()
+        self.assertIn('"value":"guarded"', (self.stage.folder / "tenant.json").read_text())
+
     def test_a_rule_that_matches_no_ordinary_key_is_refused(self) -> None:
         self.assertIn("only folder markers", self.refusal("rule", "set", "tenants/*/", "--keys", "100"))
-        for rule, status in (({"prefix": "t/*/"}, 400), ({"prefix": "*"}, 400), ({"prefix": "", "suffix": "*.a"}, 400),
-                             ({"prefix": "dns/*.example/"}, 200), ({"prefix": "t/", "suffix": "/plan"}, 200)):
+        for rule, status in (({"prefix": "t/*/"}, 400), ({"prefix": "*"}, 400),
+                             ({"prefix": "", "suffix": "*.a"}, 400), ({"prefix": "dns/*.example/"}, 200),
+                             ({"prefix": "t/", "suffix": "/plan"}, 200)):
             self.assertEqual(self.leader.request("PUT", "/rules/r", {**rule, "keys": 1})[0], status, rule)
 
     @unittest.skipUnless(shutil.which("redis-server") and importlib.util.find_spec("redis"), "needs Redis")
