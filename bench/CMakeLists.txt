@@ -48,6 +48,8 @@ target_link_libraries(watch_load PRIVATE benchlib)
 add_executable(folder_load compare/folder_load.c compare/folder_data.c compare/folder_watch.c compare/crowd_connections.c
                            compare/writes.c compare/documents.c compare/tls_transport.c)
 target_link_libraries(folder_load PRIVATE benchlib PkgConfig::TIERKV_OPENSSL)
+add_executable(tenants_load compare/tenants_load.c compare/crowd_connections.c compare/writes.c compare/tls_transport.c)
+target_link_libraries(tenants_load PRIVATE benchlib PkgConfig::TIERKV_OPENSSL)
 add_executable(large_load compare/large_load.c compare/small_keys.c)
 target_link_libraries(large_load PRIVATE benchlib PkgConfig::TIERKV_CURL)
 file(GLOB tiers_load_sources CONFIGURE_DEPENDS compare/tiers_load/*.c)
@@ -126,7 +128,7 @@ tierkv_test(bench/report bench 1 ${checks}/report)
 tierkv_test(bench/league_traces "integration;unsanitized" 1 ${checks}/league_traces_test.py)
 
 # Short smoke tests for the parts of bench/server that have the most baselines.
-foreach(part random folder fleet steady growth reads cost hard-disk past delete large)
+foreach(part random folder tenants fleet steady growth reads cost hard-disk past delete large)
   tierkv_test(bench/server_${part} bench 4 ${checks}/server_smoke ${PROJECT_BINARY_DIR} ${part})
 endforeach()
 # This test mostly waits, so it reserves only one processor.

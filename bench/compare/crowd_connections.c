@@ -1,10 +1,11 @@
-/* The event loop for the HTTP/2 connections of the load generator in folder_load.c. A connection
- * that has input or output joins the list `crowd.due`, and only those connections are processed. */
+/* The event loop for the HTTP/2 connections of a load generator. A connection that has input or
+ * output joins the list `crowd.due`, and only those connections are processed. */
 #include "compare/crowd_connections.h"
 
 #include "compare/tls_transport.h"
 #include "tierbench/base/clock.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -33,7 +34,7 @@ static struct {
 
 void crowd_fail(const char *what)
 {
-    fprintf(stderr, "folder_load: %s\n", what);
+    fprintf(stderr, "%s: %s\n", program_invocation_short_name, what);
     exit(1);
 }
 

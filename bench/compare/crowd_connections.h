@@ -1,6 +1,6 @@
-/* The HTTP/2 connections of the load generator in folder_load.c, numbered from 0, and their event
- * loop. The loop processes only connections that have input or output, because the generator shares
- * its cores with the servers under test. Any failure exits with status 1. Single-threaded. */
+/* The HTTP/2 connections of a load generator, numbered from 0, and their event loop. The loop
+ * processes only connections that have input or output, because the generator shares its cores with
+ * the servers under test. Any failure exits with status 1. Single-threaded. */
 #ifndef TIERKV_BENCH_COMPARE_CROWD_CONNECTIONS_H
 #define TIERKV_BENCH_COMPARE_CROWD_CONNECTIONS_H
 
