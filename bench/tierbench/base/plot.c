@@ -142,14 +142,16 @@ void plot_text(struct plot *plot, const char *text)
     /* SVG is XML, which allows neither control characters nor bytes that are not UTF-8. */
     char *printable = text_utf8(text);
 
-    if (printable != NULL) {
-        text_make_printable(printable);
+    if (printable == NULL) {
+        string_write(plot->script, "?");
+        return;
     }
+    text_make_printable(printable);
     /* gnuplot copies "&#x" into SVG unescaped. */
-    for (char *at = printable; at != NULL && (at = strstr(at, "&#")) != NULL;) {
+    for (char *at = printable; (at = strstr(at, "&#")) != NULL;) {
         *at = '?';
     }
-    string_write(plot->script, printable != NULL ? printable : "?");
+    string_write(plot->script, printable);
     free(printable);
 }
 

@@ -83,7 +83,7 @@ static bool has_fragile_code(const char *text, size_t n)
 /* Whether the text has only line feeds, and characters that need no escape sequence. */
 static bool is_printable_lines(const char *text, size_t n)
 {
-    if (memchr(text, INNER_SLASH, n) != NULL) {
+    if (memchr(text, (unsigned char)INNER_SLASH, n) != NULL) {
         return false;
     }
     for (const char *at = text; at < text + n;) {

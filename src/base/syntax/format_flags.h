@@ -74,7 +74,7 @@ uint32_t format_flags_slashes_of_key(uint64_t flags, const char *name, size_t na
 
 /* Returns whether the text can be written unquoted in YAML, and some parser may then read it as a
  * boolean, null, a number or a timestamp. */
-bool format_hint_is_typed(const char *text, size_t n);
+bool format_hint_is_typed(const char *bytes, size_t n);
 /* Returns whether some YAML parser reads the unquoted text as a boolean or null, such as yes, off
  * or ~. */
 bool format_hint_is_word(const char *text, size_t n);
