@@ -1,4 +1,4 @@
-// A real OpenID provider on loopback: npm's oidc-provider, in the last major version that supports Node.js 18.
+// A real OpenID provider on loopback: npm's oidc-provider.
 // oidc_provider.py starts it, and writes the file of settings that is its argument.
 //
 // People need no password: the sign-in page asks only who they are. Machines get a JWT by their client credentials.

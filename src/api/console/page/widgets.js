@@ -144,8 +144,11 @@ export function failure(error) {
   return warning(visible(sentence(error instanceof Error ? error.message : 'a part of the console did not load')));
 }
 
-/** Makes a listener that announces its failure. @param {(event: any) => unknown} action */
-export const attempt = action => async (/** @type {unknown=} */ event) => {
+/**
+ * Makes a listener that announces its failure.
+ * @type {(action: (event: any) => unknown) => (event?: unknown) => Promise<void>}
+ */
+export const attempt = action => async event => {
   try {
     await action(event);
   } catch (error) {

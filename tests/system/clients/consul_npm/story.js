@@ -23,7 +23,7 @@ function watch(context, method, options) {
   const watcher = consul.watch({ method, options });
   const changes = on(watcher, "change");
   context.after(() => watcher.end());
-  return async () => (await changes.next()).value[0];
+  return async () => (await changes.next()).value?.[0];
 }
 
 test("keys are set, compared, listed and deleted", async () => {

@@ -19,7 +19,7 @@ resolver.setServers([process.env.STORY_DNS]);
 test("a service is found while it is healthy", async (context) => {
   const watcher = consul.watch({ method: health.service, options: { service: "web", passing: true } });
   const changes = on(watcher, "change");
-  const next = async () => (await changes.next()).value[0];
+  const next = async () => (await changes.next()).value?.[0];
   context.after(() => watcher.end());
   assert.deepEqual(await next(), []);
 

@@ -34,7 +34,8 @@ function describe(grant) {
 }
 
 /** @param {Trust} trust */
-const describeTrust = ({issuer, claims, disabled}) => h('div.trust.muted.small', null, 'trusts ', visible(issuer), ' with',
+const describeTrust = ({issuer, claims, disabled}) => h('div.trust.muted.small', null,
+  'trusts ', visible(issuer), ' with',
   Object.entries(claims).map(([name, value]) => [' ', h('code', null, visible(`${name}=${value}`))]),
   disabled && [' ', h('b', null, 'Disabled:'), ` ${disabled}`]);
 
