@@ -1,10 +1,6 @@
 # Turns a text file into C: cmake -DINPUT=FILE -DNAME=NAME -DOUTPUT=FILE.c -P embed.cmake
 # The output defines two strings: NAME, the text, and NAME_sha256, its hash in base64.
 
-file(READ "${INPUT}" text HEX)
-string(REGEX REPLACE "(................................)" "\\1\"\n\"" text "${text}")
-string(REGEX REPLACE "([0-9a-f][0-9a-f])" "\\\\x\\1" text "${text}")
-
 # Three hexadecimal digits make two characters. The 256 bits make 43, and one more is padding.
 set(alphabet "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/")
 file(SHA256 "${INPUT}" hash)
@@ -19,4 +15,8 @@ foreach(at RANGE 0 63 3)
 endforeach()
 string(SUBSTRING "${base64}" 0 43 base64)
 
-file(WRITE "${OUTPUT}" "const char ${NAME}[] =\n\"${text}\";\nconst char ${NAME}_sha256[] = \"${base64}=\";\n")
+file(WRITE "${OUTPUT}" "const char ${NAME}[] = {
+#embed \"${INPUT}\" suffix(,)
+0};
+const char ${NAME}_sha256[] = \"${base64}=\";
+")
