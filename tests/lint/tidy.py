@@ -25,7 +25,9 @@ ROOT = os.getcwd()
 WITHOUT_ANALYZER = "-checks=-clang-analyzer-*"
 JOBS = len(os.sched_getaffinity(0))
 PASSED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "tierkv/tidy"
-TIDY = os.path.realpath(shutil.which("clang-tidy-22") or sys.exit("clang-tidy-22 is missing: run deploy/install check"))
+TIDY = os.path.realpath(shutil.which("clang-tidy-22") or sys.exit("clang-tidy-22 is missing"))
+# Even with -quiet there is a line for each file. Those would bury the findings.
+PROGRESS = re.compile(r"^(\[\d+/\d+\] .*|\d+ warnings? generated\.)\n", re.MULTILINE)
 
 
 def commands_of(files: list[str]) -> dict[str, dict[str, Command]]:
@@ -73,8 +75,11 @@ def mark_of(ways: dict[str, Command], inputs: set[str], options: list[str]) -> P
 def passes(files: dict[str, dict[str, Command]], marks: dict[str, Path], options: list[str]) -> bool:
     with tempfile.TemporaryDirectory() as folder:
         database([command for ways in files.values() for command in ways.values()], folder)
-        if subprocess.run([TIDY, "-quiet", "-p", folder, *options, *files], check=False).returncode != 0:
-            return False
+        tidy = subprocess.run([TIDY, "-quiet", "-p", folder, *options, *files],
+                              stderr=subprocess.PIPE, text=True, check=False)
+    sys.stderr.write(PROGRESS.sub("", tidy.stderr))
+    if tidy.returncode != 0:
+        return False
     with contextlib.suppress(OSError):
         PASSED.mkdir(parents=True, exist_ok=True)
         for file in files:

@@ -41,7 +41,7 @@ void endpoint_with(const char *endpoint, bool is_tls, char ret_endpoint[ENDPOINT
 
 /* Extracts the endpoint from a URL, ignoring the path. Returns false unless the URL is a valid http
  * or https URL. */
-bool endpoint_of_url(const char *url, char ret_endpoint[ENDPOINT_BYTES_MAX]);
+bool endpoint_of_url(const char *text, char ret_endpoint[ENDPOINT_BYTES_MAX]);
 
 /* Builds a request target by joining `prefix` (such as "/key/"), the percent-encoded key, and
  * `query`, which may be empty. Only unreserved characters and slashes stay unencoded. If
