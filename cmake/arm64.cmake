@@ -1,8 +1,9 @@
-# The toolchain of the preset arm64: Debian's cross compiler, and the libraries that
+# The toolchain of the preset arm64: clang, since Debian's cross compiler is older than GCC 16, and the libraries that
 # `deploy/install arm64` has unpacked. An Arm machine needs none of this: it builds with the preset release.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
+set(CMAKE_C_COMPILER clang-22)
+set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)
 
 get_filename_component(CMAKE_SYSROOT ${CMAKE_CURRENT_LIST_DIR}/../build/arm64-sysroot ABSOLUTE)
 if(NOT IS_DIRECTORY ${CMAKE_SYSROOT})
