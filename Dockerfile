@@ -1,5 +1,8 @@
 # The image of deploy/package, built from this checkout: docker build -t localhost/tierkv:0.9.0 .
-FROM docker.io/library/debian:12 AS build
+FROM gcc:16 AS build
+# Debian's CMake is too old.
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+RUN micromamba create -y -p /opt/cmake -c conda-forge cmake=4.4 && ln -s /opt/cmake/bin/cmake /usr/local/bin
 WORKDIR /src
 COPY deploy/install deploy/packages deploy/
 RUN deploy/install build package
