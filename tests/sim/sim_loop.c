@@ -152,6 +152,9 @@ void sim_loop_turn(struct sim_loop *loop)
 
 /* ---- The functions of libuv ---- */
 
+/* libuv's parameter names would collide with ours, such as `loop`.
+ * NOLINTBEGIN(readability-inconsistent-declaration-parameter-name) */
+
 int uv_loop_init(uv_loop_t *uv)
 {
     struct sim_loop *loop = &sim_node_current->loop;
@@ -291,3 +294,5 @@ void uv_close(uv_handle_t *handle, uv_close_cb closed)
     closing->closing = true;
     closing->closed = closed;
 }
+
+/* NOLINTEND(readability-inconsistent-declaration-parameter-name) */

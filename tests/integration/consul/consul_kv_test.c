@@ -57,8 +57,8 @@ TEST(a_put_without_flags_keeps_only_format_flags)
         "POST /txn\ntierkv-forward: true\n\n{\"then\":[{\"put\":\"f\",\"value\":\"new\"}]}"};
     static const char *const with_zero[] = {
         "PUT /v1/kv/f?flags=0 new", "PUT /key/f?flags=0\ntierkv-forward: true\n\nnew",
-        "POST /txn\ntierkv-forward: true\n\n"
-        "{\"then\":[{\"put\":\"f\",\"value\":\"new\",\"flags\":0}]}"};
+        ("POST /txn\ntierkv-forward: true\n\n"
+         "{\"then\":[{\"put\":\"f\",\"value\":\"new\",\"flags\":0}]}")};
 
     for (size_t i = 0; i < sizeof(without) / sizeof(without[0]); i++) {
         expect_flags(without[i], QUOTED, QUOTED);

@@ -317,7 +317,7 @@ TEST_WITH(after_an_outage_expired_keys_are_absent_in_spite_of_a_backlog, NULL, c
     for (int i = 0; i < BACKLOG_WRITES; i++) {
         backlog_put(node, i);
     }
-    for (char key = 'a'; key <= 'g'; key++) {
+    for (int key = 'a'; key <= 'g'; key++) {
         expect(node, "PUT /key/%c?ttl=2s 1", 200, "", key);
     }
     const uint64_t last = answered_number("revision");

@@ -18,7 +18,7 @@ static bool script_run(const struct fixture *f, const char *script)
 {
     char command[TEMP_FOLDER_PATH_BYTES + 256];
     snprintf(command, sizeof(command), "cd '%s' && { %s; } >/dev/null 2>&1", f->folder, script);
-    return system(command) == 0;
+    return system(command) == 0; /* NOLINT(bugprone-command-processor): our own scripts */
 }
 
 static int set_up(void **state)

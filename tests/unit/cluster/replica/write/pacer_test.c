@@ -230,7 +230,7 @@ NODES_TEST(no_write_passes_a_waiting_write_of_its_key)
 {
     struct fixture *fixture = *test_state;
     struct node *leader = one_node(fixture, options_patient);
-    for (char folder = 'A'; folder <= 'C'; folder++) {
+    for (int folder = 'A'; folder <= 'C'; folder++) {
         folder_put(leader, folder, FOLDER_KEYS, (struct command_op){0});
     }
     debt_fill(fixture, leader);
@@ -250,7 +250,7 @@ NODES_TEST(a_waiting_write_is_dropped_if_its_client_has_gone)
 {
     struct fixture *fixture = *test_state;
     struct node *leader = one_node(fixture, options_patient);
-    for (char folder = 'A'; folder <= 'C'; folder++) {
+    for (int folder = 'A'; folder <= 'C'; folder++) {
         folder_put(leader, folder, FOLDER_KEYS, (struct command_op){0});
     }
     debt_fill(fixture, leader);
