@@ -212,7 +212,7 @@ SERVER_TEST(what_is_not_allowed_is_refused)
     expect_message(f, "GET", "/key", "name a prefix");
     expect_message(f, "DELETE", "/key", "name a prefix");
     expect_message(f, "GET", "/key?prefix=a&next=b", "without prefix");
-    expect_message(f, "GET", "/key?prefix=a&all=true", "known are prefix, next, limit");
+    expect_message(f, "GET", "/key?prefix=a&all=true", "known are prefix, start, next");
     expect_message(f, "DELETE", "/key?prefix=a&dry_run", "known are prefix and all");
     expect_error(f, "GET", "/key?limit=5", NULL, 400, "invalid_query", NULL);
     expect_error(f, "GET", "/key?prefix=a&next=b", NULL, 400, "invalid_query", NULL);
