@@ -12,7 +12,7 @@
 
 static int64_t charge_of(const struct kv_row *row, size_t key_len, size_t value_len)
 {
-    return row->mod_revision != 0 ? (int64_t)(key_len + value_len + QUOTA_INDEX_BYTES) : 0;
+    return row->mod_revision != 0 ? (int64_t)(key_len + value_len + RULE_QUOTA_INDEX_BYTES) : 0;
 }
 
 int64_t undo_quotas_growth(const struct undo_entry *entry)

@@ -23,7 +23,7 @@
 #define RULE_ROLE_BYTES_MAX   128
 
 /* The index overhead that a quota charges for each key, in addition to the key and its value. */
-#define QUOTA_INDEX_BYTES 36
+#define RULE_QUOTA_INDEX_BYTES 36
 
 /* A *team* is a role with the right `schema` on a prefix. The names of its rules begin with that
  * prefix. A struct of zeros stands for an administrator. */

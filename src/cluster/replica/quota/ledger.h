@@ -33,7 +33,8 @@ static inline struct quota_amount quota_amount_of(size_t key_len, size_t value_l
 {
     return value_len == TIERS_ABSENT
                ? (struct quota_amount){{0, 0}}
-               : (struct quota_amount){{(int64_t)(key_len + value_len + QUOTA_INDEX_BYTES), 1}};
+               : (struct quota_amount){
+                     {(int64_t)(key_len + value_len + RULE_QUOTA_INDEX_BYTES), 1}};
 }
 
 static inline void quota_amount_add(struct quota_amount *sum, int sign, struct quota_amount amount)

@@ -48,7 +48,7 @@ static void usage_expect(const struct quota_account *account)
         const size_t n = strlen(names[at]);
         if (sizes[at] != TIERS_ABSENT && strncmp(names[at], rule->prefix, rule->prefix_len) == 0 &&
             strcmp(names[at] + n - rule->suffix_len, rule->suffix) == 0) {
-            bytes += n + sizes[at] + QUOTA_INDEX_BYTES;
+            bytes += n + sizes[at] + RULE_QUOTA_INDEX_BYTES;
             keys++;
         }
     }

@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #define MS      UINT64_C(1000000)
-#define KEY     (1 + QUOTA_INDEX_BYTES)
+#define KEY     (1 + RULE_QUOTA_INDEX_BYTES)
 #define WRITERS 100
 
 static struct ledger *ledger;
