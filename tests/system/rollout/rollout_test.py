@@ -352,6 +352,17 @@ class Rivals(Fixture):
         self.load(0, "^1 key", "stay/", {"w": 1})
         self.assertTrue(self.runs("stay"))
 
+    def test_a_rollback_needs_no_right_to_abort_a_rollout_that_its_write_ends(self) -> None:
+        good = self.tierkv(0, "", "put", "back/v", "good").split()[-1]
+        host, = self.fleet("back", 1)
+        base = str(self.row("back/v")["mod_revision"])
+        token = self.user("watches", ("back/", "read write"), (".rollout/", "read"))
+        self.hold("back/v")
+        self.tierkv(0, "", "put", "back/other", "1")
+        self.tierkv(6, "cannot abort", "rollback", "--prefix", "back/", base, token=token)
+        self.tierkv(0, "^1 key", "rollback", "--prefix", "back/", good, token=token)
+        wait(lambda: host.has("good"))
+
     def test_an_import_that_a_promotion_overtakes_compares_again(self) -> None:
         self.fleet("race", 1)
         self.load(0, "", "race/", {"v": "old"})

@@ -465,7 +465,7 @@ static int scope_defend(const struct rivals *rivals, const struct rival *rival)
 {
     static const struct change_set nothing;
     enum rival_conflict rivalry;
-    const int status = keys_judge(rivals, rival, &nothing, &rivalry);
+    int status = keys_judge(rivals, rival, &nothing, &rivalry);
     if (status != 0 || rivalry == RIVAL_CONFLICT_NONE || !rival_is_earlier(rivals, rival)) {
         return status;
     }
@@ -473,7 +473,14 @@ static int scope_defend(const struct rivals *rivals, const struct rival *rival)
         rival_tell("note: writing this would abort", rival, rivalry, "");
         return 0;
     }
-    return rival_end(rivals->cli, rival, rivalry, false);
+    /* Only the server knows which keys it has written, so the rollout's keys are looked up. A user
+     * who may not read them all must abort the rollout. */
+    bool is_ending = false;
+    status = stage_is_overtaken(rivals->cli, rival->prefix, &rival->stage, &is_ending);
+    if (status != 0 && !(status == TIERKV_REFUSED && stage_is_denied(rivals->cli->client))) {
+        return status;
+    }
+    return rival_end(rivals->cli, rival, rivalry, is_ending);
 }
 
 int rivals_abort_in_scope(const struct rivals *rivals, bool has_written)

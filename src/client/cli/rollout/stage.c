@@ -163,6 +163,36 @@ int stage_changes(struct cli *cli, const char *prefix, const struct stage *stage
     return status;
 }
 
+int stage_is_overtaken(struct cli *cli, const char *prefix, const struct stage *stage,
+                       bool *ret_is_overtaken)
+{
+    struct change_set changes = {.copies_values = true};
+    struct stage present = {0};
+    bool is_overtaken = false;
+    int status = stage_changes(cli, prefix, stage, &changes);
+    if (status == 0) {
+        status = call_txn(cli->client, changes.conditions, changes.n, NULL, 0, 0, NULL);
+        is_overtaken = status == TIERKV_CHANGED;
+    }
+    if (status != 0 && status != TIERKV_CHANGED) {
+        goto done;
+    }
+    /* A promotion changes the real keys too, but it deletes the plan. */
+    status = stage_read(cli->client, prefix, &present);
+    if (status != 0) {
+        goto done;
+    }
+    if (present.lease != stage->lease) {
+        status = TIERKV_CHANGED;
+        goto done;
+    }
+    *ret_is_overtaken = is_overtaken;
+done:
+    stage_free(&present);
+    change_set_free(&changes);
+    return status;
+}
+
 /* ---- The transactions that start, update, abort and promote a rollout ---- */
 
 /* Adds `operation` to `txn`, with STAGE_FOLDER prepended to its key, on the condition that this key

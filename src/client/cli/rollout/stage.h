@@ -66,6 +66,10 @@ bool stage_selects(const json_t *plan, const char *host);
  * rollout has ended. */
 int stage_changes(struct cli *cli, const char *prefix, const struct stage *stage,
                   struct change_set *changes);
+/* Finds out whether a real key has left its base revision, so that the rollout cannot be promoted.
+ * Needs only the right read. Returns TIERKV_CHANGED if the rollout has ended. */
+int stage_is_overtaken(struct cli *cli, const char *prefix, const struct stage *stage,
+                       bool *ret_is_overtaken);
 /* Writes the plan and the candidates, on the condition that none of their keys exists and all real
  * keys have their base revisions. `options` is passed to call_txn(). */
 int stage_begin(struct tierkv_client *client, const char *prefix, struct stage *stage,
