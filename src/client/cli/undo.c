@@ -20,6 +20,7 @@ struct pages {
     struct changes *changes;
     json_t *last; /* The previous response, or NULL */
     size_t n_checked;
+    size_t n_found; /* Keys that have a chosen change, even if they are already back */
 };
 
 /* ---- The request ---- */
@@ -213,6 +214,8 @@ static int page_take(struct pages *pages)
         progress_show(0, 0, "server check: key %zu", pages->n_checked);
         return CLI_OK;
     }
+    pages->n_found += row_number(page, "changed") + row_number(page, "unchanged") +
+                      row_number(page, "stayed") + row_number(page, "left_out");
     /* A page may name fewer keys than it counts. */
     const size_t n_left_out = changes->transients.n_left_out + row_number(page, "left_out");
     for (size_t i = 0; i < json_array_size(keys); i++) {
@@ -247,6 +250,16 @@ static int unchecked_tell(const struct cli *cli)
     return CLI_OK;
 }
 
+/* A mistyped author, prefix or time must not look like a finished revert. */
+static int none_found_tell(const struct undo *undo)
+{
+    fprintf(stderr,
+            "tierkv: found no change%s to take back. tierkv history --prefix PREFIX lists the "
+            "changes, with their times and authors\n",
+            undo->author != NULL ? " by that author" : "");
+    return CLI_NO;
+}
+
 static int pages_run(struct pages *pages)
 {
     bool is_unchecked = false;
@@ -262,6 +275,9 @@ static int pages_run(struct pages *pages)
         is_unchecked |= json_is_true(json_object_get(pages->last, "unchecked"));
     } while (json_is_string(json_object_get(pages->last, "next")));
     progress_clear();
+    if (pages->n_found == 0 && pages->undo->kind != UNDO_TO) {
+        return none_found_tell(pages->undo);
+    }
     if (is_unchecked) {
         return unchecked_tell(pages->changes->cli);
     }

@@ -21,7 +21,8 @@ struct undo {
 };
 
 /* Sends the undo page by page, and adds its results to `changes`. Names the keys that stay or are
- * left out. With --dry-run it prints each change, and writes nothing. */
+ * left out. With --dry-run it prints each change, and writes nothing. Returns CLI_NO if a revert
+ * finds no change to take back. */
 int undo_run(const struct undo *undo, struct changes *changes);
 /* Prints the results of undo_run() for many keys. Returns CLI_NO if some of them have stayed. */
 int undo_report(const struct changes *changes);

@@ -68,6 +68,24 @@ TEST(a_key_that_somebody_else_has_written_stays_and_is_named)
            "ends 1 $line --json; grep '\"keys\":0,.*\"stayed\":1}' said");
 }
 
+TEST(a_choice_that_matches_no_change_is_no_success)
+{
+    expect("good=$(revision put typo/a good); bad=$(revision put typo/a bad --by job)\n"
+           "for mode in '' --dry-run --in-steps; do\n"
+           "  ends 1 revert --prefix typo/ --since $good --author jbo $mode\n"
+           "  grep 'found no change' said\n"
+           "  ends 1 revert --prefix tpyo/ --since $good $mode; grep 'found no change' said\n"
+           "  ends 1 revert --prefix typo/ --since $bad $mode; grep 'found no change' said\n"
+           "  ends 1 revert $bad --prefix tpyo/ $mode; grep 'found no change' said\n"
+           "done\n"
+           "has typo/ 'typo/a bad'; t put typo/new 1 --by job\n"
+           "for mode in '' '' --dry-run --in-steps; do\n"
+           "  ends 0 revert --prefix typo/ --since $good --author job $mode\n"
+           "  ends 0 revert --prefix typo/ --since $good $mode\n"
+           "done\n"
+           "has typo/ 'typo/a good'");
+}
+
 TEST(until_and_prefix_bound_the_changes)
 {
     expect("good=$(revision put span/a 1); t put span/a 2; t put spanner 2\n"
