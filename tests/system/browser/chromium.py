@@ -41,6 +41,7 @@ class Chromium:
         self.last_id = 0
         self.session = ""
         self.events: list[dict[str, Any]] = []
+        self.agrees_to_leave = True
 
     def attach(self) -> str:
         """Opens a tab, and returns its target id. Calls go to the tab that `session` names."""
@@ -70,16 +71,22 @@ class Chromium:
         message: dict[str, Any] = json.loads(text)
         if "method" in message:
             self.events.append(message)
+        if message.get("method") == "Page.javascriptDialogOpening":
+            self.send({"id": 0, "method": "Page.handleJavaScriptDialog", "sessionId": message["sessionId"],
+                       "params": {"accept": self.agrees_to_leave}})
         return message
 
-    def call(self, method: str, **parameters: Any) -> Any:
+    def send(self, request: dict[str, Any]) -> None:
         assert self.process.stdin
+        self.process.stdin.write(json.dumps(request).encode() + b"\0")
+        self.process.stdin.flush()
+
+    def call(self, method: str, **parameters: Any) -> Any:
         self.last_id += 1
         request = {"id": self.last_id, "method": method, "params": parameters}
         if self.session and not method.startswith(("Browser.", "Target.")):
             request["sessionId"] = self.session
-        self.process.stdin.write(json.dumps(request).encode() + b"\0")
-        self.process.stdin.flush()
+        self.send(request)
         while (answer := self.receive()).get("id") != self.last_id:
             pass
         if "error" in answer:

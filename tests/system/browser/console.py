@@ -48,8 +48,10 @@ class ConsoleCase(unittest.TestCase):
 
     def tearDown(self) -> None:
         self.browser.evaluate("0")  # Receives the pending events.
-        for event in ("Runtime.exceptionThrown", "Runtime.consoleAPICalled", "Page.javascriptDialogOpening"):
+        for event in ("Runtime.exceptionThrown", "Runtime.consoleAPICalled"):
             self.assertEqual(self.browser.seen(event), [])
+        dialogs = self.browser.seen("Page.javascriptDialogOpening")
+        self.assertEqual([dialog for dialog in dialogs if dialog["type"] != "beforeunload"], [])
         # The browser logs each request that fails, and tests provoke those.
         log = [event["entry"] for event in self.browser.seen("Log.entryAdded")]
         self.assertEqual([line for line in log if line["source"] not in ("network", "recommendation")], [])

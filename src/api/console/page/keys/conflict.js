@@ -6,6 +6,7 @@ import {veiled} from '../rules/secrets.js';
 import {announce, warning} from '../widgets.js';
 import {diffView, plainView} from './diff.js';
 import {draftOf, drafts} from './drafts.js';
+import {damageOf} from './formats.js';
 import {merge} from './hunks.js';
 import {whyNotText} from './store.js';
 
@@ -16,10 +17,10 @@ function pane(name, about, content) {
 }
 
 /**
- * @param {string | null | undefined} base @param {string | null} theirs @param {string | null} mine
+ * @param {import('./drafts.js').Draft} draft @param {string | null} theirs @param {string | null} mine
  * @returns {ReturnType<merge>}
  */
-function merged(base, theirs, mine) {
+function merged({key, base}, theirs, mine) {
   if (theirs === null) return {obstacle: 'they deleted the key'};
   if (mine === null) return {obstacle: 'your draft deletes the key'};
   if (base === null) return {obstacle: 'both of you created the key'};
@@ -27,7 +28,9 @@ function merged(base, theirs, mine) {
   for (const [name, value] of [['the base', base], ['their value', theirs], ['your value', mine]]) {
     if (whyNotText(value)) return {obstacle: `${name} ${whyNotText(value)}`};
   }
-  return merge(base, theirs, mine);
+  const result = merge(base, theirs, mine);
+  const obstacle = result.value !== undefined && damageOf(key, result.value, [theirs, mine]);
+  return obstacle ? {obstacle} : result;
 }
 
 /** @param {ReturnType<merge>} result */
@@ -47,20 +50,21 @@ export function conflictView(draft, theirs) {
     return keep(h('div.conflict', null, h('div.tools', null,
       warning('The key is already as you want it.'), choice('Drop the draft', () => choose(latest())))));
   }
-  const noMerge = whyNoMerge(merged(draft.base, theirs.value, mine));
+  const noMerge = whyNoMerge(merged(draft, theirs.value, mine));
   function mergeBoth() {
-    const result = merged(draft.base, theirs.value, latest());
+    const result = merged(draft, theirs.value, latest());
     if (result.value === undefined) announce(whyNoMerge(result));
     else choose(result.value);
   }
   return keep(h('div.conflict', null,
     h('p', null, warning(h('b', null, 'Conflict.'), ' This key has changed since your draft began.')),
-    veiled(draft.key, () => h('div.panes', null,
-      pane('Base', revision ? `revision ${count(revision)}` : 'did not exist', base !== null && plainView(base)),
-      pane('Theirs', theirs.revision ? `revision ${count(theirs.revision)}` : 'deleted', diffView(base, theirs.value)),
-      pane('Mine', mine === null ? 'deleted' : 'draft', base !== mine && diffView(base, mine)))),
+    // The buttons come before the values, which may be taller than the review.
     h('div.tools', null,
       // Disable this button instead of removing it, or "Keep mine" would slide under the pointer.
       h('button', {click: mergeBoth, 'aria-disabled': Boolean(noMerge)}, 'Merge both'),
-      choice('Keep mine', () => choose(latest())), choice('Take theirs', () => choose(theirs.value)), noMerge)));
+      choice('Keep mine', () => choose(latest())), choice('Take theirs', () => choose(theirs.value)), noMerge),
+    veiled(draft.key, () => h('div.panes', null,
+      pane('Base', revision ? `revision ${count(revision)}` : 'did not exist', base !== null && plainView(base)),
+      pane('Theirs', theirs.revision ? `revision ${count(theirs.revision)}` : 'deleted', diffView(base, theirs.value)),
+      pane('Mine', mine === null ? 'deleted' : 'draft', base !== mine && diffView(base, mine))))));
 }

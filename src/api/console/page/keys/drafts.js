@@ -18,7 +18,10 @@ import {endOf} from './store.js';
  * @property {boolean} [dropsTtl] the key exists, and loses its present TTL
  * @property {string} [end] the key has 'a lock', 'a lease' or 'a TTL'
  * @property {string} [lostEnd] the lock, lease or TTL that the key had, and is restored without
+ * @property {Draft} [edit] the draft that this deletion has replaced
  */
+
+/** @typedef {{note: string, byKey: Map<string, Draft>}} Shelf the drafts of one user */
 
 /** The most keys that one transaction can depend on. */
 export const DRAFTS_MAX = 4096;
@@ -30,10 +33,43 @@ const TYPING_PAUSE_MS = 250;
 const TYPING_PAUSE_MS_MAX = 1500;
 const LENGTH_PER_PAUSE_MS = 800;
 
-/** @param {string | null | undefined} value */
-const pack = value => value && field('value', value);
-/** @param {any} packed */
-const unpack = packed => packed && fieldOf(packed, 'value');
+const ITEM_PREFIX = 'drafts of ';
+/** If the storage is full, the next attempt stores at most this share of the last one. */
+const RETRY_SHARE = 0.75;
+
+/** @param {any} draft @param {(value: any) => unknown} convert @returns {any} */
+const withValues = (draft, convert) => draft && {
+  ...draft,
+  base: draft.base && convert(draft.base),
+  value: draft.value && convert(draft.value),
+  edit: withValues(draft.edit, convert),
+};
+
+/** @param {string} item @returns {Shelf} */
+function readShelf(item) {
+  /** @type {{note?: string, all?: Draft[]}} */
+  const {note = '', all = []} = JSON.parse(sessionStorage.getItem(item) ?? '{}');
+  return {note, byKey: new Map(all.map(one => [one.key, withValues(one, packed => fieldOf(packed, 'value'))]))};
+}
+
+/**
+ * Stores the drafts. If they do not fit, stores the smaller ones, so that no older set stays in the storage.
+ * @param {string} item @param {string} note @param {Draft[]} all @returns {boolean} whether all are stored
+ */
+function writeShelf(item, note, all) {
+  const texts = all.map(draft => JSON.stringify(withValues(draft, value => field('value', value))));
+  for (;;) {
+    try {
+      sessionStorage.setItem(item, `{"note":${JSON.stringify(note)},"all":[${texts.join()}]}`);
+      return texts.length === all.length;
+    } catch {
+      if (!texts.length) return false;
+    }
+    texts.sort((a, b) => a.length - b.length);
+    let excess = (1 - RETRY_SHARE) * texts.reduce((sum, text) => sum + text.length, 0);
+    while (excess > 0) excess -= texts.pop()?.length ?? excess;
+  }
+}
 
 /** @param {import('./store.js').Entry} entry @param {string | null} value @returns {Draft} */
 export const draftOf = (entry, value) =>
@@ -48,10 +84,15 @@ class Drafts extends EventTarget {
   #byKey = new Map();
   /** The keys that are being published. Their base is about to change. @type {Set<string>} */
   #sending = new Set();
+  /** The drafts of those who were signed in earlier, by storage item. @type {Map<string, Shelf>} */
+  #parked = new Map(Object.keys(sessionStorage).filter(item => item.startsWith(ITEM_PREFIX))
+    .map(item => [item, readShelf(item)]));
+  /** The keys whose drafts were ever secret. The next user's rules may not say so. @type {Set<string>} */
+  #secrets = new Set();
   #item = '';
   #timer = 0;
   note = '';
-  /** The drafts exceed the browser's storage, so a reload would lose them. */
+  /** The drafts exceed the browser's storage, so a reload would lose some. */
   volatile = false;
 
   constructor() {
@@ -60,33 +101,34 @@ class Drafts extends EventTarget {
     onSession(['identity'], new AbortController().signal, () => this.#load());
     rules.addEventListener('secrecy', () => this.#item && this.#save());
     addEventListener('beforeunload', event => {
-      // Do not save after a sign-out, which has removed the stored drafts.
-      if (sessionStorage.getItem(this.#item) === null) return;
-      this.#save();
-      if (this.volatile || this.hasSecrets) event.preventDefault();
+      // Do not save or ask after a sign-out, which has removed the stored drafts.
+      if (!Object.keys(sessionStorage).some(item => item.startsWith(ITEM_PREFIX))) return;
+      if (this.#item) this.#save();
+      // A page cannot tell a reload from the closing of its tab, which empties the storage.
+      if (this.#byKey.size || this.countOfOthers) event.preventDefault();
     });
   }
 
   #load() {
-    const item = `drafts of ${session.identity?.user}`;
+    const item = ITEM_PREFIX + session.identity?.user;
     if (!session.identity || item === this.#item) return;
-    /** @type {{note?: string, all?: Draft[]}} */
-    const {note = '', all = []} = JSON.parse(sessionStorage.getItem(item) ?? '{}');
+    if (this.#item) this.#parked.set(this.#item, {note: this.note, byKey: this.#byKey});
+    const {note, byKey} = this.#parked.get(item) ?? readShelf(item);
+    this.#parked.delete(item);
     this.#item = item;
     this.note = note;
-    this.#byKey = new Map(all.map(one => [one.key, {...one, base: unpack(one.base), value: unpack(one.value)}]));
+    this.#byKey = byKey;
     this.#save();
   }
 
+  /** @param {string} key */
+  #noteSecrecy(key) {
+    if (rules.hides(key)) this.#secrets.add(key);
+  }
+
   #save() {
-    const all = this.all.filter(({key}) => !rules.hides(key))
-      .map(draft => ({...draft, base: pack(draft.base), value: pack(draft.value)}));
-    try {
-      sessionStorage.setItem(this.#item, JSON.stringify({note: this.note, all}));
-      this.volatile = false;
-    } catch {
-      this.volatile = true;
-    }
+    for (const {key} of this.all) this.#noteSecrecy(key);
+    this.volatile = !writeShelf(this.#item, this.note, this.all.filter(({key}) => !this.#secrets.has(key)));
   }
 
   /** Stores and draws the drafts now. */
@@ -99,6 +141,11 @@ class Drafts extends EventTarget {
 
   /** @param {Draft} draft */
   #put(draft) {
+    const earlier = this.get(draft.key);
+    const replaced = earlier?.value === null ? earlier.edit : earlier;
+    const edit = draft.value === null ? replaced : undefined;
+    if (edit !== draft.edit) draft = {...draft, edit};
+    this.#noteSecrecy(draft.key);
     if (draft.value === draft.base && !draft.dropsTtl && !this.#sending.has(draft.key)) this.#byKey.delete(draft.key);
     else this.#byKey.set(draft.key, draft);
   }
@@ -108,7 +155,12 @@ class Drafts extends EventTarget {
   }
 
   get hasSecrets() {
-    return this.all.some(({key}) => rules.hides(key));
+    return this.all.some(({key}) => this.#secrets.has(key));
+  }
+
+  /** How many drafts this tab keeps for other users, whose sessions have expired. */
+  get countOfOthers() {
+    return [...this.#parked.values()].reduce((sum, {byKey}) => sum + byKey.size, 0);
   }
 
   /** @param {string} key */
@@ -137,6 +189,13 @@ class Drafts extends EventTarget {
   discard(...unwanted) {
     for (const {key} of unwanted) this.#byKey.delete(key);
     this.commit();
+  }
+
+  /** Takes back a deletion, and brings back the edit that it has replaced. @param {string} key */
+  undelete(key) {
+    const edit = this.get(key)?.edit;
+    if (edit) this.set(edit);
+    else this.discard({key});
   }
 
   /**

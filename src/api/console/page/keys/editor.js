@@ -1,7 +1,8 @@
 // CodeMirror, set up to change no byte that the user did not type.
 import {spell} from '../bytes.js';
 import {h, keep, stylesheet} from '../dom.js';
-import {hunksOf, linesOf} from './hunks.js';
+import {hunksOf} from './hunks.js';
+import {guardTyping, separatorOf, stepOverLineEnds} from './typing.js';
 
 /** @param {string} name */
 const library = name => import(new URL(`../lib/${name}.js`, import.meta.url).href);
@@ -15,32 +16,7 @@ const MARKS_MAX = 500;
 const SPECIAL = new RegExp(['[^ -~\xa1-\uffff]', '[\xad\u061c\u180e\u200b-\u200f\u2028-\u202e\u2060-\u206f]',
   '[\ufeff\ufff9-\ufffc]', '\udb40', '(?<=\udb40).'].join('|'));
 
-/** @param {string} key @param {string} value @returns {keyof MODES} */
-export function formatOf(key, value) {
-  if (/\.ya?ml$/i.test(key)) return 'YAML';
-  if (/\.(properties|ini|env|toml)$/i.test(key)) return 'Properties';
-  return /\.json$/i.test(key) || /^\s*(\{\s*["}]|\[\s*["{[\]\d])/.test(value) ? 'JSON' : 'Text';
-}
-
-/** A new line gets the ending and the indentation of the line that it continues. @param {any} view */
-function breakLine(view) {
-  if (view.isReadOnly()) return;
-  const {line, ch} = view.getCursor('from');
-  const text = view.getLine(line);
-  const crlf = view.getLine(line && line === view.lastLine() ? line - 1 : line).endsWith('\r');
-  if (text.endsWith('\r') && ch === text.length && !view.somethingSelected()) view.setCursor(line, ch - 1);
-  view.replaceSelection((crlf ? '\r\n' : '\n') + /^[ \t]*/.exec(text.slice(0, ch)), 'end', '+input');
-}
-
-/**
- * Takes text that comes without a key press, as from a touch keyboard. CodeMirror would leave it selected.
- * @param {any} view @param {InputEvent} event
- */
-function insertText(view, event) {
-  if (event.inputType !== 'insertText' || event.isComposing || !event.data) return;
-  event.preventDefault();
-  if (!view.isReadOnly()) view.replaceSelection(event.data, 'end', '+input');
-}
+stepOverLineEnds(CodeMirror.commands);
 
 /**
  * Returns the value after the changes. A single change is spliced in, because joining all lines of a large value
@@ -51,7 +27,8 @@ function valueAfter(view, before, changes) {
   const [{from, text, removed, origin}] = changes;
   if (changes.length > 1 || origin === 'setValue') return view.getValue();
   const start = view.indexFromPos(from);
-  return before.slice(0, start) + text.join('\n') + before.slice(start + removed.join('\n').length);
+  const separator = view.lineSeparator();
+  return before.slice(0, start) + text.join(separator) + before.slice(start + removed.join(separator).length);
 }
 
 export class Editor {
@@ -65,12 +42,13 @@ export class Editor {
     tabindex: 0,
     electricChars: false,
     dragDrop: false,
+    lineWiseCopyCut: false,
     // Limit highlighting: each colored token is an element, so a screen of minified JSON would take seconds to
     // draw.
     maxHighlightLength: 1000,
     specialChars: SPECIAL,
     specialCharPlaceholder: (/** @type {string} */ character) => h('span.control', null, spell(character)),
-    extraKeys: {Tab: false, 'Shift-Tab': false, Enter: breakLine},
+    extraKeys: {Tab: false, 'Shift-Tab': false},
   });
   #value = '';
   /** @type {{base?: string, value?: string, lines: unknown[]}} */
@@ -79,7 +57,7 @@ export class Editor {
   /** @param {(value: string) => void} edited */
   constructor(edited) {
     Object.assign(this.#view.getInputField(), {role: 'textbox', ariaMultiLine: 'true'});
-    this.element.addEventListener('beforeinput', event => insertText(this.#view, event));
+    guardTyping(this.#view);
     this.#view.on('changes', (/** @type {any} */ view, /** @type {any[]} */ changes) => {
       const value = valueAfter(view, this.#value, changes);
       if (value === this.#value) return;
@@ -98,8 +76,7 @@ export class Editor {
     if (value !== this.#value) {
       const [{left, top}, selections] = [view.getScrollInfo(), view.listSelections()];
       this.#value = value;
-      view.setValue(value);
-      view.clearHistory();
+      view.swapDoc(CodeMirror.Doc(value, MODES[format], 0, separatorOf(value)));
       view.setSelections(selections);
       view.scrollTo(left, top);
     }
@@ -109,7 +86,8 @@ export class Editor {
   /** @param {string} base @param {string} value */
   #mark(base, value) {
     for (const line of this.#marked.lines) this.#view.removeLineClass(line, 'wrap', 'edited');
-    const lines = hunksOf(linesOf(base), linesOf(value)).flatMap(({to, added}) => added.map((_, i) => to + i))
+    const [old, now] = [base, value].map(text => text.split(this.#view.lineSeparator()));
+    const lines = hunksOf(old, now).flatMap(({to, added}) => added.map((_, i) => to + i))
       .slice(0, MARKS_MAX).map(line => this.#view.addLineClass(line, 'wrap', 'edited'));
     this.#marked = {base, value, lines};
   }

@@ -28,6 +28,25 @@ export function faultyLine(text) {
   return expected.length ? text.trimEnd().split('\n').length : 0;
 }
 
+/** Returns each name that an object has once more. @param {string} text valid JSON */
+export function repeatedNames(text) {
+  /** The names in each open object. @type {Set<string>[]} */
+  const open = [];
+  const repeated = [];
+  let previous = '';
+  for (const [token] of text.matchAll(TOKEN)) {
+    if (token === '{') open.push(new Set());
+    if (token === '}') open.pop();
+    if (token === ':') {
+      const [names, name] = [open[open.length - 1], JSON.parse(previous)];
+      if (names.has(name)) repeated.push(name);
+      names.add(name);
+    }
+    previous = token;
+  }
+  return repeated;
+}
+
 /**
  * Returns where the member or item with this path begins, or else its nearest parent.
  * @param {string} text valid JSON @param {string[]} names
@@ -59,7 +78,7 @@ export function offsetOf(text, names) {
  * @param {string} text valid JSON
  */
 export function indent(text) {
-  const newline = text.includes('\r\n') ? '\r\n' : '\n';
+  const newline = /\r\n?|\n/.exec(text)?.[0] ?? '\n';
   let depth = 0;
   const pieces = (text.match(TOKEN) ?? ['']).map((token, i, tokens) => {
     const previous = tokens[i - 1];

@@ -1,5 +1,6 @@
 // A key: its facts, its value, its watchers and its history.
 import {encode, sizeOf} from '../bytes.js';
+import {dialog} from '../dialog.js';
 import {h, update} from '../dom.js';
 import {bytes, count, duration} from '../format.js';
 import {Source} from '../panel.js';
@@ -53,6 +54,17 @@ function facts({tier, heat = 0, size = 0, revision, flags, lease, lock, expires_
   ];
 }
 
+/**
+ * Drafts a deletion. Asks first if the key is only a draft, because nothing could bring that back.
+ * @param {Entry} entry
+ */
+function remove(entry) {
+  const submit = () => drafts.set(draftOf(entry, null));
+  if (entry.revision) return submit();
+  return dialog('Discard this draft?', h('p', null, 'The key is not published, and its value will be lost.'),
+    {action: 'Discard', submit});
+}
+
 /** @param {Entry} entry */
 function actions(entry) {
   const {key} = entry;
@@ -63,7 +75,7 @@ function actions(entry) {
     menu('More actions', icon('more'),
       value() !== null && h('button', {click: () => download(key, value() ?? '')}, 'Download'),
       h('button', {click: () => upload(entry), disabled}, 'Upload…'),
-      value() !== null && h('button', {click: () => drafts.set(draftOf(entry, null)), disabled}, 'Delete')),
+      value() !== null && h('button', {click: () => remove(entry), disabled}, 'Delete')),
   ];
 }
 

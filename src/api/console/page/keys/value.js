@@ -8,10 +8,12 @@ import {link, mayWrite} from '../session.js';
 import {attempt, icon, spelled, success, visible, warning} from '../widgets.js';
 import {download, upload} from './actions.js';
 import {draftOf, drafts} from './drafts.js';
-import {Editor, formatOf} from './editor.js';
+import {Editor} from './editor.js';
+import {formatOf} from './formats.js';
 import {faultyLine, indent} from './json.js';
 import {places, takePlace} from './place.js';
 import {whyNotText} from './store.js';
+import {lineEndsOf} from './typing.js';
 
 /** @typedef {import('./store.js').Entry} Entry */
 /** @typedef {import('./drafts.js').Draft} Draft */
@@ -36,11 +38,6 @@ function preview(value) {
     value.length > start.length && '\n…');
 }
 
-/** @param {string} value */
-function lineEndings(value) {
-  return [value.includes('\r\n') && 'CRLF', /(?<!\r)\n/.test(value) && 'LF'].filter(Boolean).join(' and ');
-}
-
 /** @param {string} key @param {string} value */
 function examine(key, value) {
   const format = formatOf(key, value);
@@ -49,7 +46,7 @@ function examine(key, value) {
     format,
     obstacle: whyNotText(value),
     fault: format === 'JSON' ? faultyLine(value) : 0,
-    traits: [format, 'UTF-8', lineEndings(value)].filter(Boolean).join(' · '),
+    traits: [format, 'UTF-8', lineEndsOf(value).map(end => end.name).join(' and ')].filter(Boolean).join(' · '),
   };
 }
 
@@ -116,8 +113,9 @@ export class ValueCard {
   #withoutValue(entry) {
     const create = () => drafts.set(draftOf(entry, ''));
     const folder = `${entry.key}/`;
+    const undelete = () => drafts.undelete(entry.key);
     return h('div.blank', null, drafts.get(entry.key)
-      ? [h('p', null, 'Publishing will delete this key.'), h('button', {click: () => drafts.discard(entry)}, 'Keep it')]
+      ? [h('p', null, 'Publishing will delete this key.'), h('button', {click: undelete}, 'Keep it')]
       : [h('p', null, 'This key does not exist.'),
         entry.hasFolder && h('a', {href: link('keys', folder)}, 'Open the folder ', visible(folder)),
         mayWrite(entry.key) && h('button', {click: create}, icon('plus'), 'Create it')]);
