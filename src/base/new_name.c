@@ -11,5 +11,9 @@ bool new_name_is_allowed(const char *name)
             return false;
         }
     }
+    const size_t n = strlen(name);
+    if (n > 0 && (name[0] == ' ' || name[n - 1] == ' ')) {
+        return false;
+    }
     return strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
 }

@@ -4,7 +4,7 @@
 #define TIERKV_BASE_NEW_NAME_H
 
 /* Returns false for "." and "..", which a proxy removes from the path of a URL, and for a name with
- * a control character. */
+ * a control character, or with a blank at either end. */
 bool new_name_is_allowed(const char *name);
 
 #endif

@@ -94,7 +94,7 @@ TEST(roles_get_and_lose_rights)
 
 TEST(names_that_a_proxy_or_a_terminal_would_change_are_refused)
 {
-    static const char *const names[] = {".", "..", "a\xc2\x9b"};
+    static const char *const names[] = {".", "..", "a\xc2\x9b", " ", "a "};
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         RUN(4, "invalid_name", "role", "add", names[i]);
         RUN(4, "invalid_name", "user", "add", names[i], "--no-password");
