@@ -1,6 +1,7 @@
 /* Any bytes as the field Authorization, as a token, and as a change of users and roles. The first byte
  * chooses. Nobody gets an identity without its secret, and no change leaves a cluster without an
  * administrator. */
+#include "base/cluster_version_table.h"
 #include "front/http/authenticate.h"
 #include "front/loop/credentials.h"
 #include "security/grant_json.h"
@@ -22,7 +23,8 @@ static struct grants *grants_make(void)
                                          .enables = true};
     struct grants *grants = NULL;
     char *text = grants_change_encode(&change);
-    assert(grants_change_apply(grants_empty(), text, strlen(text), &grants) == GRANTS_ACCEPTED);
+    assert(grants_change_apply(grants_empty(), text, strlen(text), CLUSTER_VERSION_NOW, &grants) ==
+           GRANTS_ACCEPTED);
     free(text);
     return grants;
 }
@@ -53,7 +55,7 @@ static void change_apply(const struct grants *grants, const char *text, size_t n
         json_decref(grant_json_change(change));
     }
     free(change);
-    if (grants_change_apply(grants, text, n, &after) != GRANTS_ACCEPTED) {
+    if (grants_change_apply(grants, text, n, CLUSTER_VERSION_NOW, &after) != GRANTS_ACCEPTED) {
         return;
     }
     bool has_admin = false;

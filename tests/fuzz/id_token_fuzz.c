@@ -2,6 +2,7 @@
  * The first byte chooses. No token passes with the issuer's key, whose private half nobody has, and
  * each user's name is valid and belongs to the issuer. */
 #include "base/base64.h"
+#include "base/cluster_version_table.h"
 #include "security/audit_claims.h"
 #include "security/sign_in/id_token.h"
 #include "state/grants/change.h"
@@ -16,7 +17,8 @@ static void change(struct grants **grants, const struct grants_change *change)
 {
     char *text = grants_change_encode(change);
     struct grants *before = *grants;
-    assert(grants_change_apply(before, text, strlen(text), grants) == GRANTS_ACCEPTED);
+    assert(grants_change_apply(before, text, strlen(text), CLUSTER_VERSION_NOW, grants) ==
+           GRANTS_ACCEPTED);
     grants_release(before);
     free(text);
 }

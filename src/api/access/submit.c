@@ -55,6 +55,7 @@ void access_refuse(h2o_req_t *req, struct loop *loop, enum grants_refusal refusa
         [GRANTS_USER_OF_ISSUER] = {409, "user_of_issuer"},
         [GRANTS_NAME_TAKEN] = {409, "exists"},
         [GRANTS_OUTDATED] = {503, "unavailable"},
+        [GRANTS_LOCKOUT] = {409, "last_admin"},
     };
     refusal = refusal < GRANTS_REFUSALS_N ? refusal : GRANTS_INVALID;
     respond_error(req, loop, answers[refusal].status, answers[refusal].code,
@@ -113,6 +114,7 @@ static void change_submit(struct changing *changing)
     change->enables = true;
     change->adds_root =
         grants_identity_is_founder(loop_grants(runner->loop), runner->call.identity);
+    change->certified = grants_identity_certified(runner->call.identity);
     runner->done = changed;
     kv_operate(&runner->call, replica_grant_new(change));
     runner_run(runner);
@@ -192,11 +194,11 @@ void access_submit(h2o_req_t *req, struct loop *loop, const struct access_submis
 {
     if (creates_name(loop_grants(loop), &submission->change) &&
         !new_name_is_allowed(submission->change.name)) {
-        respond_error(
-            req, loop, 400, "invalid_name",
-            "a new name has no control characters, and is neither . nor .., which a proxy "
-            "would remove from the path",
-            RESPOND_OUTCOME_NOT_APPLIED);
+        respond_error(req, loop, 400, "invalid_name",
+                      "a new name has no control characters and no blank at either end, and is "
+                      "neither . nor .., which a proxy "
+                      "would remove from the path",
+                      RESPOND_OUTCOME_NOT_APPLIED);
         return;
     }
     struct request *request = request_new(req, loop);

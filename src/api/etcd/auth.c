@@ -283,6 +283,8 @@ static enum etcd_error refusal_error(struct kv_call *call, uint64_t refusal)
         return ETCD_PERMISSION_NOT_HELD;
     case GRANTS_TOO_MANY:
         return ETCD_TOO_MANY_GRANTS;
+    case GRANTS_LOCKOUT:
+        return ETCD_LOCKOUT;
     default:
         break;
     }
@@ -339,6 +341,7 @@ static enum kv_step change_send(struct kv_call *call)
         .verb = verbs[auth->verb],
         .name = name,
         .password = auth->password_hash,
+        .certified = grants_identity_certified(call->identity),
         .adds_root = grants_identity_is_founder(call->host->grants(call), call->identity)};
     if (auth->verb == AUTH_USER_GRANT || auth->verb == AUTH_USER_REVOKE) {
         change.roles = roles;

@@ -76,9 +76,12 @@
     X(ETCD_NO_PERMISSION_GIVEN, 3, "etcdserver: permission not given")                             \
     X(ETCD_PERMISSION_NOT_HELD, 9, "etcdserver: permission is not granted to the role")            \
     X(ETCD_INVALID_AUTH_CHANGE, 3, "etcdserver: invalid auth management")                          \
+    X(ETCD_LOCKOUT, 9,                                                                             \
+      "etcdserver: no administrator could sign in afterwards: give one a password, or send this "  \
+      "change with the certificate of one who stays")                                              \
     X(ETCD_INVALID_NAME, 3,                                                                        \
-      "etcdserver: a name has at most 128 bytes of UTF-8, no control characters, and is not . or " \
-      "..")                                                                                        \
+      "etcdserver: a name has at most 128 bytes of UTF-8, no control characters, no blank at "     \
+      "either end, and is not . or ..")                                                            \
     X(ETCD_LONG_PASSWORD, 3, "etcdserver: a password has at most 1024 bytes")                      \
     X(ETCD_TOO_MANY_GRANTS, 9,                                                                     \
       "etcdserver: the limits are 4096 users, 1024 roles, 32 roles of a user, and 256 "            \

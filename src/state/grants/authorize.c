@@ -73,6 +73,13 @@ bool grants_identity_is_founder(const struct grants *grants, const struct grants
                             : grants_user(grants, GRANTS_ROOT) == NULL);
 }
 
+const char *grants_identity_certified(const struct grants_identity *identity)
+{
+    const bool is_certified = identity->kind == GRANTS_IDENTITY_CERTIFICATE &&
+                              grants_name_valid(identity->name, strlen(identity->name));
+    return is_certified ? identity->name : NULL;
+}
+
 static void roles_add(const struct grants *grants, const struct grants_user *user,
                       struct grants_held_rights *held)
 {

@@ -110,6 +110,9 @@ bool grants_identity_holds(const struct grants *grants, const struct grants_iden
  * certificate has all rights again, but only from a trusted address. */
 bool grants_identity_is_founder(const struct grants *grants,
                                 const struct grants_identity *identity);
+/* Returns the user name that the client has proved with a certificate, or NULL. It is borrowed from
+ * `identity`. */
+const char *grants_identity_certified(const struct grants_identity *identity);
 
 struct grants_held_rights {
     unsigned rights; /* Cluster-wide rights; the rights on ranges are in `roles` */

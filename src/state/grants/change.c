@@ -7,14 +7,16 @@
  * 2. Edit the *row* of the user or role, which is its stored JSON.
  * 3. Put the row into the draft, which parses and validates it.
  * 4. Check the whole draft: the limits, that tokens are unique, and that an administrator remains
- *    if access control is enabled.
+ *    who can sign in, if access control is enabled.
  *
  * If a step fails, the draft is discarded.
  */
 #include "state/grants/change.h"
 
+#include "base/cluster_version_table.h"
 #include "state/grants/issuer.h"
 #include "state/grants/issuer_change.h"
+#include "state/grants/lockout.h"
 #include "state/grants/rows.h"
 #include "state/grants/user_sessions.h"
 
@@ -71,12 +73,12 @@ char *grants_change_encode(const struct grants_change *change)
     for (size_t i = 0; i < change->n_grants && whole; i++) {
         whole = json_array_append_new(grants, row_grant(&change->grants[i])) == 0;
     }
-    json_t *json =
-        json_pack("{ss ss so* ss* so* si so sb sb ss* ss* ss*}", "verb", verb_names[change->verb],
-                  "name", change->name != NULL ? change->name : "", "roles", roles, "password",
-                  change->password, "token", token, "rights", (int)change->rights, "grants", grants,
-                  "enables", change->enables, "adds_root", change->adds_root, "issuer",
-                  change->issuer, "settings", change->settings, "claims", change->claims);
+    json_t *json = json_pack(
+        "{ss ss so* ss* so* si so sb sb ss* ss* ss* ss*}", "verb", verb_names[change->verb], "name",
+        change->name != NULL ? change->name : "", "roles", roles, "password", change->password,
+        "token", token, "rights", (int)change->rights, "grants", grants, "enables", change->enables,
+        "adds_root", change->adds_root, "issuer", change->issuer, "settings", change->settings,
+        "claims", change->claims, "certified", change->certified);
     char *text = NULL;
     if (whole && json != NULL && number_add(json, "issuer_version", change->issuer_version) &&
         number_add(json, "signer", change->signer) &&
@@ -92,13 +94,13 @@ char *grants_change_encode(const struct grants_change *change)
 static bool edit_read(json_t *json, struct edit *edit)
 {
     const char *verb;
-    if (json_unpack(json, "{ss ss s?o s?o s?o si so sb sb s?s s?s s?s s?I s?i s?I}", "verb", &verb,
-                    "name", &edit->name, "roles", &edit->roles, "password", &edit->password,
+    if (json_unpack(json, "{ss ss s?o s?o s?o si so sb sb s?s s?s s?s s?I s?i s?I s?s}", "verb",
+                    &verb, "name", &edit->name, "roles", &edit->roles, "password", &edit->password,
                     "token", &edit->token, "rights", &edit->rights, "grants", &edit->grants,
                     "enables", &edit->enables, "adds_root", &edit->adds_root, "issuer",
                     &edit->issuer, "settings", &edit->settings, "claims", &edit->claims,
                     "issuer_version", &edit->issuer_version, "signer", &edit->signer, "session",
-                    &edit->session) != 0 ||
+                    &edit->session, "certified", &edit->certified) != 0 ||
         edit->signer < 0 || edit->signer > GRANTS_SIGNER_MACHINE || !json_is_array(edit->grants) ||
         (edit->roles != NULL && !json_is_array(edit->roles)) ||
         strlen(edit->name) > GRANTS_NAME_BYTES_MAX ||
@@ -158,6 +160,7 @@ static bool decoded_fill(const struct edit *edit, struct decoded *decoded)
     change->issuer = text_keep(edit->issuer, &room);
     change->settings = text_keep(edit->settings, &room);
     change->claims = text_keep(edit->claims, &room);
+    change->certified = text_keep(edit->certified, &room);
     if (change->n_roles > GRANTS_USER_ROLES_MAX || change->n_grants > GRANTS_ROLE_GRANTS_MAX) {
         return false;
     }
@@ -348,12 +351,16 @@ static int role_change(const struct edit *edit)
 
 /* ---- Applying a change and validating the result ---- */
 
+bool grants_is_local_admin(const struct grants *grants, const struct grants_user *user)
+{
+    return grants_user_is_local(user) && strcmp(user->item.name, GRANTS_ANONYMOUS) != 0 &&
+           grants_is_admin(grants, user);
+}
+
 bool grants_has_admin(const struct grants *grants)
 {
     for (size_t i = 0; i < grants->users.n; i++) {
-        const struct grants_user *user = grants_user_at(grants, i);
-        if (grants_user_is_local(user) && strcmp(user->item.name, GRANTS_ANONYMOUS) != 0 &&
-            grants_is_admin(grants, user)) {
+        if (grants_is_local_admin(grants, grants_user_at(grants, i))) {
             return true;
         }
     }
@@ -419,7 +426,7 @@ static int edit_apply(const struct edit *edit, const struct grants *before)
 }
 
 int grants_change_apply(const struct grants *before, const char *text, size_t bytes,
-                        struct grants **ret_after)
+                        uint64_t cluster_version, struct grants **ret_after)
 {
     json_t *json = NULL;
     struct edit edit = {.draft = grants_draft(before)};
@@ -435,6 +442,10 @@ int grants_change_apply(const struct grants *before, const char *text, size_t by
         goto done;
     }
     result = edit_apply(&edit, before);
+    if (result == 0 && cluster_version >= CLUSTER_VERSION_OF_NO_LOCKOUT &&
+        lockout_follows(before, edit.draft, edit.certified)) {
+        result = GRANTS_LOCKOUT;
+    }
 done:
     json_decref(json);
     if (result != 0) {

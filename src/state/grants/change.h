@@ -1,8 +1,8 @@
 /* Changes of users and roles. The thread that serves the client encodes a change for the log. Each
  * node then applies the change to its `struct grants`, the snapshot of all users and roles.
  *
- * While access control is enabled, no change may remove the last administrator. The functions have
- * no side effects except allocation.
+ * While access control is enabled, no change may remove the last administrator, or lock all
+ * administrators out (lockout.h). The functions have no side effects except allocation.
  */
 #ifndef TIERKV_STATE_GRANTS_CHANGE_H
 #define TIERKV_STATE_GRANTS_CHANGE_H
@@ -64,7 +64,9 @@ enum grants_verb {
     X(GRANTS_USER_OF_ISSUER, "this name belongs to an issuer: its users get their roles by "       \
                              "signing in, and have no password or API token")                      \
     X(GRANTS_NAME_TAKEN, "the name of a local user begins with this name and a colon")             \
-    X(GRANTS_OUTDATED, "the issuer has changed during the sign-in")
+    X(GRANTS_OUTDATED, "the issuer has changed during the sign-in")                                \
+    X(GRANTS_LOCKOUT, "no administrator could sign in afterwards: give one a password or a token " \
+                      "without expiry, or send this change with the certificate of one who stays")
 
 enum grants_refusal {
 #define X(id, sentence) id,
@@ -99,7 +101,8 @@ struct grants_change {
      * grants_identity_is_founder().
      */
     bool adds_root;
-    const char *issuer; /* The issuer of a trust */
+    const char *certified; /* The user whose certificate has sent this change, or NULL */
+    const char *issuer;    /* The issuer of a trust */
     /* JSON objects, in the format of rows.h. The settings of a trust are its further members. */
     const char *settings, *claims;
     /* The version of the issuer that a sign-in was checked against. A sign-in's `roles` are sorted,
@@ -118,14 +121,15 @@ char *grants_change_encode(const struct grants_change *change);
 struct grants_change *grants_change_decode(const char *text, size_t bytes);
 const char *grants_verb_name(enum grants_verb verb);
 
-/* Whether a local user other than anonymous is an administrator. While access control is enabled,
- * no change may remove the last administrator. */
+/* Whether the user is an administrator, and neither anonymous nor the user of an issuer. */
+bool grants_is_local_admin(const struct grants *grants, const struct grants_user *user);
+/* Whether there is such a user. While access control is enabled, no change may remove the last. */
 bool grants_has_admin(const struct grants *grants);
 
 /* Applies an encoded change to a copy of `before`. The input is validated, so it may be arbitrary
- * bytes. Returns an enum grants_refusal, or GRANTS_NO_MEMORY. After GRANTS_ACCEPTED the caller must
- * release *ret_after. */
+ * bytes. `cluster_version` selects the rules. Returns an enum grants_refusal, or GRANTS_NO_MEMORY.
+ * After GRANTS_ACCEPTED the caller must release *ret_after. */
 int grants_change_apply(const struct grants *before, const char *text, size_t bytes,
-                        struct grants **ret_after);
+                        uint64_t cluster_version, struct grants **ret_after);
 
 #endif

@@ -18,7 +18,7 @@ struct edit {
     const char *name;
     json_t *roles, *password, *token, *grants; /* All except `grants` may be NULL */
     int rights, enables, adds_root;
-    const char *issuer, *settings, *claims; /* Each may be NULL */
+    const char *issuer, *settings, *claims, *certified; /* Each may be NULL */
     json_int_t issuer_version, session;
     int signer; /* An enum grants_signer */
 };

@@ -76,7 +76,7 @@ static int grants_replace(struct access *access, struct grants *after)
     return error;
 }
 
-int access_apply(struct access *access, struct command_view command,
+int access_apply(struct access *access, struct command_view command, uint64_t cluster_version,
                  struct state_result *ret_result)
 {
     struct command_op op = {0};
@@ -88,7 +88,8 @@ int access_apply(struct access *access, struct command_view command,
     /* Count this change towards the limit on the work of one log entry. A change copies the list of
      * all users, so its cost grows with their number. */
     access->store->entry_work += access->grants->users.n / 4;
-    const int refusal = grants_change_apply(access->grants, op.value, op.value_len, &after);
+    const int refusal =
+        grants_change_apply(access->grants, op.value, op.value_len, cluster_version, &after);
     if (refusal == GRANTS_NO_MEMORY) {
         return TIERS_NO_MEMORY;
     }

@@ -25,7 +25,7 @@ void access_close(struct access *access);
 
 /* Applies a COMMAND_GRANT. Other threads see the change before any later command is applied. If the
  * change is refused, ret_result->present holds an enum grants_refusal. */
-int access_apply(struct access *access, struct command_view command,
+int access_apply(struct access *access, struct command_view command, uint64_t cluster_version,
                  struct state_result *ret_result);
 /* Ends all session tokens, when the cluster has got the new id `cluster_id`. */
 int access_sessions_end(struct access *access, uint64_t cluster_id);

@@ -154,7 +154,7 @@ static int apply_new(struct state *state, const struct command_view *command,
     case COMMAND_RULE:
         return rule_rows_apply(&state->rules, *command, state->cluster_version, ret_result);
     case COMMAND_GRANT:
-        return access_apply(&state->access, *command, ret_result);
+        return access_apply(&state->access, *command, state->cluster_version, ret_result);
     default:
         return apply_lease(state, *command, &ret_result->status);
     }

@@ -451,14 +451,14 @@ BACKUP_TEST(root_replaces_a_lost_administrator)
     cluster_use_tls(cluster);
     cluster_node_run(cluster, 0);
     const struct http_request root = NODE(cluster, 0, .as = "root");
-    expect(NODE(cluster, 0), "PUT /users/ann {'roles':['root']}", 200, "");
+    expect(NODE(cluster, 0), "PUT /users/ann {'roles':['root'],'password':'secret'}", 200, "");
     expect(root, "GET /users", 403, "");
     cluster_node_stop(cluster, 0);
     harm(cluster, "[\"root\"]", 8, 0, DAMAGE_FLIP);
     salvage_set(cluster, "on");
     cluster_node_run(cluster, 0);
     expect(NODE(cluster, 0), "GET /users", 403, "");
-    expect(root, "PUT /users/bob {'roles':['root']}", 200, "");
+    expect(root, "PUT /users/bob {'roles':['root'],'password':'secret'}", 200, "");
     expect(root, "DELETE /users/root", 200, "");
     expect(root, "GET /users", 403, "");
     cluster_stop(cluster);

@@ -1,4 +1,5 @@
 /* Real processes: users and roles by their API, and how a change reaches every node. */
+#include "lib/certificates.h"
 #include "lib/expect.h"
 #include "lib/rights.h"
 #include "lib/whole_file.h"
@@ -54,6 +55,33 @@ TEST_WITH(a_role_can_be_sent_back_as_it_came, NULL, cluster_teardown)
     expect(AS(rights.root), "PUT /users/u {'password':secret}", 400, "~invalid token at line 1");
     expect(AS(rights.root), "PUT /users/u?password=x ", 400, "~invalid_query");
     expect(AS(rights.root), "DELETE /users/root", 409, "~last_admin");
+    cluster_stop(cluster);
+}
+
+TEST_WITH(no_api_locks_the_last_administrator_out, NULL, cluster_teardown)
+{
+    static const char without[] = "{\"name\":\"ann\",\"password\":\"\"}";
+    cluster = cluster_new(1, NULL);
+    cluster_use_tls(cluster);
+    cluster_node_run(cluster, 0);
+    const struct http_request nobody = NODE(cluster, 0, .as = "");
+    const struct http_request ann = NODE(cluster, 0, .as = "", .headers = {ANN});
+    eventually(nobody, "PUT /users/ann {'roles':['root']}", 409, "~last_admin");
+    expect(nobody, "PUT /users/ann {'roles':['root'],'password':'secret'}", 200, "");
+    expect(ann, "PUT /users/ann {'password':null}", 409, "~last_admin");
+    expect(ann, "POST /v3/auth/user/changepw %s", 400, "~could sign in", without);
+    expect(ann, "PUT /users/bob {'roles':['root']}", 200, "");
+    expect(ann, "DELETE /users/ann/roles/root", 409, "~could sign in");
+    expect(ann, "POST /v3/auth/user/delete {'name':'ann'}", 400, "~could sign in");
+
+    /* A certificate is a way in, and the way back from a lost password. */
+    certificates_client(cluster_folder(cluster), "ann");
+    const struct http_request certified = NODE(cluster, 0, .as = "ann");
+    expect(certified, "POST /v3/auth/user/changepw %s", 200, "", without);
+    expect(ann, "GET /users", 401, "");
+    expect(certified, "PUT /users/ann {'password':'secret'}", 200, "");
+    expect(ann, "GET /users", 200, "");
+    expect(certified, "PUT /users/ann {'password':null}", 200, "");
     cluster_stop(cluster);
 }
 

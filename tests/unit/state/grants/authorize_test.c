@@ -22,7 +22,7 @@ STORY(only_strangers_are_checked_until_there_is_an_administrator)
                      GRANTS_VERDICT_DENIED);
     assert_int_equal(verdict(certified(GRANTS_ROOT), GRANTS_RIGHT_ADMIN, cluster),
                      GRANTS_VERDICT_ALLOWED);
-    CHANGE(GRANTS_USER_ADD, "ann", ROLE(GRANTS_ROOT), .enables = true);
+    CHANGE(GRANTS_USER_ADD, "ann", ROLE(GRANTS_ROOT), .password = "hash", .enables = true);
     assert_int_equal(verdict(local, GRANTS_RIGHT_READ, grants_scope_key("k", 1)),
                      GRANTS_VERDICT_UNKNOWN);
     assert_int_equal(verdict(certified(GRANTS_ROOT), GRANTS_RIGHT_ADMIN, cluster),
@@ -33,7 +33,7 @@ STORY(only_strangers_are_checked_until_there_is_an_administrator)
 STORY(only_a_trusted_root_founds_again_without_an_administrator)
 {
     struct grants_identity root = certified(GRANTS_ROOT), ann = certified("ann");
-    CHANGE(GRANTS_USER_ADD, "ann", ROLE(GRANTS_ROOT), .enables = true);
+    CHANGE(GRANTS_USER_ADD, "ann", ROLE(GRANTS_ROOT), .password = "hash", .enables = true);
     assert_int_equal(grants_draft_set(present, GRANTS_ROW_USER, "ann", NULL, 0), 0);
     assert_int_equal(verdict(root, GRANTS_RIGHT_ADMIN, cluster), GRANTS_VERDICT_DENIED);
     root.trusted = ann.trusted = true;
@@ -50,7 +50,7 @@ STORY(a_node_monitors_and_joins_under_its_own_name_only)
 {
     struct grants_identity node = certified("ann");
     node.kind = GRANTS_IDENTITY_NODE;
-    CHANGE(GRANTS_USER_ADD, "ann", ROLE(GRANTS_ROOT), .enables = true);
+    CHANGE(GRANTS_USER_ADD, "ann", ROLE(GRANTS_ROOT), .password = "hash", .enables = true);
     assert_int_equal(verdict(node, GRANTS_RIGHT_MONITOR, cluster), GRANTS_VERDICT_ALLOWED);
     assert_int_equal(
         verdict(node, GRANTS_RIGHT_JOIN,

@@ -10,7 +10,7 @@ STORY(the_first_administrator_turns_the_checks_on)
     assert_int_equal(TRY(GRANTS_ENABLE), GRANTS_NO_ADMIN);
     CHANGE(GRANTS_USER_SET, GRANTS_ANONYMOUS, ROLE(GRANTS_ROOT), .enables = true);
     assert_false(present->enabled);
-    CHANGE(GRANTS_USER_SET, "ann", ROLE(GRANTS_ROOT), .enables = true);
+    CHANGE(GRANTS_USER_SET, "ann", ROLE(GRANTS_ROOT), .password = "hash", .enables = true);
     assert_true(present->enabled);
     CHANGE(GRANTS_DISABLE, .enables = true);
     CHANGE(GRANTS_USER_SET, "bob", ROLE(GRANTS_ROOT), .enables = true);
@@ -21,7 +21,7 @@ STORY(the_first_administrator_turns_the_checks_on)
 STORY(no_change_removes_the_last_administrator)
 {
     CHANGE(GRANTS_ROLE_ADD, "boss", .rights = GRANTS_RIGHT_ADMIN);
-    CHANGE(GRANTS_USER_ADD, "ann", ROLE("boss"), .enables = true);
+    CHANGE(GRANTS_USER_ADD, "ann", ROLE("boss"), .password = "hash", .enables = true);
     assert_int_equal(TRY(GRANTS_USER_REMOVE, "ann"), GRANTS_NO_ADMIN);
     assert_int_equal(TRY(GRANTS_USER_REVOKE, "ann", ROLE("boss")), GRANTS_NO_ADMIN);
     assert_int_equal(TRY(GRANTS_ROLE_REMOVE, "boss"), GRANTS_NO_ADMIN);
@@ -29,7 +29,7 @@ STORY(no_change_removes_the_last_administrator)
     assert_int_equal(TRY(GRANTS_ROLE_REVOKE, "boss", .rights = GRANTS_RIGHT_ADMIN),
                      GRANTS_NO_ADMIN);
     CHANGE(GRANTS_USER_ADD, "bob", .adds_root = true);
-    CHANGE(GRANTS_USER_REMOVE, "ann");
+    CHANGE(GRANTS_USER_REMOVE, "ann", .certified = GRANTS_ROOT);
 }
 
 STORY(a_role_that_is_added_again_has_no_users)
@@ -109,7 +109,7 @@ STORY(the_rows_that_differ_make_the_same_grants)
     const struct grants_change changes[] = {
         {GRANTS_ROLE_ADD, "app", .grants = &binary, .n_grants = 1},
         {GRANTS_USER_ADD, "zoë", ROLE("app"), .password = "hash"},
-        {GRANTS_USER_ADD, "ann", ROLE(GRANTS_ROOT), .enables = true},
+        {GRANTS_USER_ADD, "ann", ROLE(GRANTS_ROOT), .password = "hash", .enables = true},
         {GRANTS_USER_ADD, "max", ROLE("app")},
         {GRANTS_ROLE_REMOVE, .name = "app"},
         {GRANTS_USER_REMOVE, .name = "max"},

@@ -2,6 +2,7 @@
 #ifndef TIERKV_TESTS_GRANTS_STORY_H
 #define TIERKV_TESTS_GRANTS_STORY_H
 
+#include "base/cluster_version_table.h"
 #include "lib/test.h"
 #include "state/grants/authorize.h"
 #include "state/grants/change.h"
@@ -10,10 +11,12 @@
 #include <string.h>
 
 static struct grants *present;
+static uint64_t cluster_version;
 
 static inline int story_begin(void **state)
 {
     present = grants_empty();
+    cluster_version = CLUSTER_VERSION_NOW;
     return 0;
 }
 
@@ -31,7 +34,7 @@ static inline int story_change(struct grants_change change)
     char *text = grants_change_encode(&change);
     assert_non_null(text);
     struct grants *after;
-    const int refusal = grants_change_apply(present, text, strlen(text), &after);
+    const int refusal = grants_change_apply(present, text, strlen(text), cluster_version, &after);
     free(text);
     if (refusal == GRANTS_ACCEPTED) {
         grants_release(present);
