@@ -215,24 +215,32 @@ static void done(struct runner *runner)
     respond_json(request_take(runner->request), runner->loop, 404, text, (size_t)n);
 }
 
-void history_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len)
+void history_versions_serve(h2o_req_t *req, struct loop *loop, struct kv_bytes key,
+                            const struct uri_query *query)
 {
-    struct uri_query query;
-    struct runner *runner;
-    struct kv_bytes key;
+    struct runner *runner = native_call_new(req, loop, query, sizeof(*runner), done);
 
-    if (!query_read_history(req, loop, &query) ||
-        !key_decode(req, loop, path, path_len, &key.at, &key.n) ||
-        (runner = native_call_new(req, loop, &query, sizeof(*runner), done)) == NULL) {
+    if (runner == NULL) {
         return;
     }
     struct answer *answer = h2o_mem_alloc_shared(&req->pool, sizeof(*answer), answer_disposed);
     *answer = (struct answer){
         .versions = {.key = key,
-                     .before = query.before,
-                     .limit = query.limit != 0 ? query.limit : HISTORY_LIMIT_DEFAULT,
-                     .author = {query.author, query.author_len},
-                     .values = query.values}};
+                     .before = query->before,
+                     .limit = query->limit != 0 ? query->limit : HISTORY_LIMIT_DEFAULT,
+                     .author = {query->author, query->author_len},
+                     .values = query->values}};
     kv_versions(&runner->call, &answer->versions);
     runner_run(runner);
+}
+
+void history_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len)
+{
+    struct uri_query query;
+    struct kv_bytes key;
+
+    if (query_read_history(req, loop, &query) &&
+        key_decode(req, loop, path, path_len, &key.at, &key.n)) {
+        history_versions_serve(req, loop, key, &query);
+    }
 }

@@ -10,6 +10,8 @@
 #include "core/kv/revisions.h"
 #include "front/http/respond.h"
 
+#include <string.h>
+
 /* The state of one request. It is allocated in the request's memory pool. */
 struct run {
     struct runner runner; /* Must be the first field */
@@ -71,6 +73,38 @@ static void done(struct runner *runner)
     }
 }
 
+/* Returns why the parameters do not go together, or NULL if they do. */
+static const char *contradiction_of(const struct list_query *query, bool has_prefix)
+{
+    const struct parameter_text *prefix = &query->prefix, *start = &query->start;
+
+    if (query->key.n > 0) {
+        return has_prefix || start->n > 0 || query->except.n > 0
+                   ? "key goes without prefix, start and except"
+                   : NULL;
+    }
+    if (!has_prefix) {
+        return "name a key or a prefix: /history/KEY or /history?prefix=P";
+    }
+    if (start->n > 0 &&
+        (start->n < prefix->n || memcmp(start->bytes, prefix->bytes, prefix->n) != 0)) {
+        return "start must begin with the prefix";
+    }
+    return NULL;
+}
+
+static void versions_serve(h2o_req_t *req, struct loop *loop, const struct list_query *query)
+{
+    struct uri_query asked = query->usual;
+
+    asked.before = query->revision;
+    asked.limit = query->limit;
+    asked.author = query->author.bytes;
+    asked.author_len = query->author.n;
+    asked.values = query->values;
+    history_versions_serve(req, loop, (struct kv_bytes){query->key.bytes, query->key.n}, &asked);
+}
+
 void history_prefix_endpoint(h2o_req_t *req, struct loop *loop)
 {
     enum { GIVEN_PREFIX = 1 };
@@ -82,29 +116,35 @@ void history_prefix_endpoint(h2o_req_t *req, struct loop *loop)
         {"before", PARAMETER_NUMBER, LIST_MEMBER(revision), 1, UINT64_MAX, "a revision"},
         {"limit", PARAMETER_NUMBER, LIST_MEMBER(limit), 1, URI_LIMIT_MAX,
          "a number from 1 to 1000"},
+        {"key", PARAMETER_TEXT, LIST_MEMBER(key), 1, TIERS_LONG_KEY_BYTES_MAX, NULL},
+        {"start", PARAMETER_TEXT, LIST_MEMBER(start), 1, TIERS_LONG_KEY_BYTES_MAX + 1, NULL},
         {"except", PARAMETER_TEXT, LIST_MEMBER(except), 1, TIERS_LONG_KEY_BYTES_MAX, NULL},
         {"author", PARAMETER_TEXT, LIST_MEMBER(author), 1, HISTORY_AUTHOR_BYTES_MAX, NULL},
         {.name = "values", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(values)},
     };
     static const struct parameter_list parameters = {
-        "prefix, except, author, before, limit, values, peek, level and max_stale", list,
-        sizeof(list) / sizeof(list[0])};
+        "key, prefix, start, except, author, before, limit, values, peek, level and max_stale",
+        list, sizeof(list) / sizeof(list[0])};
     struct list_query query;
     uint64_t given;
 
     if (!list_query_read(&parameters, req, loop, &query, &given)) {
         return;
     }
-    if ((given & GIVEN_PREFIX) == 0) {
-        respond_error(req, loop, 400, "invalid_query",
-                      "name a key or a prefix: /history/KEY or /history?prefix=P",
-                      RESPOND_OUTCOME_NONE);
+    const char *contradiction = contradiction_of(&query, (given & GIVEN_PREFIX) != 0);
+    if (contradiction != NULL) {
+        respond_error(req, loop, 400, "invalid_query", contradiction, RESPOND_OUTCOME_NONE);
+        return;
+    }
+    if (query.key.n > 0) {
+        versions_serve(req, loop, &query);
         return;
     }
     struct run *run = native_call_new(req, loop, &query.usual, sizeof(*run), done);
     if (run != NULL) {
         run->asked =
             (struct kv_revisions){.prefix = {query.prefix.bytes, query.prefix.n},
+                                  .start = {query.start.bytes, query.start.n},
                                   .except = {query.except.bytes, query.except.n},
                                   .author = {query.author.bytes, query.author.n},
                                   .before = query.revision != 0 ? query.revision : UINT64_MAX,

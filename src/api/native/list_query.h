@@ -13,7 +13,7 @@
 
 struct list_query {
     struct uri_query usual;
-    struct parameter_text prefix, except, next, delimiter, contains, author, at, in, start;
+    struct parameter_text key, prefix, except, next, delimiter, contains, author, at, in, start;
     uint64_t limit, revision, lease;
     bool values, details, count;
 };

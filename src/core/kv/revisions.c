@@ -165,8 +165,13 @@ static enum kv_step attempt(struct kv_call *call)
 
     kv_attempt(call, attempt);
     (void)kv_grants_changed(call);
-    if (!span_of_prefix(&call->work, asked->prefix, &span) ||
-        !view_make(&call->work, call->host->grants(call), call->identity, &span, &view)) {
+    if (!span_of_prefix(&call->work, asked->prefix, &span)) {
+        return kv_fail_memory(call);
+    }
+    if (asked->start.n > 0) {
+        span.from = asked->start;
+    }
+    if (!view_make(&call->work, call->host->grants(call), call->identity, &span, &view)) {
         return kv_fail_memory(call);
     }
     if (view.n == 0 && !kv_permit_span(call, GRANTS_RIGHT_READ, &span)) {

@@ -7,6 +7,7 @@
 
 struct kv_revisions {
     struct kv_bytes prefix;
+    struct kv_bytes start;  /* Keys before this one are omitted. Empty, or it has the prefix */
     struct kv_bytes except; /* If not empty, keys with this prefix are omitted */
     struct kv_bytes author; /* As in struct kv_versions */
     uint64_t before;        /* List only revisions below this one; UINT64_MAX for all */
