@@ -65,6 +65,11 @@ class KeysCase(ConsoleCase):
         self.click("Publish")
         self.see("Published", ".review h2")
 
+    def confirm(self, action: str) -> None:
+        """Runs the restore or revert that the dialog shows."""
+        self.click(action, "dialog")
+        self.gone("dialog")
+
     def events(self, method: str) -> list[Any]:
         self.browser.call("Browser.getVersion")  # Receives the pending events.
         return self.browser.seen(method)
@@ -124,8 +129,7 @@ class KeysTest(KeysCase):
 
         self.click("root", ".history")
         self.click("Restore…")
-        self.click("Create draft")
-        self.publish()
+        self.confirm("Restore")
         self.assertEqual([self.value("shop/checkout.json"), self.value("shop/express")], [CHECKOUT, b"true"])
 
         self.api("POST", "/txn", {"then": [{"delete": "shop/legacy"}, {"put": "shop/new", "value": "1"}]})
@@ -136,8 +140,7 @@ class KeysTest(KeysCase):
         self.click("Restore all of shop/")
         self.see("changes 1 key, brings back 1 and deletes 1", "dialog")
         self.see("Leaves out 2 keys", "dialog")
-        self.click("Create drafts")
-        self.publish()
+        self.confirm("Restore")
         rows = self.api("GET", "/key?prefix=shop/")["keys"]
         self.assertEqual([(row["value"], row.get("flags")) for row in rows],
                          [(CHECKOUT.decode(), None), ("false", None), ("old", 2**64 - 1), ("up", None)])
@@ -150,8 +153,8 @@ class KeysTest(KeysCase):
         self.click("root", ".history")
         self.click("Restore all of site/")
         self.see("deletes 2", "dialog")
-        self.click("Create drafts")
-        self.publish("Undo")
+        self.fill("Note", "Undo", "dialog")
+        self.confirm("Restore")
         self.assertEqual(self.revisions("site/")[0]["note"], "Undo")
 
     def test_a_restored_key_loses_a_ttl_that_it_did_not_have(self) -> None:
@@ -161,9 +164,8 @@ class KeysTest(KeysCase):
         self.open("keys/trial/a")
         self.click("root", ".history")
         self.click("Restore all of trial/")
-        self.see("removes the present TTL of 2 keys", "dialog")
-        self.click("Create drafts")
-        self.publish()
+        wait(lambda: self.texts("dialog .care") == ["This key loses its TTL"] * 2)
+        self.confirm("Restore")
         rows = self.api("GET", "/key?prefix=trial/")["keys"]
         self.assertEqual([(row["value"], "expires_ms" in row) for row in rows], [("good", False)] * 2)
 
@@ -192,10 +194,10 @@ class KeysTest(KeysCase):
         self.activate("Start", ".history")
         for restore, values in (("Restore…", [b"xone", b"two"]), ("Restore all", [b"one", b"two"])):
             self.activate(restore)
-            self.see("until you publish", "dialog")
-            self.activate("Create draft")
-            self.activate("Publish 1 key")
-            self.see("Published", ".review h2")
+            self.see("changes 1 key", "dialog")
+            self.tab_to("Cancel")
+            self.browser.press("Tab", "Enter")
+            self.gone("dialog")
             self.assertEqual([self.value("typed/a"), self.value("typed/b")], values)
 
     def test_a_second_writer_is_never_overwritten(self) -> None:
@@ -516,9 +518,8 @@ class KeysTest(KeysCase):
         self.see("live/polled")
         self.assertIn("A larger pool", self.texts(":focus")[0])
         self.assert_accessible("changes")
-        self.click("Undo")
-        self.click("Create draft")
-        self.publish()
+        self.click("Revert this key")
+        self.confirm("Revert")
         self.assertEqual(self.value("live/a"), CHECKOUT)
 
     def test_a_keystroke_in_a_mebibyte_of_json_keeps_its_budget(self) -> None:

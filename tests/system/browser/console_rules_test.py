@@ -90,8 +90,7 @@ class RulesTest(KeysCase):
         self.click("root", ".history")
         self.click("Restore all of old/")
         self.see("changes 2 keys", "dialog")
-        self.click("Create drafts")
-        self.publish()
+        self.confirm("Restore")
         self.assertEqual([self.value("old/a.json"), self.value("old/db/text")], [b"{}", b"one\ntwo"])
 
     def test_a_pointer_leads_to_its_place_or_to_the_nearest_parent(self) -> None:
@@ -202,7 +201,7 @@ class RulesTest(KeysCase):
         self.click("root", ".revisions")
         self.see(reason, ".details")
         self.click("Restore to before")
-        self.see(reason, "dialog")
+        self.see('lacks the right admin, which the earlier value of the secret key "past/a" needs', "dialog")
 
     def test_the_watchers_show_what_each_host_has_applied_and_its_last_failure(self) -> None:
         good = self.put("hosts/a", b"good")

@@ -1,6 +1,7 @@
 // The screen Changes: the revisions under a prefix, live.
 import {h, stylesheet, update} from './dom.js';
 import {follow} from './follow.js';
+import {undoing} from './keys/parts.js';
 import {Revisions} from './keys/revisions.js';
 import {link, route} from './session.js';
 import {visible} from './widgets.js';
@@ -36,7 +37,9 @@ export default function changesPage(signal) {
   show();
   return h('main.page.changes', null,
     h('div.lead', null,
-      h('div', null, heading, h('p', null, 'Newest first, as they happen. Open a revision to compare or restore.')),
-      h('form.row', {submit}, input, h('button', {type: 'submit'}, 'Filter'))),
+      h('div', null, heading,
+        h('p', null, 'Newest first, as they happen. Open a revision to compare, revert or restore.')),
+      h('form.row', {submit}, input, h('button', {type: 'submit'}, 'Filter')),
+      h('button', {click: undoing(undo => undo.revertAuthor(route().rest))}, 'Revert an author’s changes…')),
     list);
 }

@@ -3,12 +3,11 @@ import {fieldOf} from '../bytes.js';
 import {h} from '../dom.js';
 import {count, sentence} from '../format.js';
 import {Source, empty, panel} from '../panel.js';
-import {masks, veiled} from '../rules/secrets.js';
-import {attempt, card, icon, visible} from '../widgets.js';
-import {restoreKey, restorePrefix} from './actions.js';
-import {diffView} from './diff.js';
-import {byline, since} from './parts.js';
+import {masks} from '../rules/secrets.js';
+import {card, icon, visible} from '../widgets.js';
+import {byline, since, undoing} from './parts.js';
 import {absent, folderOf, readKey, readVersions, whyNoPast} from './store.js';
+import {versionDiff} from './version_diff.js';
 
 /** @typedef {import('./store.js').Version} Version */
 
@@ -26,7 +25,7 @@ export class KeyHistory {
   constructor(key, entry) {
     this.#key = key;
     this.#entry = entry;
-    this.source = new Source(entry.signal, signal => readVersions(key, this.#limit, signal));
+    this.source = new Source(entry.signal, signal => readVersions(key, {limit: this.#limit}, signal));
     this.element = card('', 'History', null, panel(this.source, 'read', page => [
       h('span.muted.corner', {title: 'The history has all changes from then on'}, since(page)),
       whyNoPast(key) && h('p.muted.small.withheld', null, visible(sentence(whyNoPast(key)))),
@@ -53,16 +52,20 @@ export class KeyHistory {
   }
 
   /** @param {Version} version */
-  async #details({revision, deleted}) {
+  async #details(version) {
+    const {revision, deleted} = version;
     const then = deleted ? absent(this.#key) : await readKey(this.#key, revision);
     const now = this.#entry.data ?? await readKey(this.#key);
     // Offer to restore the folder only from `oldest` on. Before that, the history has versions of only some keys.
     const folder = revision >= (this.source.data?.oldest ?? 0) && folderOf(this.#key);
+    const restoreKey = undoing(async undo => await undo.restoreKey(this.#key, version) && this.#entry.refresh());
+    const restoreFolder = undoing(async undo =>
+      await undo.restorePrefix(folder || '', revision) && this.#entry.refresh());
     return [
       h('p.muted.small', null, 'Restoring it would change:'),
-      h('div.framed', {tabindex: 0}, veiled(this.#key, () => diffView(now.value, then.value, 0))),
-      h('button', {click: attempt(() => restoreKey(then))}, icon('back'), 'Restore…'),
-      folder && h('p.small', null, h('button.link', {click: () => restorePrefix(folder, revision)},
+      h('div.framed', {tabindex: 0}, versionDiff(now, then, 0)),
+      h('button', {click: restoreKey}, icon('back'), 'Restore…'),
+      folder && h('p.small', null, h('button.link', {click: restoreFolder},
         h('span', null, 'Restore all of ', visible(folder), ' to this moment…'))),
     ];
   }

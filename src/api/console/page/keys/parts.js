@@ -7,12 +7,18 @@ import {link} from '../session.js';
 import {attempt, visible} from '../widgets.js';
 import {folderOf, foldersOf} from './store.js';
 
-/** Makes a listener that loads the actions first. @param {(actions: typeof import('./actions.js')) => unknown} use */
-export const act = use => attempt(async () => {
-  const actions = await import('./actions.js');
+/**
+ * Returns a maker of listeners that load a module first.
+ * @template Module
+ * @param {() => Promise<Module>} load
+ */
+const loading = load => (/** @type {(module: Module) => unknown} */ use) => attempt(async () => {
+  const module = await load();
   // A second click may have opened a dialog while the module loaded.
-  if (!document.querySelector('dialog')) await use(actions);
+  if (!document.querySelector('dialog')) await use(module);
 });
+export const act = loading(() => import('./actions.js'));
+export const undoing = loading(() => import('./undo.js'));
 
 /**
  * Returns the heading for a key or folder, with links to its parent folders.

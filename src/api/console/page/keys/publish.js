@@ -15,11 +15,9 @@ const RETRY_MS = 1000;
 const PATIENCE_MS = 120000;
 
 /** @param {Draft} draft */
-function operation({key, revision, value, baseFlags, flags, expires_ms, dropsTtl}) {
+function operation({key, revision, value, baseFlags}) {
   if (value === null) return field('delete', key);
-  const ttl = expires_ms && `${Math.max(1, expires_ms - Date.now())}ms`;
-  const rest = revision && !dropsTtl ? {keep: true, flags: baseFlags} : {flags, ttl};
-  return {...field('put', key), ...field('value', value), ...rest};
+  return {...field('put', key), ...field('value', value), flags: baseFlags, ...revision && {keep: true}};
 }
 
 /** @param {Draft} draft */

@@ -201,7 +201,7 @@ export class Review {
 
   /** @param {Draft} draft */
   #item(draft) {
-    const {key, revision, base, value, end, lostEnd, dropsTtl} = draft;
+    const {key, revision, base, value, end, lostEnd} = draft;
     const theirs = this.#theirs(draft);
     const refusal = this.#check.data?.refusal?.key === key && this.#refusal();
     const known = this.#views.get(draft);
@@ -217,7 +217,6 @@ export class Review {
         value === null && h('span.tag.del', null, 'delete'), !revision && h('span.tag.ins', null, 'new'),
         value === null && end && warning(`This key has ${end}`),
         lostEnd && warning(`This key had ${lostEnd}, and will be permanent`),
-        value !== null && dropsTtl && warning('This key loses its present TTL'),
         !mayWrite(key) && warning('You may not write this key'),
         h('button.plain.push', {'aria-label': label, title: label, click: () => drafts.discard(draft)}, icon('close'))),
       refusal && refusalView(refusal, draft),

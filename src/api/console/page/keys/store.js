@@ -56,7 +56,7 @@ export async function listOne(key, query) {
 
 /**
  * Lists a whole prefix, but stops once it has more than `max` keys.
- * @param {{prefix: string, revision?: number}} range @param {number} max @param {AbortSignal} signal
+ * @param {{prefix: string}} range @param {number} max @param {AbortSignal} signal
  * @returns {Promise<Row[]>}
  */
 export async function listAll(range, max, signal) {
@@ -69,9 +69,9 @@ export async function listAll(range, max, signal) {
   return rows.map(rowOf);
 }
 
-/** @param {string} route @param {string} key @param {import('../api.js').Query} query @param {AbortSignal} [signal] */
-async function readByPath(route, key, query, signal) {
-  const answer = await read(`${route}/${segment(key)}`, query, signal);
+/** @param {string} key @param {import('../api.js').Query} query */
+async function readByPath(key, query) {
+  const answer = await read(`key/${segment(key)}`, query);
   if (fieldOf(answer) !== key) throw new Error('the response is for another key: a proxy has changed the path');
   return answer;
 }
@@ -91,7 +91,7 @@ export async function readKey(key, revision) {
   if (revision !== undefined && whyNoPast(key)) throw new Error(whyNoPast(key));
   try {
     const row = await (UNFIT_FOR_PATH.test(key) ? listOne(key, {revision, values: 'true'})
-      : readByPath('key', key, {revision, meta: true, peek: true}));
+      : readByPath(key, {revision, meta: true, peek: true}));
     return row ? {...row, key, value: fieldOf(row, 'value')} : absent(key);
   } catch (error) {
     if (hasStatus(error, 404)) return absent(key);
@@ -100,7 +100,7 @@ export async function readKey(key, revision) {
 }
 
 /**
- * @param {{prefix: string, limit: number, before?: number}} query @param {AbortSignal} [signal]
+ * @param {{prefix: string, limit: number, before?: number, start?: string}} query @param {AbortSignal} [signal]
  * @returns {Promise<Reach & {revisions: (Version & {changes: {type: string, version?: number}[], more?: number})[]}>}
  */
 export async function readRevisions(query, signal) {
@@ -112,18 +112,12 @@ export async function readRevisions(query, signal) {
 }
 
 /**
- * @param {string} key @param {number} limit @param {AbortSignal} [signal]
+ * @param {string} key @param {{limit: number, before?: number}} query @param {AbortSignal} [signal]
  * @returns {Promise<Reach & {versions: Version[]}>}
  */
-export async function readVersions(key, limit, signal) {
-  if (UNFIT_FOR_PATH.test(key)) {
-    const {revisions, ...reach} = await readRevisions({prefix: key, limit}, signal);
-    const versions = revisions.flatMap(version => version.changes.filter(change => fieldOf(change) === key)
-      .map(change => ({...version, deleted: change.type === 'delete'})));
-    return {...reach, versions};
-  }
+export async function readVersions(key, query, signal) {
   try {
-    return await readByPath('history', key, {limit, values: 'false'}, signal);
+    return await read('history', {key, ...query, values: 'false'}, signal);
   } catch (error) {
     if (hasStatus(error, 404)) return {...error.body, versions: []};
     throw error;

@@ -1,11 +1,12 @@
-// The screen Rollouts: the running and the latest ones, or the one whose prefix the address names.
+// The screen Rollouts: the running and the latest ones, or the one that the address names: PREFIX, or PREFIX?REVISION
+// for the one that ended in that revision.
 import {fieldOf} from '../bytes.js';
 import {h, stylesheet} from '../dom.js';
 import {count, moment, plural} from '../format.js';
 import {lead, subjectPage} from '../ops/lead.js';
 import {Source, empty, panel} from '../panel.js';
 import {STAGED} from '../rules/known.js';
-import {link} from '../session.js';
+import {link, route} from '../session.js';
 import {card, spelled, success, table, visible, warning} from '../widgets.js';
 import {loadEnds} from './ends.js';
 import {isPrefix, loadPlans, stageOf} from './plans.js';
@@ -15,9 +16,11 @@ import {rolloutView} from './rollout.js';
 await stylesheet('keys/keys.css');
 
 const EVERY_MS = 3000;
+const ENDS_AT_ONCE = 30;
 
-/** @param {string} prefix */
-const rolloutLink = prefix => h('a', {href: link('rollouts', prefix)}, h('code', null, visible(prefix)));
+/** @param {string} prefix @param {number} [end] */
+const rolloutLink = (prefix, end) =>
+  h('a', {href: link('rollouts', prefix) + (end ? `?${end}` : '')}, h('code', null, visible(prefix)));
 
 /** @param {import('./plans.js').Plan[]} plans */
 const finding = ({length}) => [
@@ -38,26 +41,32 @@ function planTable(plans) {
 /** @param {import('./ends.js').End[]} ends */
 function endTable(ends) {
   if (!ends.length) return empty('The recent history has no rollout.');
-  return table(['Prefix', 'Result', 'Ended', 'Cause'], ends.map(({prefix, outcome, time, cause}) => [
-    rolloutLink(prefix), {promoted: success, aborted: warning, ended: String}[outcome](outcome), time && moment(time),
-    spelled(cause),
+  return table(['Prefix', 'Result', 'Ended', 'Cause'], ends.map(({prefix, revision, outcome, time, cause}) => [
+    rolloutLink(prefix, revision), {promoted: success, aborted: warning, ended: String}[outcome](outcome),
+    time && moment(time), spelled(cause),
   ]), ends.map(({revision}) => String(revision)));
 }
 
 /** @param {AbortSignal} signal */
 function allRollouts(signal) {
   const plans = new Source(signal, until => loadPlans('', until), EVERY_MS);
-  /** @type {Source<import('./ends.js').End[]>} */
-  const ends = new Source(signal, until => loadEnds('', ends.data ?? [], until), EVERY_MS);
+  let wanted = ENDS_AT_ONCE;
+  /** @type {Source<import('./ends.js').Ends>} */
+  const earlier = new Source(signal, until => loadEnds(wanted, earlier.data, until), EVERY_MS);
+  function showOlder() {
+    wanted += ENDS_AT_ONCE;
+    earlier.refresh();
+  }
   return [
     lead('Rollouts', plans, finding),
     card('prose', 'Running', null, panel(plans, `read on ${STAGED}`, planTable)),
-    card('prose.ends', 'Earlier', null, panel(ends, `read on ${STAGED}`, endTable)),
+    card('prose.ends', 'Earlier', null, panel(earlier, `read on ${STAGED}`, ({ends, next}) =>
+      [endTable(ends), next && h('p', null, h('button', {click: showOlder}, 'Older'))])),
   ];
 }
 
 /** @param {AbortSignal} signal */
 export default function rolloutsPage(signal) {
-  return subjectPage('rollouts', signal, (prefix, until) =>
-    prefix ? rolloutView(isPrefix(prefix) ? prefix : `${prefix}/`, until) : allRollouts(until));
+  return subjectPage('rollouts', signal, (prefix, until) => !prefix ? allRollouts(until)
+    : rolloutView(isPrefix(prefix) ? prefix : `${prefix}/`, Number(route().view) || undefined, until));
 }

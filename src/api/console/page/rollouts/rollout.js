@@ -1,4 +1,4 @@
-// The rollout of one prefix, or else its last one: the step, the changed keys, the hosts, and Abort.
+// The rollout of one prefix, or one that has ended: the step, the changed keys, the hosts, and Abort.
 import {ApiError, hasStatus, request} from '../api.js';
 import {field, fieldOf} from '../bytes.js';
 import {dialog} from '../dialog.js';
@@ -12,7 +12,7 @@ import {STAGED} from '../rules/known.js';
 import {veiled} from '../rules/secrets.js';
 import {keyLink, link, mayWrite} from '../session.js';
 import {attempt, card, icon, spelled, table, visible, warning} from '../widgets.js';
-import {loadEnds} from './ends.js';
+import {loadEnd} from './ends.js';
 import {hostsCard} from './hosts.js';
 import {readPlan, stageOf} from './plans.js';
 
@@ -25,21 +25,26 @@ const EVERY_MS = 1500;
 const CHANGES_MAX = 200;
 const ABORT_CAUSE = 'somebody pressed Abort in the console';
 
-/** @param {string} prefix @param {Rollout} known @param {AbortSignal} signal @returns {Promise<Rollout>} */
-async function loadRollout(prefix, known, signal) {
-  const plan = await readPlan(prefix);
+/**
+ * @param {string} prefix @param {number | undefined} ended @param {Rollout} known @param {AbortSignal} signal
+ * @returns {Promise<Rollout>}
+ */
+async function loadRollout(prefix, ended, known, signal) {
+  const plan = !ended && await readPlan(prefix);
   if (plan) return {plan};
-  const end = (await loadEnds(prefix, known.end ? [known.end] : [], signal)).find(one => one.prefix === prefix);
+  const end = await loadEnd(prefix, ended, known.end, signal);
   if (!end) return {};
   if (end === known.end && known.plan) return known;
   // The earlier plan may be secret, or gone from the history.
   return {end, plan: await readPlan(prefix, end.revision - 1).catch(() => undefined)};
 }
 
-/** @param {string} prefix @param {Rollout} rollout */
-function finding(prefix, {plan, end}) {
+/** @param {string} prefix @param {number | undefined} ended @param {Rollout} rollout */
+function finding(prefix, ended, {plan, end}) {
   const folder = h('a', {href: link('keys', prefix)}, visible(prefix));
-  if (!plan && !end) return h('h1', null, 'No rollout is running in ', folder);
+  if (!plan && !end) {
+    return h('h1', null, ended ? 'The history does not have this rollout of ' : 'No rollout is running in ', folder);
+  }
   const [by, note] = ['by', 'note'].map(name => plan && String(fieldOf(plan, name)));
   const origin = [note && ['“', visible(note), '”. '], by && ['Started by ', visible(by), '. ']];
   if (!end) {
@@ -47,11 +52,16 @@ function finding(prefix, {plan, end}) {
       h('p', null, origin, 'The keys themselves change only at the promotion.')];
   }
   const result = {promoted: `The keys changed in revision ${count(end.revision)}.`, aborted: 'It changed no key.'};
-  return [h('h1', null, 'The last rollout of ', folder, end.outcome === 'ended' ? ' has ended' : ` was ${end.outcome}`),
+  return [
+    h('h1', null, ended ? 'This rollout of ' : 'The last rollout of ', folder,
+      end.outcome === 'ended' ? ' has ended' : ` was ${end.outcome}`),
     (end.cause || end.outcome === 'aborted') && h('p.cause', null,
       warning('Cause: ', spelled(end.cause || 'the client that aborted it has recorded none'))),
     h('p', null, origin, end.time && ['Ended', end.user && [' by ', visible(end.user)], `, ${moment(end.time)}. `],
-      end.outcome !== 'ended' && result[end.outcome])];
+      end.outcome !== 'ended' && result[end.outcome]),
+    ended && h('p', null, 'The hosts are shown as they are now. ',
+      h('a', {href: link('rollouts', prefix)}, 'Go to the latest rollout')),
+  ];
 }
 
 /** @param {Rollout} rollout */
@@ -125,10 +135,13 @@ function abortButton(plan, refresh) {
     h('span', null, 'Abort needs the right write on ', h('code', null, visible(STAGED + plan.prefix))));
 }
 
-/** @param {string} prefix @param {AbortSignal} signal */
-export function rolloutView(prefix, signal) {
+/**
+ * @param {string} prefix @param {number | undefined} ended the revision that has ended the rollout; else the latest
+ * @param {AbortSignal} signal
+ */
+export function rolloutView(prefix, ended, signal) {
   /** @type {Source<Rollout>} */
-  const source = new Source(signal, until => loadRollout(prefix, source.data ?? {}, until), EVERY_MS);
+  const source = new Source(signal, until => loadRollout(prefix, ended, source.data ?? {}, until), EVERY_MS);
   const [tools, progress] = [h('div'), h('div.progression')];
   source.subscribe(() => {
     const {plan, end} = source.data ?? {};
@@ -136,7 +149,7 @@ export function rolloutView(prefix, signal) {
     update(progress, steps({plan, end}));
   });
   return [
-    lead('Rollout', source, rollout => finding(prefix, rollout), tools),
+    lead('Rollout', source, rollout => finding(prefix, ended, rollout), tools),
     progress,
     hostsCard(prefix, signal, source),
     card('third.staged', 'Changed keys', null, panel(source, `read on ${STAGED}${prefix}`, changeTable)),
