@@ -192,6 +192,8 @@ class MergeTest(KeysCase):
                 ("a.yaml", "1-m:|1+m: 1|# none|2+  a: 1", mixed),
                 ("a.yaml", "m:|1+  - x|# none|2+  a: 1", misfit),
                 ("a.yaml", "1-a: &x 1|b: 2|c: 3|2+d: *x", "alias without its anchor"),
+                ("a.yaml", "1+a: &x 1|b: 2|2+c: &x 3", twice),
+                ("a.yaml", '2+a: "x|b: 1|c: y|1-d: z"', mixed),
                 ("a.yaml", "m: {|1+  t: 5,|  a: 1,|2+  t: 6,|}", mixed),
                 ("a.yaml", "m: >|1+  t: 5|  text|2+  t: 6", None),
                 (".env", "1+T=5\r|A=1\r|2+export T=6\r|", twice),

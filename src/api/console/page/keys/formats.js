@@ -17,6 +17,7 @@ const DOCUMENT_MARK = /^(---|\.\.\.)\s*(#|$)/;
 /** A line of YAML: its indentation and dashes, its name, and its value without anchor and tag. */
 const YAML_LINE = /^( *(?:-(?: +|$))*)(?:("[^"]*" *|'[^']*' *|[^\s"'[{#](?:(?! #).)*?):(?:\s+|$))?(?:[&!]\S*\s*)*(.*)/s;
 const ANCHOR_OR_ALIAS = /(?<=^|[\s,[{])([&*])([^\s,[\]{}]+)/g;
+const QUOTED = /"(?:\\.|[^"\\])*"|'[^']*'/gs;
 const SECTION = /^\s*\[(\[?)[^\]]+\]/;
 const PROPERTY = /^\s*(?:export\s+)?((?:\\.|[^\s=:#!;[\]{}])(?:\\.|[^\s=:])*)[\s=:]*(.*)/s;
 
@@ -85,6 +86,12 @@ function isTextBlock(value, rows) {
     && indents.every(indent => indent >= indents[0] && indent > indentOf(rows[0]));
 }
 
+/** Whether a value opens a quote or a bracket that it does not close. @param {string} value */
+function isUnclosed(value) {
+  const bare = value.replace(QUOTED, '…');
+  return /^["']/.test(bare) || (/^[[{]/.test(bare) && bare.split(/[[{]/).length > bare.split(/[\]}]/).length);
+}
+
 /**
  * Closes and opens blocks for an entry. Returns whether it fits: a new block needs an entry without a value above it.
  * @param {Block[]} blocks @param {number} depth @param {boolean} mayOpen
@@ -112,10 +119,14 @@ function* yamlDoubts(text) {
     const own = rows.slice(at, end);
     mayOpen = !value && own.length === 1;
     if (isTextBlock(value, own)) continue;
+    if (isUnclosed([value, ...own.slice(1)].join('\n'))) {
+      yield {reason: MIXED, text: rows.slice(at).join('\n')};
+      return;
+    }
     if (own.length > 1) yield {reason: MIXED, text: own.join('\n')};
     for (const [, sign, anchor] of own.join('\n').matchAll(ANCHOR_OR_ALIAS)) {
-      if (sign === '&') anchors.add(anchor);
-      else if (!anchors.has(anchor)) yield {reason: DANGLING, text: anchor};
+      if (sign === '&') yield* claim(anchors, `&${anchor}`);
+      else if (!anchors.has(`&${anchor}`)) yield {reason: DANGLING, text: anchor};
     }
   }
 }
@@ -139,7 +150,8 @@ function endOfProperty(rows, start, value) {
 /** Covers .properties, .env, .ini and .toml. @param {string} text @returns {Generator<Doubt>} */
 function* propertiesDoubts(text) {
   const rows = rowsOf(text);
-  let [sections, names] = [new Set(), new Set()];
+  const sections = new Set();
+  let names = new Set();
   for (let at = 0, end = 1; at < rows.length; at = end++) {
     const [section, repeatable] = SECTION.exec(rows[at]) ?? [];
     if (section) names = new Set();
