@@ -282,15 +282,13 @@ static const char *role_of(const struct replica_member *member)
 static json_t *progress_json(const struct replica_member *member,
                              const struct replica_status *status, json_t *object)
 {
-    uint64_t last = status->last_log_index;
-
     if (object == NULL || status->role != REPLICA_LEADER) {
         return object;
     }
     json_object_set_new(object, "matchIndex", json_integer((json_int_t)member->match_index));
     json_object_set_new(
         object, "lag",
-        json_integer((json_int_t)(last > member->match_index ? last - member->match_index : 0)));
+        json_integer((json_int_t)replica_member_lag(member, status->last_log_index)));
     if (member->last_contact_ms != UINT64_MAX) {
         json_object_set_new(object, "lastContactMs",
                             json_integer((json_int_t)member->last_contact_ms));

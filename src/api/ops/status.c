@@ -386,9 +386,7 @@ static void render_members(struct text *text, const struct replica_status *statu
     for (const struct replica_member *member = status->members; member < end; member++) {
         render_peer(text, status, member, "tierkv_peer_lag_entries",
                     "Committed log entries that the peer has not confirmed to this leader",
-                    status->commit_index > member->match_index
-                        ? status->commit_index - member->match_index
-                        : 0);
+                    replica_member_lag(member, status->commit_index));
     }
 }
 

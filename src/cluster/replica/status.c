@@ -75,6 +75,10 @@ static void fill_member(const struct replica *replica, const struct raft_server 
         member->too_far_behind = replica->catch_up.too_far_behind;
     }
     member->match_index = match;
+    member->lag_base_index = match;
+    if (replica->driver.raft.state == RAFT_LEADER && match == 0 && !member->answers) {
+        member->lag_base_index = replica->driver.election_index;
+    }
 }
 
 static void import_fill(const struct state_import *import, struct replica_status *status)

@@ -31,6 +31,9 @@ struct replica_member {
     char version[33]; /* The member's release, as last reported; empty: never reported */
     /* Only the leader knows the following fields. On other nodes they are 0. */
     uint64_t match_index;
+    /* The lag counts the entries after this index, which is usually match_index. A leader does not
+     * know the log of a member that has been silent since its election, and counts from there. */
+    uint64_t lag_base_index;
     uint64_t last_contact_ms; /* Time since the member's last message; UINT64_MAX: none yet */
     /* Time since a node with this member's name and addresses, but without its data, asked to join.
      * UINT64_MAX: never. */
@@ -39,6 +42,12 @@ struct replica_member {
     /* The member needs a state transfer. Known to the leader, and to the member itself. */
     bool too_far_behind;
 };
+
+/* Returns how many log entries up to `index` the member is known to lack. Only for the leader. */
+static inline uint64_t replica_member_lag(const struct replica_member *member, uint64_t index)
+{
+    return index > member->lag_base_index ? index - member->lag_base_index : 0;
+}
 
 #define REPLICA_REFUSAL_BYTES    512
 #define REPLICA_COLD_CAUSE_BYTES 256

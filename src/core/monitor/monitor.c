@@ -131,9 +131,7 @@ static void lags_note(const struct replica_status *status, struct series_step *s
 {
     for (size_t i = 0; status->role == REPLICA_LEADER && i < status->n_members; i++) {
         const struct replica_member *member = &status->members[i];
-        const uint64_t lag = status->commit_index > member->match_index
-                                 ? status->commit_index - member->match_index
-                                 : 0;
+        const uint64_t lag = replica_member_lag(member, status->commit_index);
         if (member->raft_id != status->leader_id) {
             step->peer_ids[step->n_peers] = member->raft_id;
             step->peer_lags[step->n_peers++] = lag < UINT32_MAX ? (uint32_t)lag : UINT32_MAX;
