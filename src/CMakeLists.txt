@@ -12,7 +12,7 @@ function(tierkv_module folder)
   if(DEFINED name_of_${name})
     set(name ${name_of_${name}})
   endif()
-  list(FILTER sources EXCLUDE REGEX "^${folder}/(access_trace|console|form|format|json|syntax)/")
+  list(FILTER sources EXCLUDE REGEX "^${folder}/(access_trace|console|findings|form|format|json|syntax)/")
   add_library(tierkv_${name} STATIC ${sources})
   target_link_libraries(tierkv_${name} PUBLIC ${ARGN})
 endfunction()
@@ -26,6 +26,7 @@ if(NOT TIERKV_PROGRAMS)
 endif()
 
 tierkv_module(base/json tierkv_base PkgConfig::TIERKV_JANSSON)
+tierkv_module(base/findings tierkv_base PkgConfig::TIERKV_JANSSON)
 tierkv_module(base/syntax tierkv_base PkgConfig::TIERKV_YAML)
 tierkv_module(base/form tierkv_json tierkv_syntax PkgConfig::TIERKV_PCRE2)
 tierkv_module(base/format tierkv_form)
@@ -89,7 +90,7 @@ add_custom_command(OUTPUT console_files.c DEPENDS ${own_files} ${library_files} 
                            -DOUTPUT=console_files.c -P ${embed})
 target_sources(tierkv_console PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/console_files.c)
 
-tierkv_module(api tierkv_console tierkv_monitor tierkv_checks tierkv_http tierkv_grpc tierkv_storage)
+tierkv_module(api tierkv_console tierkv_findings tierkv_monitor tierkv_checks tierkv_http tierkv_grpc tierkv_storage)
 set(description ${PROJECT_SOURCE_DIR}/docs/openapi.json)
 add_custom_command(OUTPUT openapi_json.c DEPENDS ${description} ${PROJECT_SOURCE_DIR}/cmake/embed.cmake VERBATIM
                    COMMAND ${CMAKE_COMMAND} -DINPUT=${description} -DNAME=openapi_json -DOUTPUT=openapi_json.c
@@ -113,7 +114,7 @@ tierkv_module(client/cli/formats tierkv_format)
 file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS client/cli/*.c)
 list(FILTER cli_sources EXCLUDE REGEX "/client/cli/formats/")
 add_executable(tierkv ${cli_sources})
-target_link_libraries(tierkv PRIVATE tierkv_client tierkv_form tierkv_formats tierkv_backup tierkv_tiers
+target_link_libraries(tierkv PRIVATE tierkv_client tierkv_findings tierkv_form tierkv_formats tierkv_backup tierkv_tiers
                       ${client_packages})
 
 if(TIERKV_INSTALL)

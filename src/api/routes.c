@@ -25,6 +25,7 @@
 #include "api/ops/backup_history.h"
 #include "api/ops/console.h"
 #include "api/ops/defragment.h"
+#include "api/ops/health.h"
 #include "api/ops/members.h"
 #include "api/ops/openapi.h"
 #include "api/ops/probes.h"
@@ -141,6 +142,7 @@ static const struct route rows[] = {
     {ROUTE_AT("/status"),                  .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = status_report, .reads_query = true},
     {ROUTE_AT("/status/series"),           .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = timeline_series_report, .reads_query = true},
     {ROUTE_AT("/status/events"),           .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = timeline_events_report},
+    {ROUTE_AT("/status/health"),           .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .handler = health_endpoint},
     {ROUTE_AT("/metrics"),                 .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .handler = status_metrics_endpoint},
     {ROUTE_AT("/members"),                 .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = members_report},
     {ROUTE_AT("/tiers"),                   .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = tiers_report},

@@ -315,6 +315,16 @@ static json_t *member_json(const struct replica_member *member, const struct rep
                                    "tooFarBehind", member->too_far_behind));
 }
 
+json_t *members_json(const struct replica_status *status)
+{
+    json_t *members = json_array();
+
+    for (size_t i = 0; i < status->n_members; i++) {
+        json_array_append_new(members, member_json(&status->members[i], status));
+    }
+    return json_pack("{s:o}", "members", members);
+}
+
 void members_report(struct report *report)
 {
     struct loop *loop = report->loop;
@@ -324,10 +334,6 @@ void members_report(struct report *report)
         report_error(report, 503, "no_leader", "this node belongs to no cluster yet");
         return;
     }
-    json_t *members = json_array();
     replica_status(loop->server->options.replica, &status);
-    for (size_t i = 0; i < status.n_members; i++) {
-        json_array_append_new(members, member_json(&status.members[i], &status));
-    }
-    report_object(report, json_pack("{s:o}", "members", members), JSON_COMPACT);
+    report_object(report, members_json(&status), JSON_COMPACT);
 }

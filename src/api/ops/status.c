@@ -444,6 +444,17 @@ static void render_all(struct text *text, struct front_server *server)
                        (double)log_dropped());
 }
 
+json_t *status_with_metrics(struct loop *loop, const struct caller *caller)
+{
+    json_t *object = status_json(&(struct report){.loop = loop, .caller = caller});
+    struct text text = {0};
+
+    render_all(&text, loop->server);
+    json_object_set_new(object, "metrics", json_stringn(text.bytes, text.n));
+    free(text.bytes);
+    return object;
+}
+
 void status_report(struct report *report)
 {
     static const struct parameter known[] = {{"metrics", PARAMETER_FLAG, 0, 0, 0, NULL}};
@@ -453,13 +464,8 @@ void status_report(struct report *report)
     if (!report_query_read(report, &parameters, &wants_metrics, sizeof(wants_metrics), NULL)) {
         return;
     }
-    json_t *object = status_json(report);
-    if (wants_metrics) {
-        struct text text = {0};
-        render_all(&text, report->loop->server);
-        json_object_set_new(object, "metrics", json_stringn(text.bytes, text.n));
-        free(text.bytes);
-    }
+    json_t *object =
+        wants_metrics ? status_with_metrics(report->loop, report->caller) : status_json(report);
     report_object(report, object, JSON_INDENT(2));
 }
 

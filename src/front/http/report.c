@@ -193,43 +193,64 @@ void *report_runner_new(struct report *report, size_t bytes, runner_done *done)
 
 /* ---- Asking another member for its report, and relaying the answer ---- */
 
-/* Passes another member's answer on to the client. The `n` bytes of `answer` must be followed by a
- * NUL. */
-static void answer_relay(struct report *report, const char *answer, size_t n)
+/* A member's answer: the report, or an error. */
+struct answer {
+    int status;
+    const char *code; /* NULL for status 200 */
+    h2o_iovec_t rest; /* The body, or the error's message. A NUL follows it. */
+};
+
+static struct answer answer_error(int status, const char *code, const char *message)
+{
+    return (struct answer){status, code, h2o_iovec_init(message, strlen(message))};
+}
+
+/* The `n` bytes of `text` must be followed by a NUL. */
+static struct answer answer_parse(const char *text, size_t n)
 {
     size_t status = 0, code_len = 0;
 
     if (n > STATUS_BYTES) {
-        status = h2o_strtosize(answer, STATUS_BYTES);
+        status = h2o_strtosize(text, STATUS_BYTES);
     }
     if (status != 0) {
-        code_len = strlen(answer + STATUS_BYTES);
+        code_len = strlen(text + STATUS_BYTES);
     }
     if (status == 200) {
-        report_end(report, 200, NULL, h2o_iovec_init(answer + STATUS_BYTES, n - STATUS_BYTES));
-    } else if (status >= 400 && status < 600 && code_len < 64 && STATUS_BYTES + code_len < n) {
-        report_error(report, (int)status, answer + STATUS_BYTES,
-                     answer + STATUS_BYTES + code_len + 1);
-    } else {
-        report_error(report, 503, "node_unreachable", "that member could not write its answer");
+        return (struct answer){200, NULL, h2o_iovec_init(text + STATUS_BYTES, n - STATUS_BYTES)};
+    }
+    if (status >= 400 && status < 600 && code_len < 64 && STATUS_BYTES + code_len < n) {
+        return answer_error((int)status, text + STATUS_BYTES, text + STATUS_BYTES + code_len + 1);
+    }
+    return answer_error(503, "node_unreachable", "that member could not write its answer");
+}
+
+/* Reads the result of a question. Returns false if the question failed on this node. */
+static bool answer_read(const struct replica_operation *operation, struct answer *ret_answer)
+{
+    switch (operation->status) {
+    case 0:
+        *ret_answer = answer_parse(operation->message, operation->message_bytes);
+        return true;
+    case REPLICA_NO_MEMBER:
+        *ret_answer = answer_error(404, "no_such_member", "node must be the id of one of /members");
+        return true;
+    case REPLICA_UNREACHABLE:
+        *ret_answer =
+            answer_error(503, "node_unreachable", "that member does not answer this node");
+        return true;
+    default:
+        return false;
     }
 }
 
 static void member_answered(struct request *request, const struct replica_operation *operation)
 {
-    struct report *report = request->own;
+    struct answer answer;
 
-    switch (operation->status) {
-    case 0:
-        answer_relay(report, operation->message, operation->message_bytes);
-        break;
-    case REPLICA_NO_MEMBER:
-        report_error(report, 404, "no_such_member", "node must be the id of one of /members");
-        break;
-    case REPLICA_UNREACHABLE:
-        report_error(report, 503, "node_unreachable", "that member does not answer this node");
-        break;
-    default:
+    if (answer_read(operation, &answer)) {
+        report_end(request->own, answer.status, answer.code, answer.rest);
+    } else {
         respond_replica_error(request, operation->status, false);
     }
 }
@@ -325,6 +346,82 @@ void report_begin(h2o_req_t *req, struct loop *loop, const struct route *route)
         report_error(report, 503, "no_leader", NEWCOMER_TEXT);
     } else {
         member_ask(report, name, route);
+    }
+}
+
+/* ---- Asking several members at once, for this node's own use ---- */
+
+static void round_end(struct request *request, int error)
+{
+    struct report_round *round = request->own;
+
+    if (request->waits) {
+        request_take(request);
+    }
+    request_leave(request);
+    round->done(round, error);
+}
+
+static void round_answered(struct request *request, const struct replica_operation *operation)
+{
+    struct report_round *round = request->own;
+    struct report_question *question = round->questions;
+    struct answer answer;
+
+    if (!answer_read(operation, &answer)) {
+        round_end(request, operation->status);
+        return;
+    }
+    while (question->operation != operation) {
+        question++;
+    }
+    question->operation = NULL;
+    question->status = answer.status;
+    if (answer.code == NULL) {
+        question->body = json_loadb(answer.rest.base, answer.rest.len, JSON_ALLOW_NUL, NULL);
+    }
+    snprintf(question->error_text, sizeof(question->error_text), "%s",
+             answer.code == NULL      ? "its answer could not be read"
+             : operation->status != 0 ? "this node cannot reach it"
+                                      : answer.rest.base);
+    if (--round->n_open == 0) {
+        round_end(request, 0);
+    }
+}
+
+/* Returns 0 or a REPLICA_ code. */
+static int question_send(struct request *request, h2o_req_t *req, struct report_question *question)
+{
+    const h2o_iovec_t text = question_write(
+        req, question->path, h2o_iovec_init(question->query, strlen(question->query)));
+    struct replica_operation *operation = replica_ask_new(question->member, text.base, text.len);
+
+    if (operation == NULL) {
+        return REPLICA_NO_MEMORY;
+    }
+    question->operation = operation;
+    return request_try_submit(request, operation, round_answered);
+}
+
+void report_round_begin(struct report_round *round, h2o_req_t *req)
+{
+    int error = 0;
+    struct request *request = request_new_call(round->loop, round_end, &error);
+
+    if (request == NULL) {
+        round->done(round, error);
+        return;
+    }
+    request->own = round;
+    round->n_open = 0;
+    for (size_t i = 0; i < round->n_questions && error == 0; i++) {
+        if (round->questions[i].member != NULL) {
+            error = question_send(request, req, &round->questions[i]);
+            round->n_open++;
+        }
+    }
+    if (error != 0 || round->n_open == 0) {
+        round_end(request, error);
     }
 }
 

@@ -27,6 +27,27 @@ struct report {
     struct request *request;
 };
 
+/* A request for another member's report, and the answer. */
+struct report_question {
+    const char *member; /* NULL: nobody is asked */
+    const char *path, *query;
+    int status;           /* The HTTP status of the answer */
+    json_t *body;         /* The report, which the round's owner releases; NULL after an error */
+    char error_text[160]; /* Says why there is no report */
+    const struct replica_operation *operation; /* Private to report.c */
+};
+
+/* Questions that are sent at once. */
+struct report_round {
+    struct loop *loop;
+    struct report_question *questions;
+    size_t n_questions;
+    /* Called once, when each member has answered or has been silent for 2 s. `error` is a REPLICA_
+     * code if this node could not ask, and otherwise 0. May free the round. */
+    void (*done)(struct report_round *round, int error);
+    size_t n_open; /* Private to report.c */
+};
+
 /* Ends the report with status 200 and the JSON in `text`. Frees the bytes of `text`. */
 void report_text(struct report *report, struct text *text);
 /* These functions end the report with a JSON object, an error, or a refusal of the caller. They
@@ -50,6 +71,9 @@ void report_begin(h2o_req_t *req, struct loop *loop, const struct route *route);
 /* Runs the report of this path on all other members, on behalf of the request's caller. Does not
  * wait for their answers. */
 void report_spread(h2o_req_t *req, struct loop *loop, const char *path, h2o_iovec_t query);
+/* Sends the round's questions on behalf of the request's caller. The round goes on if that client
+ * disconnects. `done` may be called before this function returns. */
+void report_round_begin(struct report_round *round, h2o_req_t *req);
 /* Serves the pending requests for reports from other members (see replica_questions()). Only one
  * event loop may call this. */
 void report_questions_take(struct loop *loop);

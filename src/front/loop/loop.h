@@ -255,6 +255,11 @@ struct loop {
         uint64_t ms;         /* The upper bound of the lag, as it was at the time renewed_ms */
         bool is_sole_leader; /* This node leads as the only voter, so its state is always current */
     } age;
+    struct {        /* The report of GET /status/health, which this loop's clients share */
+        char *text; /* From malloc, or NULL */
+        uint64_t made_ms;
+        struct request *waiting; /* The requests that wait for the next report, linked by `next` */
+    } health;
     _Atomic bool stopping;        /* Tells the loop to shut down; any thread */
     _Atomic uint64_t drain_until; /* The shutdown deadline, in monotonic ms; any thread */
 };

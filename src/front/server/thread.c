@@ -653,6 +653,7 @@ void server_loop_close(struct loop *loop)
         tiers_reader_close(loop->reader);
     }
     free(loop->spare);
+    free(loop->health.text);
     grpc_close(loop);
     access_lane_close(loop->trace);
     tls_socket_room_free(loop->handshakes.room);

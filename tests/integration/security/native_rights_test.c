@@ -126,6 +126,7 @@ static const struct rights_probe routes[] = {
     {.path = "/tiers", MONITOR},
     {.path = "/status/series", MONITOR},
     {.path = "/status/events", MONITOR},
+    {.path = "/status/health", MONITOR},
     {.path = "/tiers/top", MONITOR},
     {.path = "/tiers/curve", MONITOR},
     {.path = "/tiers/cost?quantile=7", MONITOR, .status = 400},

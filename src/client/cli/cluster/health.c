@@ -1,7 +1,7 @@
 /* tierkv health: collects the state of all members (survey.h), evaluates it (health_report.h), and
  * prints the report. */
-#include "client/cli/cluster/health_report.h"
-
+#include "base/findings/health_report.h"
+#include "client/cli/cluster/survey.h"
 #include "client/cli/options.h"
 #include "client/library/row.h"
 
@@ -10,6 +10,46 @@
 #include <time.h>
 
 #define ELECTION_LOOK_MS 250
+
+static struct health_node node_of(const struct survey_node *node)
+{
+    const bool is_refused = node->error == TIERKV_REFUSED || node->error == TIERKV_TLS;
+    return (struct health_node){
+        .address = node->endpoint,
+        .contact = node->error == 0 ? HEALTH_ANSWERED
+                   : is_refused     ? HEALTH_REFUSED
+                                    : HEALTH_SILENT,
+        .error_text = node->error_text,
+        .status = node->status,
+        .metrics = node->metrics != NULL ? node->metrics : "",
+        .is_ready = node->is_ready,
+        .reason = node->reason,
+        .cause = node->cause,
+    };
+}
+
+/* Returns the report, or NULL if out of memory. */
+static json_t *survey_judge(const struct survey *survey)
+{
+    struct health_node nodes[sizeof(survey->nodes) / sizeof(survey->nodes[0])];
+    struct health_member members[SURVEY_MEMBERS_MAX];
+    for (size_t i = 0; i < survey->n_nodes; i++) {
+        nodes[i] = node_of(&survey->nodes[i]);
+    }
+    for (size_t i = 0; i < survey->n_members; i++) {
+        const struct survey_member *member = &survey->members[i];
+        members[i] = (struct health_member){member->row, &nodes[member->node - survey->nodes]};
+    }
+    const struct health_survey result = {
+        .view = survey->view != NULL ? &nodes[survey->view - survey->nodes] : NULL,
+        .members = members,
+        .n_members = survey->n_members,
+        .nodes = nodes,
+        .n_nodes = survey->n_nodes,
+        .is_relayed = survey->gateway != NULL,
+    };
+    return health_report_make(&result, cli_now_ms(CLOCK_REALTIME) / 1000);
+}
 
 static void histories_print(const json_t *members)
 {
@@ -167,7 +207,7 @@ int cli_run_health(struct cli *cli, char **arguments, int n)
         poll(NULL, 0, report != NULL ? ELECTION_LOOK_MS : 0);
         json_decref(report);
         code = survey_take(cli, &survey);
-        report = health_report_make(&survey, cli_now_ms(CLOCK_REALTIME) / 1000);
+        report = survey_judge(&survey);
         survey_close(&survey);
     } while ((is_electing(report) || (spare != NULL && is_at_risk(report, n_stopping))) &&
              cli_now_ms(CLOCK_MONOTONIC) < until_ms);

@@ -15,6 +15,7 @@
  */
 #include "client/cli/cluster/survey.h"
 
+#include "base/findings/health_report.h"
 #include "base/number.h"
 #include "base/thread.h"
 #include "client/cli/identity.h"
@@ -357,21 +358,12 @@ static const struct survey_node *cluster_choose(const struct survey *survey)
     return best;
 }
 
-static bool knows_better(const json_t *status, const json_t *other)
-{
-    const bool leads = row_says(status, "role", "leader");
-    const char *measure = leads ? "term" : "applied_index";
-    return leads != row_says(other, "role", "leader")
-               ? leads
-               : row_number(status, measure) > row_number(other, measure);
-}
-
 static void view_improve(struct survey *survey)
 {
     for (size_t i = 0; i < survey->n_nodes; i++) {
         const struct survey_node *node = &survey->nodes[i];
         if (knows_cluster_of(node, survey->view) &&
-            knows_better(node->status, survey->view->status)) {
+            health_report_knows_better(node->status, survey->view->status)) {
             survey->view = node;
         }
     }

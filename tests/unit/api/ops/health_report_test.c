@@ -1,5 +1,5 @@
 /* Each finding of tierkv health, from the answers of the voters a, b and c, and the observer d. */
-#include "client/cli/cluster/health_report.h"
+#include "base/findings/health_report.h"
 
 #include "client/library/row.h"
 #include "lib/test.h"
@@ -17,16 +17,16 @@ static const struct story {
     const char *who;      /* These members differ from a healthy one as follows */
     const char *expected; /* Status, failure tolerance, findings */
     const char *status, *row, *reason, *metrics;
-    int error;
+    enum health_contact contact;
 } stories[] = {
-    {"", "healthy 1", .error = 0},
-    {"b", "warning 0 b:unreachable", .error = TIERKV_TIMEOUT},
-    {"d", "warning 1 d:unreachable", .error = TIERKV_UNREACHABLE},
-    {"bc", "critical 0 b:no_access c:no_access", .error = TIERKV_TLS},
+    {"", "healthy 1", .contact = HEALTH_ANSWERED},
+    {"b", "warning 0 b:unreachable", .contact = HEALTH_SILENT},
+    {"d", "warning 1 d:unreachable", .contact = HEALTH_SILENT},
+    {"bc", "critical 0 b:no_access c:no_access", .contact = HEALTH_REFUSED},
     {"abcd", "critical 0 :no_leader", .status = "{\"role\":\"candidate\",\"leader\":\"\"}",
      .reason = "no_leader"},
     {"b", "warning 0 b:lost_data", .status = "{\"empty\":true}"},
-    {"b", "warning 0 b:lost_data", .error = TIERKV_REFUSED, .reason = "refused"},
+    {"b", "warning 0 b:lost_data", .contact = HEALTH_REFUSED, .reason = "refused"},
     {"b", "warning 0 b:wrong_data", .reason = "wrong_data"},
     {"b", "critical 0 b:state_differs", .status = "{\"state_differs\":true}",
      .reason = "wrong_data"},
@@ -65,7 +65,7 @@ static const struct story {
      .status = "{\"damage\":{\"values\":1,\"lost_values\":1,\"segments\":1}}"},
     {"b", "warning 1 b:disk_corrupt", .status = "{\"damage\":{\"log_files\":1}}"},
     {"b", "warning 1 b:history_damaged", .status = "{\"damage\":{\"history_files\":1}}"},
-    {"b", "warning 0 b:rebuilding", .error = TIERKV_UNAVAILABLE, .reason = "rebuilding"},
+    {"b", "warning 0 b:rebuilding", .contact = HEALTH_SILENT, .reason = "rebuilding"},
     {"a", "critical 0 :no_leader a:rebuilding", .status = "{\"role\":\"\"}",
      .reason = "rebuilding"},
     {"b", "warning 1 b:erasures_waiting", .status = "{\"erasures_pending\":1024}"},
@@ -119,7 +119,10 @@ static json_t *changed(json_t *object, const char *changes)
 
 static json_t *story_judge(const struct story *story)
 {
-    static struct survey survey = {.view = survey.nodes, .n_members = 4, .n_nodes = 4};
+    struct health_node nodes[4];
+    struct health_member members[4];
+    const struct health_survey survey = {
+        .view = nodes, .members = members, .n_members = 4, .nodes = nodes, .n_nodes = 4};
     json_t *owner = json_array();
     for (size_t i = 0; i < survey.n_members; i++) {
         const char name[] = {"abcd"[i], '\0'};
@@ -131,13 +134,15 @@ static json_t *story_judge(const struct story *story)
                       "0.2.0", "state_hash", "1", "applied_index", 7, "history", "oldest", 5);
         json_array_append_new(owner, changed(row, own->row));
         json_array_append_new(owner, changed(status, own->status));
-        survey.nodes[i] = (struct survey_node){
-            .error = own->error,
-            .status = own->error == 0 ? status : NULL,
-            .is_ready = own->reason == NULL,
-            .metrics = (char *)(uintptr_t)(own->metrics != NULL ? own->metrics : "")};
-        strcpy(survey.nodes[i].reason, own->reason != NULL ? own->reason : "");
-        survey.members[i] = (struct survey_member){row, &survey.nodes[i]};
+        nodes[i] = (struct health_node){.address = "host:1",
+                                        .contact = own->contact,
+                                        .error_text = "",
+                                        .status = own->contact == HEALTH_ANSWERED ? status : NULL,
+                                        .metrics = own->metrics != NULL ? own->metrics : "",
+                                        .is_ready = own->reason == NULL,
+                                        .reason = own->reason != NULL ? own->reason : "",
+                                        .cause = ""};
+        members[i] = (struct health_member){row, &nodes[i]};
     }
     json_t *report = health_report_make(&survey, NOW_S);
     json_decref(owner);
@@ -165,6 +170,25 @@ TEST(each_fault_has_its_finding_and_its_cost)
                          strstr(row_text(finding, "advice"), "empty") != NULL);
         }
         assert_string_equal(text, stories[i].expected);
+        json_decref(report);
+    }
+}
+
+TEST(only_findings_about_data_or_the_quorum_speak_against_a_change_of_members)
+{
+    static const struct story cases[] = {
+        {"b", "true", .contact = HEALTH_SILENT},
+        {"b", "true", .status = "{\"history\":{\"oldest\":6,\"copying\":true}}"},
+        {"b", "true", .status = "{\"damage\":{\"values\":1}}"},
+        {"b", "false", .status = "{\"clock_skew_ms\":1001}"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        json_t *report = story_judge(&cases[i]);
+        const json_t *finding = json_array_get(json_object_get(report, "findings"), 0);
+        assert_non_null(finding);
+        assert_string_equal(json_is_true(json_object_get(finding, "against_changes")) ? "true"
+                                                                                      : "false",
+                            cases[i].expected);
         json_decref(report);
     }
 }

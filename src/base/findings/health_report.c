@@ -1,4 +1,4 @@
-/* Builds the report of `tierkv health` from the nodes' responses. It looks for a split into two
+/* Builds the health report from the nodes' responses. It looks for a split into two
  * clusters, checks each member, and then checks versions, quotas and imports. Each problem becomes
  * a "finding" with a code, a message and advice. Last, it replaces advice that could lose data in
  * the present situation.
@@ -6,13 +6,14 @@
  * A member counts as working only if its own responses prove it, so the report is never too
  * optimistic.
  */
-#include "client/cli/cluster/health_report.h"
+#include "base/findings/health_report.h"
 
 #include "base/cluster_version_table.h"
-#include "client/library/row.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* A node lists at most this many damaged values at a time. */
@@ -37,134 +38,139 @@
 #define REPLACE "tierkv members replace NAME"
 #define REFILL  "empty its data-dir and cold-dir, start it with --join, and run: " REPLACE
 
-/* All kinds of findings: X(identifier, code in JSON, whether the member no longer counts as
- * working, advice). NAME in the advice is replaced by the member's name. */
+enum weight {
+    NOTICE,
+    CAUTION, /* It speaks against a change of members: data or the quorum may depend on the others */
+    OUTAGE,  /* Like CAUTION, and the member no longer counts as working */
+};
+
+/* All kinds of findings: X(identifier, code in JSON, weight, advice). NAME in the advice is replaced by the member's name. */
 #define FINDINGS(X)                                                                                \
-    X(NO_ANSWER, "no_answer", false,                                                               \
+    X(NO_ANSWER, "no_answer", NOTICE,                                                              \
       "Check the endpoints and your credentials, and that the nodes run.")                         \
-    X(NO_LEADER, "no_leader", false,                                                               \
+    X(NO_LEADER, "no_leader", CAUTION,                                                             \
       "Start the missing voters, and check the network between them. If a majority is lost for "   \
       "good, see tierkvd --force-new-cluster.")                                                    \
-    X(UNREACHABLE, "unreachable", true,                                                            \
+    X(UNREACHABLE, "unreachable", OUTAGE,                                                          \
       "Start it, or check the network. If it is lost for good, start an empty node in its "        \
       "place and run: " REPLACE)                                                                   \
-    X(NO_ACCESS, "no_access", true,                                                                \
+    X(NO_ACCESS, "no_access", OUTAGE,                                                              \
       "Check its certificate and its log. A node that lost its data knows no users; then "         \
       "run: " REPLACE)                                                                             \
-    X(LOST_DATA, "lost_data", true, "Run: " REPLACE)                                               \
-    X(WRONG_DATA, "wrong_data", true, "Stop it, " REFILL)                                          \
-    X(FOREIGN, "foreign", true,                                                                    \
+    X(LOST_DATA, "lost_data", OUTAGE, "Run: " REPLACE)                                             \
+    X(WRONG_DATA, "wrong_data", OUTAGE, "Stop it, " REFILL)                                        \
+    X(FOREIGN, "foreign", OUTAGE,                                                                  \
       "Check the address, node-id and data-dir of that server. If it is the member and lost its "  \
       "data, " REFILL)                                                                             \
-    X(WRONG_CLUSTER, "wrong_cluster", true,                                                        \
+    X(WRONG_CLUSTER, "wrong_cluster", OUTAGE,                                                      \
       "It serves nobody until you act. Decide which cluster is the right one.")                    \
-    X(CUT_OFF, "cut_off", true,                                                                    \
+    X(CUT_OFF, "cut_off", OUTAGE,                                                                  \
       "Check the network and the certificates between it and the leader's raft-address.")          \
-    X(NOT_READY, "not_ready", true, "Wait a moment. If this lasts, read its log.")                 \
-    X(FAR_BEHIND, "too_far_behind", true, "Wait: the leader sends it a full copy.")                \
-    X(LAGGING, "lagging", false, "If this lasts, check its disk, processor and network.")          \
-    X(DISK_FULL, "disk_full", true,                                                                \
+    X(NOT_READY, "not_ready", OUTAGE, "Wait a moment. If this lasts, read its log.")               \
+    X(FAR_BEHIND, "too_far_behind", OUTAGE, "Wait: the leader sends it a full copy.")              \
+    X(LAGGING, "lagging", CAUTION, "If this lasts, check its disk, processor and network.")        \
+    X(DISK_FULL, "disk_full", OUTAGE,                                                              \
       "Add space, delete keys, or lower warm-bytes. Deletes need about 16 MiB, and free nothing "  \
       "until a running backup ends.")                                                              \
-    X(DISK_SHORT, "disk_short", false, "Add space, or delete keys.")                               \
-    X(DISK_HANGS, "disk_hangs", true,                                                              \
+    X(DISK_SHORT, "disk_short", NOTICE, "Add space, or delete keys.")                              \
+    X(DISK_HANGS, "disk_hangs", OUTAGE,                                                            \
       "Check the disk of data-dir. Replace the node if this lasts.")                               \
-    X(COLD_DISK, "cold_disk", false, "Check the disk of cold-dir, and the node's log.")            \
-    X(HISTORY, "history_incomplete", false,                                                        \
+    X(COLD_DISK, "cold_disk", CAUTION, "Check the disk of cold-dir, and the node's log.")          \
+    X(HISTORY, "history_incomplete", CAUTION,                                                      \
       "Wait until it has the history before you replace or remove another member.")                \
-    X(DISK_CORRUPT, "disk_corrupt", false, "Replace the disk, " REFILL)                            \
-    X(REPAIRING, "disk_corrupt", false,                                                            \
+    X(DISK_CORRUPT, "disk_corrupt", CAUTION, "Replace the disk, " REFILL)                          \
+    X(REPAIRING, "disk_corrupt", CAUTION,                                                          \
       "Wait for the repair, and check the disk. Replace it if damage keeps coming.")               \
-    X(REPAIR_WAITS, "disk_corrupt", false,                                                         \
+    X(REPAIR_WAITS, "disk_corrupt", CAUTION,                                                       \
       "That member may have the only good copy: start it, or check its disks. If it is gone for "  \
       "good, remove or replace it: the values then count as lost.")                                \
-    X(LOST, "disk_corrupt", false,                                                                 \
+    X(LOST, "disk_corrupt", CAUTION,                                                               \
       "The node keeps asking the others. "                                                         \
       "Write or delete a key only if every member names it. Check the disk.")                      \
-    X(LOST_ALONE, "disk_corrupt", false,                                                           \
+    X(LOST_ALONE, "disk_corrupt", NOTICE,                                                          \
       "Write these keys again, delete them, or run: tierkv rollback KEY REVISION. But first "      \
       "check the disk: after read errors the values return by themselves.")                        \
-    X(RECORD_LOST, "disk_corrupt", false,                                                          \
+    X(RECORD_LOST, "disk_corrupt", CAUTION,                                                        \
       "Check the disk. With other members the node keeps asking them. A single node needs a "      \
       "backup, or tierkvd --salvage=preview.")                                                     \
-    X(INDEX_CORRUPT, "disk_corrupt", false,                                                        \
+    X(INDEX_CORRUPT, "disk_corrupt", CAUTION,                                                      \
       "Check the disk. With other members the node fetches their state. On a single node, run "    \
       "tierkv backup --skip-damaged at once, then restart it with tierkvd --salvage=preview.")     \
-    X(HISTORY_CORRUPT, "history_damaged", false,                                                   \
+    X(HISTORY_CORRUPT, "history_damaged", CAUTION,                                                 \
       "Wait while it copies them from another member, and check the disk of cold-dir. Without a "  \
       "copy, those changes are gone.")                                                             \
-    X(HISTORY_LOST_ALONE, "history_damaged", false,                                                \
+    X(HISTORY_LOST_ALONE, "history_damaged", NOTICE,                                               \
       "Check the disk of cold-dir. The present values are not affected, but some earlier "         \
       "versions "                                                                                  \
       "are gone. The warning ends by itself as the history moves on, after up to twice "           \
       "history-age.")                                                                              \
-    X(LOG_CORRUPT, "disk_corrupt", false,                                                          \
+    X(LOG_CORRUPT, "disk_corrupt", CAUTION,                                                        \
       "Check the disk of data-dir. The node removes a file that stays damaged, once its state "    \
       "has the entries.")                                                                          \
-    X(CHECKING, "checking", true,                                                                  \
+    X(CHECKING, "checking", OUTAGE,                                                                \
       "Wait, and check the disk of data-dir. The node returns by itself once it can read its "     \
       "index and its log.")                                                                        \
-    X(REBUILDING, "rebuilding", true,                                                              \
+    X(REBUILDING, "rebuilding", OUTAGE,                                                            \
       "Wait: it fetches the whole state from a member. It votes meanwhile, but is not counted "    \
       "here. Keep the others running. Check its disks, which need room for a second state.")       \
-    X(ERASURES, "erasures_waiting", false,                                                         \
+    X(ERASURES, "erasures_waiting", NOTICE,                                                        \
       "Let a running backup or state transfer end, and check the node's disks and log. Beyond "    \
       "2,048, new erasures get 429.")                                                              \
-    X(INDEX, "index_over_budget", false,                                                           \
+    X(INDEX, "index_over_budget", NOTICE,                                                          \
       "Set warm-bytes to twice the size of the index or more, and reload the node. Or delete "     \
       "keys.")                                                                                     \
-    X(POLICY, "policy_hangs", false,                                                               \
+    X(POLICY, "policy_hangs", NOTICE,                                                              \
       "Mend the library or remove the setting placement, and restart the node. Do so on every "    \
       "node that has this library.")                                                               \
-    X(MEMORY, "memory_short", false,                                                               \
+    X(MEMORY, "memory_short", NOTICE,                                                              \
       "Raise memory-bytes, or the container's limit, and restart the node. Its metrics "           \
       "tierkv_memory_* show what takes the memory.")                                               \
-    X(QUOTA, "quota_nearly_used", false,                                                           \
+    X(QUOTA, "quota_nearly_used", NOTICE,                                                          \
       "Delete keys under that prefix, or raise the limit with: tierkv rule set")                   \
-    X(THROTTLED, "quota_refuses_writes", false,                                                    \
+    X(THROTTLED, "quota_refuses_writes", NOTICE,                                                   \
       "Find the client that writes so much, or raise the limit with: tierkv rule set")             \
-    X(CERTIFICATE, "certificate_expires", false,                                                   \
+    X(CERTIFICATE, "certificate_expires", NOTICE,                                                  \
       "Give the node a new one: tierkv certificates node NAME --renew")                            \
-    X(REVOKED, "certificate_revoked", true,                                                        \
+    X(REVOKED, "certificate_revoked", OUTAGE,                                                      \
       "Give the node a new one: tierkv certificates node NAME --renew")                            \
-    X(AUTHORITY, "authority_expires", false,                                                       \
+    X(AUTHORITY, "authority_expires", NOTICE,                                                      \
       "Add a new authority to the file on all nodes, renew all certificates with it, then remove " \
       "the old one.")                                                                              \
-    X(VERSIONS, "mixed_versions", false, "Finish the upgrade, one node at a time.")                \
-    X(UNREPORTED, "release_unreported", false, HEALTH_REPORT_RELEASE_ADVICE)                       \
-    X(IMPORT, "importing", false,                                                                  \
+    X(VERSIONS, "mixed_versions", NOTICE, "Finish the upgrade, one node at a time.")               \
+    X(UNREPORTED, "release_unreported", NOTICE, HEALTH_REPORT_RELEASE_ADVICE)                      \
+    X(IMPORT, "importing", NOTICE,                                                                 \
       "End the import, or repeat its command if it has failed. To give it up: tierkv import "      \
       "--abort")                                                                                   \
-    X(CLOCK, "clock_skew", false,                                                                  \
+    X(CLOCK, "clock_skew", NOTICE,                                                                 \
       "Check the time and its synchronization (NTP) on all members, and first on NAME.")           \
-    X(TWO_CLUSTERS, "two_clusters", false,                                                         \
+    X(TWO_CLUSTERS, "two_clusters", CAUTION,                                                       \
       "Choose the cluster that goes on, and stop all nodes of the other. Keep the directories of " \
       "both: each may have writes that the other lacks.")                                          \
-    X(HASH, "state_differs", false,                                                                \
+    X(HASH, "state_differs", CAUTION,                                                              \
       "Start all members: a majority stops the one that differs. Otherwise copy the directories "  \
       "of both, and see \"A member's state differs\" in the manual.")                              \
-    X(OUTVOTED, "state_differs", true,                                                             \
+    X(OUTVOTED, "state_differs", OUTAGE,                                                           \
       "Stop it, and copy its directories: they may have writes that no other member has. Its "     \
       "file node.wrong has the cause and the next steps.")
 
 enum finding {
-#define X(id, code, disables, advice) FINDING_##id,
+#define X(id, code, weight, advice) FINDING_##id,
     FINDINGS(X)
 #undef X
 };
 
 static const struct {
     const char *code;
-    bool disables;
+    enum weight weight;
     const char *advice;
 } kinds[] = {
-#define X(id, code, disables, advice) {code, disables, advice},
+#define X(id, code, weight, advice) {code, weight, advice},
     FINDINGS(X)
 #undef X
 };
 
 struct judge {
-    const struct survey *survey;
+    const struct health_survey *survey;
     uint64_t now_s;
     const char *leader; /* The leader's name, or NULL if no leader answers */
     json_t *findings, *members;
@@ -174,6 +180,24 @@ struct judge {
     const char *name;
     bool works;
 };
+
+/* Returns the string field `name`, or "" if it is absent. */
+static const char *text_of(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text != NULL ? text : "";
+}
+
+static bool says(const json_t *object, const char *name, const char *text)
+{
+    return strcmp(text_of(object, name), text) == 0;
+}
+
+/* Returns the integer field `name`, or 0 if it is absent. */
+static uint64_t number_of(const json_t *object, const char *name)
+{
+    return (uint64_t)json_integer_value(json_object_get(object, name));
+}
 
 /* Adds a finding about the member that is being checked, or about the cluster. */
 __attribute__((format(printf, 3, 4))) static void note(struct judge *judge, enum finding finding,
@@ -191,15 +215,16 @@ __attribute__((format(printf, 3, 4))) static void note(struct judge *judge, enum
     } else {
         filled = json_string(advice);
     }
-    json_t *entry = json_pack("{s:s,s:s?,s:o?,s:o}", "code", kinds[finding].code, "member",
-                              judge->name, "message", message, "advice", filled);
+    json_t *entry = json_pack("{s:s,s:s?,s:o?,s:o,s:b}", "code", kinds[finding].code, "member",
+                              judge->name, "message", message, "advice", filled, "against_changes",
+                              kinds[finding].weight != NOTICE);
     judge->no_memory |= json_array_append_new(judge->findings, entry) != 0;
-    judge->works &= !kinds[finding].disables;
+    judge->works &= kinds[finding].weight != OUTAGE;
 }
 
 /* Returns the lowest value among the series of the Prometheus metric `name` that contain `label`,
  * or -1 if there is no such series. The label "" matches every series. */
-static double metric(const struct survey_node *node, const char *name, const char *label)
+static double metric(const struct health_node *node, const char *name, const char *label)
 {
     double lowest = -1;
     for (const char *line = node->metrics; *line != '\0'; line += strspn(line, "\n")) {
@@ -214,7 +239,7 @@ static double metric(const struct survey_node *node, const char *name, const cha
     return lowest;
 }
 
-static bool has_reason(const struct survey_node *node, const char *reason)
+static bool has_reason(const struct health_node *node, const char *reason)
 {
     return strcmp(node->reason, reason) == 0;
 }
@@ -224,14 +249,14 @@ static bool has_reason(const struct survey_node *node, const char *reason)
 static bool ids_equal(const json_t *one, const char *name, const json_t *other,
                       const char *other_name)
 {
-    const char *id = row_text(one, name);
-    return id[strspn(id, "0")] != '\0' && row_says(other, other_name, id);
+    const char *id = text_of(one, name);
+    return id[strspn(id, "0")] != '\0' && says(other, other_name, id);
 }
 
 /* Returns whether the node belongs to the other side of a split: it serves another cluster whose
  * data has the same origin as that of the cluster being checked. An unrelated node that merely took
  * over a member's address does not count, because its name differs. */
-static bool is_rival(const struct survey *survey, const struct survey_node *node)
+static bool is_rival(const struct health_survey *survey, const struct health_node *node)
 {
     const json_t *own = survey->view->status, *other = node->status;
     if (!ids_equal(other, "cluster_id", other, "cluster_id") || has_reason(node, "wrong_data") ||
@@ -240,7 +265,7 @@ static bool is_rival(const struct survey *survey, const struct survey_node *node
     }
     for (size_t i = 0; i < survey->n_members; i++) {
         const json_t *row = survey->members[i].row;
-        if (row_says(other, "id", row_text(row, "id")) &&
+        if (says(other, "id", text_of(row, "id")) &&
             ids_equal(other, "raft_address", row, "raftAddr")) {
             return true;
         }
@@ -255,10 +280,10 @@ static bool is_rival(const struct survey *survey, const struct survey_node *node
  * many nodes show the split. */
 static void split_judge(struct judge *judge)
 {
-    const struct survey *survey = judge->survey;
+    const struct health_survey *survey = judge->survey;
     const json_t *own = survey->view->status;
     for (size_t i = 0; i < survey->n_nodes && !judge->is_split; i++) {
-        const struct survey_node *node = &survey->nodes[i];
+        const struct health_node *node = &survey->nodes[i];
         const json_t *told = json_object_get(node->status, "other_cluster");
         const bool tells = told != NULL && ids_equal(node->status, "cluster_id", own, "cluster_id");
         judge->is_split = tells || is_rival(survey, node);
@@ -266,8 +291,8 @@ static void split_judge(struct judge *judge)
             note(
                 judge, FINDING_TWO_CLUSTERS,
                 "two clusters of one origin run: this one (%s), and another (%s) with a node at %s",
-                row_text(own, "cluster_id"), row_text(tells ? told : node->status, "cluster_id"),
-                tells ? row_text(told, "address") : node->endpoint);
+                text_of(own, "cluster_id"), text_of(tells ? told : node->status, "cluster_id"),
+                tells ? text_of(told, "address") : node->address);
         }
     }
 }
@@ -275,26 +300,26 @@ static void split_judge(struct judge *judge)
 /* ---- Checks of a single member ---- */
 
 /* Whether the member's entry in /members shows a recent join request, and no contact with the
- * leader since. That means that the node runs, but has lost its data. A client behind a proxy
- * cannot ask such a node, because no member relays requests to it. */
+ * leader since. That means that the node runs, but has lost its data. A relayed survey
+ * cannot ask such a node, because no member passes requests on to it. */
 static bool asks_to_return(const json_t *row)
 {
-    const uint64_t age_ms = row_number(row, "lastReturnMs");
+    const uint64_t age_ms = number_of(row, "lastReturnMs");
     return json_is_integer(json_object_get(row, "lastReturnMs")) && age_ms <= RETURN_MS_MAX &&
            (json_is_null(json_object_get(row, "lastContactMs")) ||
-            age_ms < row_number(row, "lastContactMs"));
+            age_ms < number_of(row, "lastContactMs"));
 }
 
 /* Checks that the member itself answers at its address, and has its data. If not, adds a finding
  * and returns false. */
-static bool presence_judge(struct judge *judge, const json_t *row, const struct survey_node *node)
+static bool presence_judge(struct judge *judge, const json_t *row, const struct health_node *node)
 {
     const json_t *status = node->status;
     const bool is_empty = json_is_true(json_object_get(status, "empty"));
     if (is_rival(judge->survey, node)) {
         note(judge, FINDING_FOREIGN, "a node of the other cluster answers at its address");
-    } else if (node->error == 0 && !row_says(status, "id", judge->name)) {
-        note(judge, FINDING_FOREIGN, "the node %s answers at its address", row_text(status, "id"));
+    } else if (node->contact == HEALTH_ANSWERED && !says(status, "id", judge->name)) {
+        note(judge, FINDING_FOREIGN, "the node %s answers at its address", text_of(status, "id"));
     } else if (has_reason(node, "wrong_data") &&
                json_is_true(json_object_get(status, "state_differs"))) {
         note(judge, FINDING_OUTVOTED,
@@ -309,17 +334,15 @@ static bool presence_judge(struct judge *judge, const json_t *row, const struct 
         note(judge, FINDING_REBUILDING, "it replaces its damaged state: %s", node->cause);
     } else if (is_empty && has_reason(judge->survey->view, "forming")) {
         note(judge, FINDING_CUT_OFF, "it has asked to join, but the leader has not reached it");
-    } else if (is_empty ||
-               (judge->survey->gateway != NULL && status == NULL && asks_to_return(row))) {
+    } else if (is_empty || (judge->survey->is_relayed && status == NULL && asks_to_return(row))) {
         note(judge, FINDING_LOST_DATA, "it runs, but has no data");
     } else if (has_reason(node, "refused")) {
         note(judge, FINDING_LOST_DATA, "the cluster refuses it: %s", node->cause);
-    } else if (node->error == TIERKV_REFUSED || node->error == TIERKV_TLS) {
+    } else if (node->contact == HEALTH_REFUSED) {
         note(judge, FINDING_NO_ACCESS, "it cannot be asked (%s)", node->error_text);
-    } else if (node->error != 0) {
+    } else if (node->contact == HEALTH_SILENT) {
         note(judge, FINDING_UNREACHABLE, "it does not answer (%s)", node->error_text);
-    } else if (!row_says(status, "cluster_id",
-                         row_text(judge->survey->view->status, "cluster_id"))) {
+    } else if (!says(status, "cluster_id", text_of(judge->survey->view->status, "cluster_id"))) {
         note(judge, FINDING_FOREIGN, "a node of another cluster answers at its address");
     }
     return judge->works;
@@ -328,17 +351,17 @@ static bool presence_judge(struct judge *judge, const json_t *row, const struct 
 /* Adds a finding if the member is in the wrong cluster, hangs, has no contact with the leader, is
  * not ready, or lags behind. */
 static void replication_judge(struct judge *judge, const json_t *row,
-                              const struct survey_node *node)
+                              const struct health_node *node)
 {
     const json_t *raft = json_object_get(node->status, "raft");
-    const uint64_t committed = row_number(raft, "commit_index"),
-                   applied = row_number(raft, "applied_index");
+    const uint64_t committed = number_of(raft, "commit_index"),
+                   applied = number_of(raft, "applied_index");
     /* The total lag is the replication lag from /members, plus the entries that the member has
      * committed but not yet applied. Neither number mixes the responses of two nodes, because
      * different nodes answer at different times. */
-    const uint64_t lag = row_number(row, "lag") + (committed > applied ? committed - applied : 0);
+    const uint64_t lag = number_of(row, "lag") + (committed > applied ? committed - applied : 0);
     const bool is_unheard = json_is_null(json_object_get(row, "lastContactMs")) ||
-                            row_number(row, "lastContactMs") > SILENCE_MS_MAX;
+                            number_of(row, "lastContactMs") > SILENCE_MS_MAX;
     const bool is_told_elsewhere = has_reason(node, "cold_disk") || has_reason(node, "no_space") ||
                                    (has_reason(node, "no_leader") && judge->leader == NULL);
 
@@ -349,8 +372,8 @@ static void replication_judge(struct judge *judge, const json_t *row,
     } else if (has_reason(node, "too_far_behind") ||
                json_is_true(json_object_get(row, "tooFarBehind"))) {
         note(judge, FINDING_FAR_BEHIND, "it is too far behind for the leader's log");
-    } else if (judge->leader != NULL && (is_unheard || has_reason(node, "unheard") ||
-                                         row_says(node->status, "leader", ""))) {
+    } else if (judge->leader != NULL &&
+               (is_unheard || has_reason(node, "unheard") || says(node->status, "leader", ""))) {
         note(judge, FINDING_CUT_OFF, "it runs, but has no contact with the leader");
     } else if (!node->is_ready && !is_told_elsewhere) {
         note(judge, FINDING_NOT_READY, "%s", node->cause);
@@ -359,12 +382,12 @@ static void replication_judge(struct judge *judge, const json_t *row,
     }
 }
 
-static void space_judge(struct judge *judge, const struct survey_node *node, const char *name,
+static void space_judge(struct judge *judge, const struct health_node *node, const char *name,
                         const char *setting)
 {
     const json_t *disk = json_object_get(json_object_get(node->status, "disks"), name);
-    const double left = (double)row_number(disk, "free_bytes");
-    const double size = (double)row_number(disk, "size_bytes");
+    const double left = (double)number_of(disk, "free_bytes");
+    const double size = (double)number_of(disk, "size_bytes");
     if (left * 100 < size * DISK_FREE_PERCENT_MIN ||
         (left < DISK_FREE_BYTES_MIN && size > DISK_FREE_BYTES_MIN)) {
         note(judge, FINDING_DISK_SHORT, "the disk of %s has %d %% free (%.1f GiB)", setting,
@@ -388,13 +411,14 @@ static bool key_write(FILE *out, const char *before, const json_t *row, const ch
         fputs(before, out);
         json_dumpf(json_object_get(row, name), out, JSON_ENCODE_ANY);
     } else if (json_object_get(row, other_name) != NULL) {
-        fprintf(out, "%s%s (Base64)", before, row_text(row, other_name));
+        fprintf(out, "%s%s (Base64)", before, text_of(row, other_name));
     } else {
         return false;
     }
     return true;
 }
 
+#define KEYS_ELSEWHERE    " (tierkv health names the keys)"
 #define HIDDEN_LISTED_MAX 16 /* /status lists at most this many unreadable key ranges */
 
 /* Adds the finding for a damaged index, with the keys and key ranges that may be unreadable. */
@@ -418,9 +442,13 @@ static void report_damaged_index(struct judge *judge, const json_t *places)
             }
         }
     }
-    fputs(json_array_size(places) < HIDDEN_LISTED_MAX ? "; the scrubber may find more"
-                                                      : "; further places are not listed",
-          out);
+    if (judge->survey->omits_keys) {
+        fputs(KEYS_ELSEWHERE, out);
+    } else if (json_array_size(places) < HIDDEN_LISTED_MAX) {
+        fputs("; the scrubber may find more", out);
+    } else {
+        fputs("; further places are not listed", out);
+    }
     judge->no_memory |= fclose(out) != 0;
     note(judge, FINDING_INDEX_CORRUPT, "its index is damaged, so some keys may be unreadable%s",
          names != NULL ? names : "");
@@ -441,7 +469,9 @@ static void report_lost_values(struct judge *judge, uint64_t n_lost, const json_
     for (size_t i = 0; i < n; i++) {
         (void)key_write(out, i == 0 ? ": " : ", ", json_array_get(keys, i), "key");
     }
-    if (n < n_lost) {
+    if (judge->survey->omits_keys) {
+        fputs(KEYS_ELSEWHERE, out);
+    } else if (n < n_lost) {
         fprintf(out, " (%" PRIu64 " not named: beyond 100, internal, or not yours to read)",
                 n_lost - n);
     }
@@ -456,11 +486,11 @@ static void report_lost_values(struct judge *judge, uint64_t n_lost, const json_
 /* Adds a finding for each kind of damage in the "damage" object of a member's /status. */
 static void damage_judge(struct judge *judge, const json_t *damage)
 {
-    const uint64_t n_values = row_number(damage, "values"),
-                   n_lost = row_number(damage, "lost_values"),
-                   n_waiting = row_number(damage, "waiting_values"),
-                   n_segments = row_number(damage, "segments"),
-                   n_files = row_number(damage, "history_files");
+    const uint64_t n_values = number_of(damage, "values"),
+                   n_lost = number_of(damage, "lost_values"),
+                   n_waiting = number_of(damage, "waiting_values"),
+                   n_segments = number_of(damage, "segments"),
+                   n_files = number_of(damage, "history_files");
     if (json_is_true(json_object_get(damage, "index"))) {
         report_damaged_index(judge, json_object_get(damage, "hidden"));
     }
@@ -478,7 +508,7 @@ static void damage_judge(struct judge *judge, const json_t *damage)
     if (n_waiting > 0) {
         note(judge, FINDING_REPAIR_WAITS,
              "the repair of %" PRIu64 " damaged value%s waits for an answer from %s", n_waiting,
-             plural(n_waiting), row_text(damage, "waiting_for"));
+             plural(n_waiting), text_of(damage, "waiting_for"));
     } else if (n_values > n_lost) {
         note(judge, FINDING_REPAIRING, "it is repairing %" PRIu64 " damaged value%s",
              n_values - n_lost, plural(n_values - n_lost));
@@ -488,7 +518,7 @@ static void damage_judge(struct judge *judge, const json_t *damage)
         note(judge, FINDING_REPAIRING, "it is replacing %" PRIu64 " damaged cold segment%s",
              n_segments, plural(n_segments));
     }
-    const uint64_t n_log_files = row_number(damage, "log_files");
+    const uint64_t n_log_files = number_of(damage, "log_files");
     if (n_log_files > 0) {
         note(judge, FINDING_LOG_CORRUPT,
              "its Raft log has %" PRIu64 " damaged or unreadable file%s", n_log_files,
@@ -502,7 +532,7 @@ static void damage_judge(struct judge *judge, const json_t *damage)
 }
 
 /* Checks a member's storage: free space, the cold disk, damage, pending erasures and index size. */
-static void disks_judge(struct judge *judge, const struct survey_node *node)
+static void disks_judge(struct judge *judge, const struct health_node *node)
 {
     const json_t *tiers = json_object_get(node->status, "tiers");
     const json_t *raft = json_object_get(node->status, "raft");
@@ -523,20 +553,20 @@ static void disks_judge(struct judge *judge, const struct survey_node *node)
         note(judge, FINDING_COLD_DISK, "it cannot write its history");
     }
     damage_judge(judge, json_object_get(node->status, "damage"));
-    if (row_number(node->status, "erasures_pending") >= ERASURES_MANY) {
+    if (number_of(node->status, "erasures_pending") >= ERASURES_MANY) {
         note(judge, FINDING_ERASURES, "%" PRIu64 " erasures have yet to leave its files",
-             row_number(node->status, "erasures_pending"));
+             number_of(node->status, "erasures_pending"));
     }
-    if (row_number(tiers, "warm_index_over_budget") > 0) {
+    if (number_of(tiers, "warm_index_over_budget") > 0) {
         note(judge, FINDING_INDEX,
              "its index takes %.1f MiB, over three quarters of warm-bytes (%.1f MiB), so few "
              "values stay on the SSD",
-             (double)row_number(tiers, "warm_index_bytes") / (1 << 20),
-             (double)row_number(tiers, "warm_budget_bytes") / (1 << 20));
+             (double)number_of(tiers, "warm_index_bytes") / (1 << 20),
+             (double)number_of(tiers, "warm_budget_bytes") / (1 << 20));
     }
 }
 
-static void expiry_judge(struct judge *judge, const struct survey_node *node, enum finding finding,
+static void expiry_judge(struct judge *judge, const struct health_node *node, enum finding finding,
                          const char *file)
 {
     const double end_s = metric(node, "tierkv_tls_expiry_timestamp_seconds", file);
@@ -548,7 +578,7 @@ static void expiry_judge(struct judge *judge, const struct survey_node *node, en
     }
 }
 
-static void memory_judge(struct judge *judge, const struct survey_node *node)
+static void memory_judge(struct judge *judge, const struct health_node *node)
 {
     if (metric(node, "tierkv_memory_short", "") > 0) {
         note(judge, FINDING_MEMORY,
@@ -563,11 +593,11 @@ static void memory_judge(struct judge *judge, const struct survey_node *node)
 
 static void policy_judge(struct judge *judge, const json_t *status)
 {
-    if (!row_says(status, "hung_policy", "")) {
+    if (!says(status, "hung_policy", "")) {
         note(judge, FINDING_POLICY,
              "its placement policy \"%s\" hangs: rank took seconds, so the default ranks replace "
              "it",
-             row_text(status, "hung_policy"));
+             text_of(status, "hung_policy"));
     }
 }
 
@@ -582,7 +612,7 @@ static void clock_judge(struct judge *judge, const json_t *status)
     }
 }
 
-static bool any_knows_that_it_differs(const struct survey *survey)
+static bool any_knows_that_it_differs(const struct health_survey *survey)
 {
     for (size_t i = 0; i < survey->n_members; i++) {
         const json_t *status = survey->members[i].node->status;
@@ -605,9 +635,8 @@ static void hash_judge(struct judge *judge, const json_t *status)
         judge->states_differ = true;
         if (json_is_true(json_object_get(status, "state_differs"))) {
             note(judge, FINDING_HASH, "%s",
-                 row_says(status, "leader", "")
-                     ? "it disagrees with another member about the state"
-                     : "its state hash differs from that of most members");
+                 says(status, "leader", "") ? "it disagrees with another member about the state"
+                                            : "its state hash differs from that of most members");
         }
         return;
     }
@@ -616,10 +645,10 @@ static void hash_judge(struct judge *judge, const json_t *status)
         if (!json_equal(json_object_get(other, "applied_index"), index)) {
             continue;
         }
-        if (!row_says(other, "state_hash", row_text(status, "state_hash"))) {
+        if (!says(other, "state_hash", text_of(status, "state_hash"))) {
             judge->states_differ = true;
             note(judge, FINDING_HASH, "its state hash differs from that of %s at log index %lld",
-                 row_text(other, "id"), json_integer_value(index));
+                 text_of(other, "id"), json_integer_value(index));
         }
         return;
     }
@@ -630,15 +659,15 @@ static void hash_judge(struct judge *judge, const json_t *status)
  * member that has it were replaced. */
 static void history_judge(struct judge *judge, const json_t *history)
 {
-    const struct survey *survey = judge->survey;
+    const struct health_survey *survey = judge->survey;
     const char *furthest = NULL;
-    uint64_t least = row_number(history, "oldest");
+    uint64_t least = number_of(history, "oldest");
     for (size_t i = 0; i < survey->n_members; i++) {
         const json_t *status = survey->members[i].node->status;
-        const uint64_t oldest = row_number(json_object_get(status, "history"), "oldest");
+        const uint64_t oldest = number_of(json_object_get(status, "history"), "oldest");
         if (oldest != 0 && oldest < least &&
             ids_equal(status, "cluster_id", survey->view->status, "cluster_id")) {
-            furthest = row_text(status, "id");
+            furthest = text_of(status, "id");
             least = oldest;
         }
     }
@@ -646,7 +675,7 @@ static void history_judge(struct judge *judge, const json_t *history)
         note(judge, FINDING_HISTORY,
              "it still copies the history: its own begins at revision %" PRIu64
              ", that of %s at %" PRIu64,
-             row_number(history, "oldest"), furthest, least);
+             number_of(history, "oldest"), furthest, least);
     }
 }
 
@@ -656,14 +685,14 @@ static bool is_unreported(const struct judge *judge, const json_t *row, const js
 {
     const json_t *version = json_object_get(judge->survey->view->status, "cluster_version");
     return status != NULL && judge->leader != NULL && json_is_integer(version) &&
-           json_integer_value(version) < CLUSTER_VERSION_NOW && !row_says(row, "version", "") &&
-           !row_says(row, "version", row_text(status, "version"));
+           json_integer_value(version) < CLUSTER_VERSION_NOW && !says(row, "version", "") &&
+           !says(row, "version", text_of(status, "version"));
 }
 
 /* Runs all checks of one member, counts it if it is a voter, and adds it to the report. */
-static void member_judge(struct judge *judge, const json_t *row, const struct survey_node *node)
+static void member_judge(struct judge *judge, const json_t *row, const struct health_node *node)
 {
-    judge->name = row_text(row, "id");
+    judge->name = text_of(row, "id");
     judge->works = true;
     const json_t *status = presence_judge(judge, row, node) ? node->status : NULL;
     if (status != NULL) {
@@ -682,19 +711,19 @@ static void member_judge(struct judge *judge, const json_t *row, const struct su
     }
     /* Each upgrade passes through this state, so it becomes a finding only if it lasts. */
     const bool is_pending = is_unreported(judge, row, status);
-    if (is_pending && row_number(status, "uptime_ms") > REPORT_MS_MAX) {
+    if (is_pending && number_of(status, "uptime_ms") > REPORT_MS_MAX) {
         note(judge, FINDING_UNREPORTED,
              "the cluster version is not raised: it runs %s, but the leader still lists it with %s",
-             row_text(status, "version"), row_text(row, "version"));
+             text_of(status, "version"), text_of(row, "version"));
     }
-    if (row_says(row, "role", "voter")) {
+    if (says(row, "role", "voter")) {
         judge->n_voters++;
         judge->n_working += judge->works;
     }
     json_t *entry =
         json_pack("{s:s,s:s,s:s,s:b,s:s,s:O?,s:O?,s:O?,s:O?}", "id", judge->name, "address",
-                  row_text(row, "httpAddr"), "role", row_text(row, "role"), "working", judge->works,
-                  "version", row_text(status != NULL ? status : row, "version"), "applied_index",
+                  text_of(row, "httpAddr"), "role", text_of(row, "role"), "working", judge->works,
+                  "version", text_of(status != NULL ? status : row, "version"), "applied_index",
                   json_object_get(status, "applied_index"), "state_hash",
                   json_object_get(status, "state_hash"), "history",
                   json_object_get(status, "history"), "damage", json_object_get(status, "damage"));
@@ -713,11 +742,10 @@ static void versions_judge(struct judge *judge)
     const json_t *known = NULL;
     for (size_t i = 0; i < json_array_size(judge->members); i++) {
         const json_t *member = json_array_get(judge->members, i);
-        const char *version = row_text(member, "version");
-        if (*version != '\0' && known != NULL && !row_says(known, "version", version)) {
+        const char *version = text_of(member, "version");
+        if (*version != '\0' && known != NULL && !says(known, "version", version)) {
             note(judge, FINDING_VERSIONS, "%s runs version %s, but %s runs %s",
-                 row_text(known, "id"), row_text(known, "version"), row_text(member, "id"),
-                 version);
+                 text_of(known, "id"), text_of(known, "version"), text_of(member, "id"), version);
             return;
         }
         known = *version != '\0' ? member : known;
@@ -735,27 +763,27 @@ static void quotas_judge(struct judge *judge, const json_t *quotas)
             if (json_is_true(json_object_get(quota, "refusing"))) {
                 note(judge, FINDING_THROTTLED,
                      "the quota of rule \"%s\" has refused writes to \"%s\" in the last minute",
-                     row_text(quota, "rule"), row_text(quota, "prefix"));
+                     text_of(quota, "rule"), text_of(quota, "prefix"));
             }
             continue;
         }
-        const uint64_t keys_max = row_number(quota, "keys_max");
+        const uint64_t keys_max = number_of(quota, "keys_max");
         const bool by_keys =
-            keys_max != 0 && (double)row_number(quota, "keys") / (double)keys_max >= share;
+            keys_max != 0 && (double)number_of(quota, "keys") / (double)keys_max >= share;
         const char *unit = by_keys ? "keys" : "bytes";
         note(judge, FINDING_QUOTA,
              "the prefix \"%s\" uses %.0f %% of the quota of rule \"%s\": %" PRIu64 " of %" PRIu64
              " %s",
-             row_text(quota, "prefix"), share * 100, row_text(quota, "rule"),
-             row_number(quota, unit), by_keys ? keys_max : row_number(quota, "bytes_max"), unit);
+             text_of(quota, "prefix"), share * 100, text_of(quota, "rule"), number_of(quota, unit),
+             by_keys ? keys_max : number_of(quota, "bytes_max"), unit);
     }
 }
 
 static void import_judge(struct judge *judge, const json_t *import)
 {
-    if (row_says(import, "state", "running")) {
+    if (says(import, "state", "running")) {
         note(judge, FINDING_IMPORT, "an import of %s keeps other writers and watchers out",
-             row_text(import, "source"));
+             text_of(import, "source"));
     }
 }
 
@@ -764,7 +792,7 @@ static void replace_advice(struct judge *judge, const char *text, const char *ad
 {
     for (size_t i = 0; i < json_array_size(judge->findings); i++) {
         json_t *finding = json_array_get(judge->findings, i);
-        if (strstr(row_text(finding, "advice"), text) != NULL) {
+        if (strstr(text_of(finding, "advice"), text) != NULL) {
             judge->no_memory |= json_object_set_new(finding, "advice", json_string(advice)) != 0;
         }
     }
@@ -805,7 +833,16 @@ static const char *overall_status(const struct judge *judge, bool is_safe)
     return json_array_size(judge->findings) > 0 ? "warning" : "healthy";
 }
 
-json_t *health_report_make(const struct survey *survey, uint64_t now_s)
+bool health_report_knows_better(const json_t *status, const json_t *other)
+{
+    const bool leads = says(status, "role", "leader");
+    const char *measure = leads ? "term" : "applied_index";
+    return leads != says(other, "role", "leader")
+               ? leads
+               : number_of(status, measure) > number_of(other, measure);
+}
+
+json_t *health_report_make(const struct health_survey *survey, uint64_t now_s)
 {
     struct judge judge = {
         .survey = survey, .now_s = now_s, .findings = json_array(), .members = json_array()};
@@ -814,8 +851,8 @@ json_t *health_report_make(const struct survey *survey, uint64_t now_s)
     }
     if (survey->view == NULL) {
         note(&judge, FINDING_NO_ANSWER, "no endpoint names the members");
-    } else if (row_says(survey->view->status, "role", "leader")) {
-        judge.leader = row_text(survey->view->status, "id");
+    } else if (says(survey->view->status, "role", "leader")) {
+        judge.leader = text_of(survey->view->status, "id");
     } else {
         note(&judge, FINDING_NO_LEADER, "no leader answers");
     }
