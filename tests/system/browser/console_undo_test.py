@@ -35,6 +35,16 @@ class UndoTest(KeysCase):
             self.confirm("Restore")
             self.assertEqual(self.tierkv("export", "typed/", "--format", "yaml"), exported)
 
+    def test_a_draft_keeps_the_flags_of_a_key_that_was_deleted_meanwhile(self) -> None:
+        self.put("flagged/a", b"old", "flags=7")
+        self.open("keys/flagged/a")
+        self.replace("old", "new")
+        self.api("DELETE", "/key/flagged/a")
+        self.click("Keep mine")
+        self.publish()
+        [row] = self.api("GET", "/key?prefix=flagged/")["keys"]
+        self.assertEqual((row["value"], row.get("flags")), ("new", 7))
+
     def test_a_revert_names_the_keys_that_stay_and_writes_only_what_was_reviewed(self) -> None:
         long = "long" * 100
         self.write("ann", {f"job/{name}": "good" for name in ("early", "late", long)})

@@ -40,10 +40,12 @@ const whyNoMerge = ({obstacle}) => obstacle && warning(`Cannot merge: ${obstacle
 export function conflictView(draft, theirs) {
   const {base = null, value: mine, revision} = draft;
   const lostEnd = theirs.revision ? '' : draft.end;
+  // A key that they have deleted comes back with the flags that it had.
+  const baseFlags = theirs.revision ? theirs.flags : draft.baseFlags;
   /** Returns the draft's present value. The user may have edited it since this view was drawn. */
   const latest = () => (drafts.get(draft.key) ?? {value: base}).value;
   /** @param {string | null} value */
-  const choose = value => drafts.set({...draftOf(theirs, value), lostEnd});
+  const choose = value => drafts.set({...draftOf(theirs, value), baseFlags, lostEnd});
   /** @param {string} label @param {() => void} click */
   const choice = (label, click) => h('button', {click}, label);
   if (mine === theirs.value) {
