@@ -52,8 +52,9 @@ int tiers_scan_keys(struct tiers *tiers, enum tiers_space space, const void *fro
 struct tiers_range_options {
     bool details;    /* Rows get `tier` and `heat` */
     bool skips_cold; /* Omit values that only the cold disk has */
-    /* Text to search for, ignoring ASCII case; the result is each row's `matches`. The search
-     * covers the values if they are read, and otherwise the keys. */
+    /* Text to search for, ignoring the case of Latin, Greek, Cyrillic and Armenian letters; the
+     * result is each row's `matches`. The search covers the values if they are read, and otherwise
+     * the keys. */
     struct tiers_key contains;
     /* Groups keys into folders. A key is in a folder if it contains the separator after its first
      * `prefix_len` bytes; the folder's name ends at that separator. The page has only the first key

@@ -15,6 +15,7 @@
 #include "damage.h"
 #include "hot/dirty_view.h"
 #include "mover/mover.h"
+#include "reader/letter_case.h"
 #include "reader/rows.h"
 
 #include <stdlib.h>
@@ -114,10 +115,12 @@ size_t page_clear(struct page *page)
 
 /* ---- List options: text search, details of keys, and grouping into folders ---- */
 
-static void lower_copy(unsigned char *to, const unsigned char *from, size_t n)
+static void lower_copy(const struct page_query *query, unsigned char *to, const unsigned char *from,
+                       size_t n)
 {
-    for (size_t i = 0; i < n; i++) {
-        to[i] = from[i] >= 'A' && from[i] <= 'Z' ? from[i] | 0x20 : from[i];
+    letter_case_lower_ascii(to, from, n);
+    if (query->contains_beyond_ascii) {
+        letter_case_lower_beyond_ascii(to, n);
     }
 }
 
@@ -126,13 +129,15 @@ void page_options_set(struct page_query *query, const struct tiers_range_options
     query->options = *options;
     query->options.contains.bytes = query->contains;
     query->options.separator.bytes = query->separator;
-    lower_copy(query->contains, options->contains.bytes, options->contains.len);
+    query->contains_beyond_ascii =
+        letter_case_is_beyond_ascii(options->contains.bytes, options->contains.len);
+    lower_copy(query, query->contains, options->contains.bytes, options->contains.len);
     if (options->separator.len > 0) {
         memcpy(query->separator, options->separator.bytes, options->separator.len);
     }
 }
 
-/* Searches `bytes` for the text query->contains, ignoring ASCII case, and notes the first match in
+/* Searches `bytes` for the text query->contains, ignoring case, and notes the first match in
  * `row`. The bytes are converted to lower case in overlapping pieces, so that memmem can search
  * them. */
 static void match_find(const struct page_query *query, const unsigned char *bytes, size_t n,
@@ -142,7 +147,7 @@ static void match_find(const struct page_query *query, const unsigned char *byte
     unsigned char piece[SEARCH_BYTES];
     for (size_t at = 0; len > 0 && at + len <= n; at += sizeof(piece) - len + 1) {
         const size_t piece_len = n - at < sizeof(piece) ? n - at : sizeof(piece);
-        lower_copy(piece, bytes + at, piece_len);
+        lower_copy(query, piece, bytes + at, piece_len);
         const unsigned char *match = memmem(piece, piece_len, query->contains, len);
         if (match != NULL) {
             row->matches = true;

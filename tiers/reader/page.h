@@ -29,6 +29,7 @@ struct page_query {
     unsigned char to[TIERS_LONG_KEY_BYTES_MAX];
     unsigned char separator[TIERS_LONG_KEY_BYTES_MAX];
     unsigned char contains[TIERS_CONTAINS_BYTES_MAX]; /* The text to search for, in lower case */
+    bool contains_beyond_ascii;                       /* See letter_case_is_beyond_ascii() */
 };
 
 /* A value that must still be read from the cold tier. */

@@ -182,6 +182,19 @@ TEST(a_search_ignores_case_and_includes_cold_values)
     assert_non_null(strstr(text("keys.0.excerpt"), "NeeDle"));
 }
 
+TEST(a_search_ignores_the_case_of_letters_beyond_ascii)
+{
+    rights_do(&rights, "PUT", "/key/words/%C3%9Cbung", "ΟΔΌΣ Привет VIỆT");
+    assert_int_equal(sum("/key?prefix=words/&contains=%C3%BCbung", "keys", 1), 1);
+    assert_int_equal(sum("/key?prefix=words/&contains=%C3%B6bung", "keys", 1), 0);
+    /* A part of a letter matches byte for byte. */
+    assert_int_equal(sum("/key?prefix=words/&contains=%9CBUNG", "keys", 1), 1);
+    /* The text is "ός пР". */
+    get(200, "/key?prefix=words/&in=values&contains=%s", "%CF%8C%CF%82%20%D0%BF%D0%A0");
+    assert_string_equal(text("keys.0.excerpt"), "ΟΔΌΣ Привет VIỆT");
+    assert_int_equal(sum("/key?prefix=words/&in=values&contains=vi%E1%BB%87t", "keys", 1), 1);
+}
+
 static size_t reads_count(void)
 {
     get(200, "/tiers");
