@@ -7,6 +7,7 @@
 #include "api/ops/tiers.h"
 
 #include "api/ops/cost_query.h"
+#include "api/ops/size_advice.h"
 #include "core/monitor/totals.h"
 #include "core/storage/policy_guard.h"
 #include "runtime/metrics_system.h"
@@ -16,6 +17,7 @@
 #include "tiers/fit.h"
 
 #include <jansson.h>
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,6 +25,8 @@
 #define DIGITS_SENT 6
 
 #define MIB (1u << 20)
+/* Prices are for a GB. */
+#define GB 1e9
 
 static void send_figures(struct report *report, json_t *object)
 {
@@ -316,9 +320,25 @@ static json_t *split_json(const struct tiers_cost_input *input,
     return object;
 }
 
-static json_t *cost_json(const struct tiers_cost_input *input, const struct tiers_cost *cost,
+/* Returns a split for this value of the setting warm-bytes. The cost model prices memory by its
+ * setting, but the SSD only as far as data fills it. This adds the price of the SSD's empty room, so
+ * that both have the same basis. */
+static json_t *budgeted_json(const struct tiers_cost_input *input, struct tiers_cost_split split,
+                             double warm_bytes)
+{
+    /* A large index counts only in part against the setting, so the SSD may hold more. */
+    const double empty_bytes = fmax(warm_bytes - split.warm_bytes - input->index_bytes, 0);
+
+    split.cost += input->prices.ssd * empty_bytes / GB;
+    json_t *object = split_json(input, &split);
+    json_object_set_new(object, "warm_bytes", json_integer((uint64_t)warm_bytes));
+    return object;
+}
+
+static json_t *cost_json(const struct tiers_advice *advice, const struct tiers_cost *cost,
                          const struct tiers_cost_split *now)
 {
+    const struct tiers_cost_input *input = &advice->input;
     json_t *object = json_object(), *target = json_object(), *data = json_object();
 
     json_object_set_new(target, "latency_us", json_real(input->target_us));
@@ -333,7 +353,7 @@ static json_t *cost_json(const struct tiers_cost_input *input, const struct tier
     json_object_set_new(object, "latencies_us", media_json(&input->latencies));
     json_object_set_new(object, "data", data);
     json_object_set_new(object, "cheapest", split_json(input, &cost->cheapest));
-    json_object_set_new(object, "now", split_json(input, now));
+    json_object_set_new(object, "now", budgeted_json(input, *now, advice->warm_budget_bytes));
     json_object_set_new(object, "all_in_memory_cost", json_real(cost->memory_cost));
     return object;
 }
@@ -345,12 +365,7 @@ static json_t *settings_json(const struct tiers_advice *advice, double hot_bytes
 
     /* This cannot fail, since the search for the cheapest split has accepted the input. */
     (void)tiers_advice_of(advice, hot_bytes, tiers_advice_value_room(advice, warm_bytes), &split);
-    json_t *object = split_json(&advice->input, &split);
-    /* A large index counts only in part against the setting, so the SSD may hold more. */
-    if (split.warm_bytes + advice->input.index_bytes > warm_bytes - 1) {
-        json_object_set_new(object, "warm_bytes", json_integer((uint64_t)warm_bytes));
-    }
-    return object;
+    return budgeted_json(&advice->input, split, warm_bytes);
 }
 
 /* Adds the field "asked": the prediction for the tier sizes and the policy in the query, if it
@@ -415,9 +430,13 @@ void tiers_cost_report(struct report *report)
         report_error(report, 400, "bad_query", "a price or a latency is out of range");
         return;
     }
-    json_t *object = cost_json(&advice.input, &cost, &now);
+    json_t *object = cost_json(&advice, &cost, &now);
     json_object_set_new(object, "enough_reads", json_boolean(advice.enough_reads));
     json_object_set_new(object, "sizes", sizes_json(&advice));
+    if (advice.enough_reads) {
+        json_object_set_new(object, "advice",
+                            size_advice_sentence(json_object_get(object, "sizes")));
+    }
     if (!asked_add(object, options->tiers, &asked, advice)) {
         json_decref(object);
         report_error(report, 400, "bad_query", "policy must be one of those in /tiers/curve");

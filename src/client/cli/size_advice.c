@@ -1,74 +1,14 @@
-/* Says which tier to enlarge (size_advice.h). It compares the predicted mean time of a read at
- * twice each size, and at four times if twice gains too little.
+/* Prints the node's advice on which tier to enlarge, or why it has none (size_advice.h).
  *
  * The sentences avoid the words hot, warm and cold, because scripts find the rows of the table
  * above them by these words.
  */
 #include "client/cli/size_advice.h"
 
-/* Places in the lists of "sizes". */
-enum step { STEP_HALF, STEP_NOW, STEP_TWICE, STEP_FOUR_TIMES, STEPS };
-
-/* A smaller share of the waiting time is within the error of the prediction. */
-#define GAIN_MIN 0.05
-
-/* A tier that could be enlarged. */
-struct option {
-    const char *more, *medium;
-    const json_t *splits;
-};
-
-static double predicted(const struct option *option, enum step step, const char *name)
-{
-    return json_number_value(json_object_get(json_array_get(option->splits, step), name));
-}
-
-/* Returns the share of the waiting time that the larger size saves. */
-static double gain(const struct option *option, enum step step)
-{
-    const double now_us = predicted(option, STEP_NOW, "latency_us");
-    const double then_us = predicted(option, step, "latency_us");
-    return then_us < now_us ? 1 - then_us / now_us : 0;
-}
-
-static void winner_print(FILE *out, const struct option *winner, const struct option *loser,
-                         enum step step)
-{
-    const char *times = step == STEP_TWICE ? "twice" : "four times";
-
-    fprintf(out,
-            "\n%s would help more: with %s %s, reads would wait %.0f %% less (%.0f %% with %s %s), "
-            "and %.1f %% of them would reach the hard disk instead of %.1f %%.\n",
-            winner->more, times, winner->medium, 100 * gain(winner, step), 100 * gain(loser, step),
-            times, loser->medium, 100 * predicted(winner, step, "share_cold"),
-            100 * predicted(winner, STEP_NOW, "share_cold"));
-}
-
-static void sizes_compare(FILE *out, const json_t *sizes)
-{
-    const struct option memory = {"More memory", "the memory", json_object_get(sizes, "hot")};
-    const struct option ssd = {"A larger SSD", "the SSD", json_object_get(sizes, "warm")};
-
-    if (json_array_size(memory.splits) < STEPS || json_array_size(ssd.splits) < STEPS) {
-        return;
-    }
-    for (enum step step = STEP_TWICE; step < STEPS; step++) {
-        const bool memory_wins = gain(&memory, step) > gain(&ssd, step);
-        const struct option *winner = memory_wins ? &memory : &ssd;
-        if (gain(winner, step) >= GAIN_MIN) {
-            winner_print(out, winner, memory_wins ? &ssd : &memory, step);
-            return;
-        }
-    }
-    fprintf(out,
-            "\nNeither more memory nor a larger SSD would help, even at four times the size; "
-            "%.1f %% of the reads reach the hard disk.\n",
-            100 * predicted(&ssd, STEP_NOW, "share_cold"));
-}
-
 void size_advice_print(FILE *out, const json_t *curve, const json_t *cost)
 {
     const json_t *enough = json_object_get(cost != NULL ? cost : curve, "enough_reads");
+    const char *advice = json_string_value(json_object_get(cost, "advice"));
 
     if (enough == NULL) {
         return;
@@ -79,7 +19,7 @@ void size_advice_print(FILE *out, const json_t *curve, const json_t *cost)
         fputs("\nThe node has seen too few reads to know whether more memory or a larger SSD would "
               "help.\n",
               out);
-    } else {
-        sizes_compare(out, json_object_get(cost, "sizes"));
+    } else if (advice != NULL) {
+        fprintf(out, "\n%s\n", advice);
     }
 }

@@ -172,6 +172,11 @@ TEST(the_cost_of_another_split_is_predicted)
     assert_null(at(get("/tiers/cost"), "asked"));
     get("/tiers/cost?policy=lru");
     assert_true(number(page, "asked.cost") == number(page, "now.cost"));
+    /* Like memory, the SSD costs by its size, however little it holds. */
+    get("/tiers/cost?memory=0&ssd=1&hdd=0&warm_bytes=500000000000");
+    assert_true(number(page, "asked.warm_bytes") == 500e9);
+    assert_true(number(page, "asked.cost") == 500);
+    assert_float_equal(number(page, "now.cost"), number(page, "now.warm_bytes") / 1e9, 1e-3);
     get("/tiers/cost?hot_bytes=0&warm_bytes=0&policy=arc");
     assert_true(number(page, "asked.share_cold") == 1);
     assert_true(number(page, "asked.cost") < number(page, "now.cost"));

@@ -30,41 +30,10 @@ static json_t *page(const char *text)
     return json_loads(text, 0, NULL);
 }
 
-/* Reads wait 1,000 us now. A cold read takes 10,000 us, and the others none. */
-static json_t *splits(double twice_us, double four_times_us)
+TEST(the_advice_of_the_node_is_printed)
 {
-    const double times_us[] = {2000, 1000, twice_us, four_times_us};
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < sizeof(times_us) / sizeof(*times_us); i++) {
-        json_array_append_new(
-            list, json_pack("{sf sf}", "latency_us", times_us[i], "share_cold", times_us[i] / 1e4));
-    }
-    return list;
-}
-
-static const char *advice_for(json_t *memory, json_t *ssd)
-{
-    return advice(page(CURVE), json_pack("{sb s{so so}}", "enough_reads", 1, "sizes", "hot", memory,
-                                         "warm", ssd));
-}
-
-TEST(the_tier_that_saves_more_waiting_is_named)
-{
-    assert_string_equal(advice_for(splits(900, 100), splits(620, 500)),
-                        "\nA larger SSD would help more: with twice the SSD, reads would wait 38 % "
-                        "less (10 % with twice the memory), and 6.2 % of them would reach the hard "
-                        "disk instead of 10.0 %.\n");
-    assert_non_null(strstr(advice_for(splits(500, 400), splits(1010, 300)),
-                           "More memory would help more: with twice the memory, reads would wait "
-                           "50 % less (0 % with twice the SSD)"));
-}
-
-TEST(four_times_the_size_decides_if_twice_gains_little)
-{
-    assert_non_null(strstr(advice_for(splits(970, 900), splits(990, 0)),
-                           "with four times the SSD, reads would wait 100 % less"));
-    assert_non_null(strstr(advice_for(splits(990, 970), splits(1000, 960)), "Neither"));
+    assert_string_equal(advice(page(CURVE), page("{\"enough_reads\": true, \"advice\": \"Buy.\"}")),
+                        "\nBuy.\n");
 }
 
 TEST(a_node_that_cannot_know_gives_no_figures)
@@ -80,5 +49,6 @@ TEST(an_incomplete_answer_or_a_refused_request_adds_nothing)
 {
     assert_string_equal(advice(page("{\"points\": [{}]}"), NULL), "");
     assert_string_equal(advice(NULL, NULL), "");
+    assert_string_equal(advice(page(CURVE), page("{\"enough_reads\": true}")), "");
     assert_string_equal(advice(page(CURVE), NULL), "");
 }
