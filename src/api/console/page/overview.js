@@ -12,7 +12,7 @@ import {whatIf} from './ops/what_if.js';
 import {empty, panel, Source} from './panel.js';
 import {rolloutNotice} from './rollouts/plans.js';
 import {quotaWarnings} from './rules/quotas.js';
-import {keyLink, link, may, route, session} from './session.js';
+import {keyLink, link, may, session} from './session.js';
 import {card, MEDIUM, segments, split, table, TIERS, visible} from './widgets.js';
 
 const TIERS_EVERY_MS = 2000;
@@ -60,7 +60,7 @@ export default function overview(signal) {
   let span = 1;
   const {select, whose} = nodeChoice(signal, () => {
     for (const source of [tiers, hour, prediction.source, top.source]) source.reset();
-  }, route().rest);
+  }, 'overview');
   /** @type {Source<import('./ops/tiers.js').Tiers>} */
   const tiers = new Source(signal, async signal => get('tiers', {node: await whose()}, signal), TIERS_EVERY_MS);
   const hour = hourSource(signal, whose);

@@ -12,7 +12,7 @@ import {bestPolicy, curveTable, drawCurve, policiesOf} from './curve.js';
  * @typedef {Record<'hot_bytes' | 'warm_bytes' | 'share_hot' | 'share_cold' | 'latency_us' | 'cost', number>
  *   & {meets_target: boolean}} Split
  * @typedef {Record<'now' | 'asked' | 'cheapest', Split> & Record<'prices' | 'latencies_us', Record<string, number>>
- *   & {target: {latency_us: number}, all_in_memory_cost: number}} Cost
+ *   & {target: {latency_us: number}, all_in_memory_cost: number, advice?: string}} Cost
  * @typedef {import('./curve.js').Choice} Choice
  * @typedef {Choice & {ssd: number}} Sizes
  * @typedef {{hot: number, warm: number}} Doublings of the present sizes
@@ -168,7 +168,9 @@ export function whatIf(signal, whose) {
     const asked = choose(data, doublings);
     const drawn = points.map(point => Math.round(4 * Math.log2(point.hot_bytes / now.size)) / 4);
     return h('div.prediction', null,
+      cost.advice && h('p.advice', null, cost.advice),
       h('div', null, chart.show(drawCurve(points, now, () => choose(data, doublings)), () => curveTable(points)),
+        h('div.slider-name.small', {'aria-hidden': true}, h('strong', null, 'Memory')),
         slider('hot', 'Size of memory', now.size, [...SPAN, ...drawn]),
         legend(data, asked),
         h('div.ssd-sizes.small', {'aria-hidden': true}, h('strong', null, 'SSD'),
