@@ -4,6 +4,7 @@ import {dialog} from './dialog.js';
 import {h, keep, update} from './dom.js';
 import {plural} from './format.js';
 import {drafts} from './keys/drafts.js';
+import {lazy} from './lazy.js';
 import {isExposed, sessionToken, signOut} from './login.js';
 import {Source} from './panel.js';
 import {link, may, onSession, route, session, setSession} from './session.js';
@@ -13,6 +14,8 @@ import {attempt, copy, icon, mark, menu, success, visible, warning} from './widg
 
 const PULSE_MS = 5000;
 const SILENCE_MS_MAX = 3000;
+
+const loadSearch = lazy(() => import('./search.js'));
 
 /** Opens the search, and keeps the characters that the user types while its module loads. */
 export const openSearch = attempt(async () => {
@@ -24,7 +27,7 @@ export const openSearch = attempt(async () => {
     event.preventDefault();
     event.stopPropagation();
   }, {capture: true, signal: loading.signal});
-  const {search} = await import('./search.js').finally(() => loading.abort());
+  const {search} = await loadSearch().finally(() => loading.abort());
   search(typed);
 });
 

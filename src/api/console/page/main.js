@@ -4,6 +4,7 @@
 // the user leaves. A screen follows changes of the address below its own name by itself.
 import {h} from './dom.js';
 import {header, openSearch} from './header.js';
+import {lazy, whenLoaded} from './lazy.js';
 import {loginPage, renewLogin, resumeSignIn} from './login.js';
 import {link, may, onSession, route, session} from './session.js';
 import {toast, warning} from './widgets.js';
@@ -12,14 +13,14 @@ import {toast, warning} from './widgets.js';
 
 /** @type {Record<string, {title: string, load: () => Promise<{default: Screen}>}>} */
 const PAGES = {
-  overview: {title: 'Overview', load: () => import('./overview.js')},
-  keys: {title: 'Keys', load: () => import('./keys/page.js')},
-  changes: {title: 'Changes', load: () => import('./changes.js')},
-  rollouts: {title: 'Rollouts', load: () => import('./rollouts/page.js')},
-  services: {title: 'Services', load: () => import('./services.js')},
-  rules: {title: 'Rules', load: () => import('./rules/page.js')},
-  cluster: {title: 'Cluster', load: () => import('./cluster.js')},
-  access: {title: 'Access', load: () => import('./access.js')},
+  overview: {title: 'Overview', load: lazy(() => import('./overview.js'))},
+  keys: {title: 'Keys', load: lazy(() => import('./keys/page.js'))},
+  changes: {title: 'Changes', load: lazy(() => import('./changes.js'))},
+  rollouts: {title: 'Rollouts', load: lazy(() => import('./rollouts/page.js'))},
+  services: {title: 'Services', load: lazy(() => import('./services.js'))},
+  rules: {title: 'Rules', load: lazy(() => import('./rules/page.js'))},
+  cluster: {title: 'Cluster', load: lazy(() => import('./cluster.js'))},
+  access: {title: 'Access', load: lazy(() => import('./access.js'))},
 };
 
 const forever = new AbortController().signal;
@@ -28,8 +29,10 @@ let shown = '';
 
 /** @param {string} page @param {AbortSignal} signal */
 async function build(page, signal) {
+  const explainDelay = () => document.querySelector('main')?.replaceWith(
+    h('main.blank', null, h('h1', null, PAGES[page].title), warning('This screen will load when the node responds.')));
   try {
-    return await (await PAGES[page].load()).default(signal);
+    return await (await whenLoaded(PAGES[page].load, signal, explainDelay)).default(signal);
   } catch (error) {
     reportError(error);
     return h('main.blank', null, warning('This screen did not load. The node may be down, or was upgraded.'),

@@ -42,6 +42,11 @@ export class Source {
     queueMicrotask(() => this.refresh());
   }
 
+  /** Whether the last load failed for a reason that passes, such as an outage. */
+  get isRetrying() {
+    return hasStatus(this.error, 0, 429, 502, 503, 504);
+  }
+
   #poll() {
     if (isLive()) this.refresh();
   }
@@ -80,7 +85,7 @@ export class Source {
       if (hasStatus(this.error, 403)) this.data = undefined;
       if (this.error instanceof TypeError) reportError(this.error);
     }
-    const delayMs = hasStatus(this.error, 0, 429, 502, 503, 504) ? RETRY_MS : this.everyMs;
+    const delayMs = this.isRetrying ? RETRY_MS : this.everyMs;
     if (delayMs) this.#timer = setTimeout(() => this.#poll(), delayMs);
     this.redraw();
   }

@@ -1,5 +1,6 @@
 // The screen Keys: the tree, the key or folder that the address names, and the review of the drafts.
 import {h, stylesheet} from '../dom.js';
+import {lazy, whenLoaded} from '../lazy.js';
 import {route} from '../session.js';
 import {attempt, icon, tierLegend} from '../widgets.js';
 import {drafts} from './drafts.js';
@@ -9,6 +10,9 @@ import {folderOf} from './store.js';
 import {Tree} from './tree.js';
 
 await stylesheet('keys/keys.css');
+
+const loadKey = lazy(() => import('./key.js'));
+const loadReview = lazy(() => import('./review.js'));
 
 /** @param {Tree} tree */
 function side(tree) {
@@ -42,20 +46,19 @@ export default function keysPage(signal) {
     const until = AbortSignal.any([signal, visit.signal]);
     const isKey = name !== '' && (view === 'value' || !name.endsWith('/'));
     tree.select(name, isKey);
-    const build = isKey ? (await import('./key.js')).keyView : folderView;
+    const build = isKey ? (await whenLoaded(loadKey, until)).keyView : folderView;
     if (until.aborted) return;
     const {middle, right} = build(name, until);
     subject.replaceChildren(...middle);
     context.replaceChildren(...right);
-    // Preload the review: the node may be down when the first draft is made, and a browser never retries
-    // a failed import.
-    if (isKey) await import('./review.js');
+    // Preload the review: the node may be down when the first draft is made.
+    if (isKey) await whenLoaded(loadReview, until);
   });
 
   const showReview = attempt(async () => {
     if (reviewing || !drafts.all.length) return;
     reviewing = true;
-    const {Review} = await import('./review.js');
+    const {Review} = await whenLoaded(loadReview, signal);
     work.append(new Review(signal).element);
   });
 
