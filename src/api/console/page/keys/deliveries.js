@@ -42,12 +42,16 @@ export function appliedOf({applied, rollout}, isBehind) {
   return isBehind ? warning(`behind, applied #${count(applied)}`) : h('span.muted', null, `applied #${count(applied)}`);
 }
 
+/** Says where to look, because a host reports only that a command has failed. @param {Delivery} delivery */
+export const whereOutputIs = ({command}) =>
+  ['The output is on the host, in the log of ', h('code', null, 'tierkv ', visible(command)), '. '];
+
 /** @param {Delivery} delivery */
 export function failureOf(delivery) {
   const {failure} = delivery;
   return failure && h(`p.failure.${isFailing(delivery) ? 'care' : 'muted'}`, null, 'Last failure',
     failure.revision ? `, at #${count(failure.revision)}` : '', failure.time ? `, ${moment(failure.time)}` : '', ': ',
-    spelled(fieldOf(failure, 'message')));
+    spelled(fieldOf(failure, 'message')), isFailing(delivery) && ['. ', whereOutputIs(delivery)]);
 }
 
 /** @param {Delivery} delivery @param {boolean} isBehind @param {{idle_ms?: number}} watcher */

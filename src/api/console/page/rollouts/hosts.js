@@ -3,7 +3,7 @@
 import {fieldOf} from '../bytes.js';
 import {h} from '../dom.js';
 import {count, duration, plural} from '../format.js';
-import {hostOf, isFailing, isSilent, isUnhealthy} from '../keys/deliveries.js';
+import {hostOf, isFailing, isSilent, isUnhealthy, whereOutputIs} from '../keys/deliveries.js';
 import {loadWatchers} from '../keys/watchers.js';
 import {Source, empty, panel} from '../panel.js';
 import {STAGED} from '../rules/known.js';
@@ -74,6 +74,7 @@ function row(host, id) {
       : health === 'passing' ? success(health) : health === 'failing' ? warning(health) : visible(health),
     [failure && (hasFailed || isFailing(host)) && [spelled(fieldOf(failure, 'message')), '. '],
       hasFailed && returnOf(host),
+      (hasFailed || isFailing(host) || isUnhealthy(host)) && whereOutputIs(host),
       candidate && (id && candidate !== id ? 'It has the candidate of another rollout. '
         : !hasFailed && state !== STATES.candidate && 'It has the candidate. '),
       candidate && candidate === id && failedChecks > 0
