@@ -5,6 +5,8 @@ import {fieldOf} from './bytes.js';
 import {modal} from './dialog.js';
 import {h, stylesheet} from './dom.js';
 import {plural} from './format.js';
+import {goTo, placeAt} from './keys/place.js';
+import {readKey} from './keys/store.js';
 import {Source, empty, panel} from './panel.js';
 import {rules} from './rules/known.js';
 import {keyLink} from './session.js';
@@ -37,16 +39,27 @@ async function find(question, earlier, signal) {
   return found;
 }
 
-/**
- * Highlights the first occurrence of `part`. Like the server, it ignores the case of ASCII letters only.
- * @param {string} text @param {string} part
- */
+/** Returns the index of the first `part` in any case, or -1. @param {string} text @param {string} part */
+const indexOfPart = (text, part) => text.search(new RegExp(part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'), 'iu'));
+
+/** Highlights the first occurrence of `part`. @param {string} text @param {string} part */
 function highlighted(text, part) {
-  const [haystack, needle] = [text, part].map(one => one.replace(/[A-Z]/g, letter => letter.toLowerCase()));
-  const start = haystack.indexOf(needle);
+  const start = indexOfPart(text, part);
   if (start < 0) return spelled(text);
   const end = start + part.length;
   return [spelled(text.slice(0, start)), h('mark', null, spelled(text.slice(start, end))), spelled(text.slice(end))];
+}
+
+/**
+ * Opens a key with the caret at the first `part` of its value.
+ * @param {string} key @param {string} part @param {HTMLDialogElement} dialog
+ */
+async function openAtMatch(key, part, dialog) {
+  // If the value cannot be read, the key's page says why.
+  const text = await readKey(key).then(({value}) => value ?? '', () => '');
+  if (!dialog.open) return;
+  dialog.close();
+  goTo(key, placeAt(text, Math.max(0, indexOfPart(text, part))));
 }
 
 /**
@@ -57,7 +70,15 @@ function match(row, part) {
   const [key, sent] = [fieldOf(row), fieldOf(row, 'excerpt')];
   const secret = row.secret || (sent !== '' && rules.hides(key));
   const excerpt = secret ? '' : sent.replace(/\r?\n */g, ' ');
-  return h('li', null, h('a', {href: keyLink(key), click: event => event.target.closest('dialog').close()},
+  /** @param {MouseEvent & {target: any}} event */
+  function click(event) {
+    const dialog = event.target.closest('dialog');
+    const isForOtherTab = event.ctrlKey || event.metaKey || event.shiftKey;
+    if (!(excerpt || secret) || isForOtherTab) return dialog.close();
+    event.preventDefault();
+    return openAtMatch(key, part, dialog);
+  }
+  return h('li', null, h('a', {href: keyLink(key), click},
     h('span.key', null, excerpt || secret ? visible(key) : highlighted(key, part)),
     secret && h('span.row.muted.small', null, icon('lock'), 'Secret: open the key to show the value'),
     excerpt && h('code.muted', null, highlighted(excerpt, part))));

@@ -1,4 +1,4 @@
-// Finds the line and column at which a rule refused a value, and sends the editor there.
+// Finds the line and column at which a rule refused a value or a search matched, and sends the editor there.
 import {keyLink} from '../session.js';
 import {faultyLine, offsetOf} from './json.js';
 
@@ -29,12 +29,17 @@ function placeInBlocks(text, names) {
   return place;
 }
 
+/** @param {string} text @param {number} offset @returns {Place} */
+export function placeAt(text, offset) {
+  const lines = text.slice(0, offset).split('\n');
+  return {line: lines.length, column: lines[lines.length - 1].length + 1};
+}
+
 /** @param {string} text @param {string} pointer a JSON pointer @returns {Place} */
 export function placeOf(text, pointer) {
   const names = pointer.split('/').slice(1).map(name => name.replaceAll('~1', '/').replaceAll('~0', '~'));
   if (faultyLine(text)) return placeInBlocks(text, names);
-  const lines = text.slice(0, offsetOf(text, names)).split('\n');
-  return {line: lines.length, column: lines[lines.length - 1].length + 1};
+  return placeAt(text, offsetOf(text, names));
 }
 
 /** @param {string} key @param {Place} place */
