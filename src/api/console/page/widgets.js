@@ -11,6 +11,8 @@ export const TIERS = ['hot', 'warm', 'cold'];
 export const MEDIUM = {hot: 'Memory', warm: 'SSD', cold: 'Hard disk'};
 
 const TOAST_MS = 6000;
+/** A cell with more characters may break into lines, so that a long name pushes no column out of sight. */
+const CELL_LENGTH_MAX = 24;
 const ICONS = {
   back: 'M3 3v3.5h3.5M3.3 6.5A5 5 0 1 1 3 9',
   close: 'M4 4l8 8M12 4l-8 8',
@@ -88,6 +90,13 @@ export function card(classes, title, aside, ...body) {
   return h(`section.card.${classes}`, {'aria-label': title}, h('div.head', null, h('h2', null, title), aside), body);
 }
 
+/** @param {string} align @param {Child} content */
+function tableCell(align, content) {
+  const cell = h(`td.${align}`, null, content);
+  if (cell.textContent.length > CELL_LENGTH_MAX) cell.classList.add('wraps');
+  return cell;
+}
+
 /**
  * @param {string[]} heads ">" in front aligns the column right, and "~" hides the head
  * @param {Child[][]} rows @param {string[]} [ids] of the rows, so that focus stays with its row
@@ -98,7 +107,7 @@ export function table(heads, rows, ids) {
     h('thead', null, h('tr', null, heads.map((head, i) => h(`th.${align[i]}`, {scope: 'col'},
       h(head.startsWith('~') ? 'span.unseen' : 'span', null, head.replace(/^[>~]/, '')))))),
     h('tbody', null, rows.map((cells, row) =>
-      h('tr', {'data-id': ids?.[row]}, cells.map((cell, i) => h(`td.${align[i]}`, null, cell)))))));
+      h('tr', {'data-id': ids?.[row]}, cells.map((cell, i) => tableCell(align[i], cell)))))));
 }
 
 /** @param {string} label @param {string[]} names @param {number} chosen @param {(index: number) => unknown} choose */
