@@ -86,10 +86,12 @@ function banners() {
 }
 
 function leave() {
-  const {length} = drafts.all;
-  if (!length) return signOut();
-  return dialog(`Discard ${plural(length, 'draft')}?`, h('p', null, 'Your drafts are not published, and will be lost.'),
-    {action: 'Discard', submit: signOut});
+  const others = drafts.countOfOthers;
+  const total = drafts.all.length + others;
+  if (!total) return signOut();
+  const text = others ? `This tab keeps ${plural(others, 'draft')} for an earlier user. All drafts will be lost.`
+    : 'Your drafts are not published, and will be lost.';
+  return dialog(`Discard ${plural(total, 'draft')}?`, h('p', null, text), {action: 'Discard', submit: signOut});
 }
 
 function draftBadge() {
