@@ -2,13 +2,14 @@
 import {get} from './api.js';
 import {h, update} from './dom.js';
 import {clock, micros, moment, short} from './format.js';
-import {ask, finding, loadNodes, Removed} from './ops/health.js';
+import {findingList, summary} from './ops/findings.js';
 import {exactClock, hourCard, hourSource} from './ops/hour.js';
 import {lead} from './ops/lead.js';
 import {lockCards} from './ops/locks.js';
-import {showBackup, showJoin, transfer} from './ops/members.js';
+import {changeMember, showBackup, showJoin, transfer} from './ops/members.js';
 import {nodeChoice} from './ops/node_choice.js';
 import {nodeGroups} from './ops/nodes.js';
+import {ask, loadRoster, Removed} from './ops/roster.js';
 import {panel, Source} from './panel.js';
 import {may} from './session.js';
 import {card, icon, table} from './widgets.js';
@@ -31,7 +32,7 @@ function echoes({type, message, node, time_ms}, earlier) {
 
 /** Merges the events of the nodes that answer, newest first. @param {AbortSignal} signal */
 async function loadEvents(signal) {
-  /** @type {{members: import('./ops/health.js').Member[]}} */
+  /** @type {{members: import('./ops/roster.js').Member[]}} */
   const {members} = await get('members', {}, signal);
   /** @type {({events: import('./ops/hour.js').NodeEvent[]} | undefined)[]} */
   const reports = await Promise.all(members.map(member => ask('status/events', member, signal)));
@@ -79,22 +80,25 @@ const noFinding = error =>
 
 /** @param {AbortSignal} signal */
 export default function cluster(signal) {
-  /** @type {Source<import('./ops/health.js').Node[]>} */
-  const nodes = new Source(signal, signal => loadNodes(nodes.data ?? [], signal), NODES_EVERY_MS);
+  /** @type {Source<import('./ops/roster.js').Roster>} */
+  const roster = new Source(signal, signal => loadRoster(roster.data?.nodes ?? [], signal), NODES_EVERY_MS);
   const events = new Source(signal, loadEvents, EVENTS_EVERY_MS);
-  const changed = () => Promise.all([nodes.refresh(), events.refresh()]);
+  const changed = () => Promise.all([roster.refresh(), events.refresh()]);
   const tools = h('div.tools');
-  nodes.subscribe(() => {
-    const {data} = nodes;
-    update(tools, data && [
-      h('button', {click: () => showBackup(data)}, 'Back up…'),
-      may('admin') && h('button', {click: () => transfer(data).then(changed)}, 'Transfer leadership…'),
-      h('button', {click: () => showJoin(data)}, icon('plus'), 'Add a node…'),
+  roster.subscribe(() => {
+    const nodes = roster.data?.nodes;
+    update(tools, nodes && [
+      h('button', {click: () => showBackup(nodes)}, 'Back up…'),
+      may('admin') && h('button', {click: () => transfer(nodes).then(changed)}, 'Transfer leadership…'),
+      h('button', {click: () => showJoin(nodes)}, icon('plus'), 'Add a node…'),
     ]);
   });
   return h('main.page.ops', null,
-    lead('Cluster', nodes, data => nodes.error ? noFinding(nodes.error) : finding(data), tools),
-    panel(nodes, 'monitor', data => nodeGroups(data, changed)),
+    lead('Cluster', roster, ({health}) => roster.error ? noFinding(roster.error) : summary(health), tools),
+    panel(roster, 'monitor', data => [
+      findingList(data.health.findings),
+      nodeGroups(data, (action, node) => changeMember(action, node, roster).then(changed)),
+    ]),
     lastHour(signal),
     card('half.listing.events', 'Events', null, panel(events, 'monitor', eventTable)),
     lockCards(signal));

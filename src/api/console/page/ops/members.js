@@ -1,13 +1,18 @@
-// The dialogs that change the members. Each names its effect on the majority first, and none forces a change.
+// The dialogs that change the members. Each first names its effect on the majority, and the findings that speak
+// against it. None forces a change.
 import {request} from '../api.js';
 import {segment, shellQuote} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
 import {plural} from '../format.js';
+import {panel} from '../panel.js';
 import {announce, command, labeled, success, warning} from '../widgets.js';
-import {margin, noteRemoval, quorum, readyOf, votersOf} from './health.js';
+import {findingList} from './findings.js';
+import {noteRemoval, quorum, votersOf} from './roster.js';
 
-/** @typedef {import('./health.js').Node} Node */
+/** @typedef {import('./roster.js').Node} Node */
+/** @typedef {import('./roster.js').Roster} Roster */
+/** @typedef {keyof CHANGES} Action */
 
 const TLS_FLAGS = ' --tls-certificate NAME.pem --tls-key NAME.key --tls-authority ca.pem';
 const CHANGES = {
@@ -20,20 +25,35 @@ const CHANGES = {
 function effect(voters) {
   if (!voters.length) return warning('No voter would be left, so the cluster will refuse this.');
   const needs = `A write then needs ${quorum(voters.length)} of ${plural(voters.length, 'voter')}.`;
-  if (margin(voters) > 0) return success(`${needs} Writes survive ${plural(margin(voters), 'failure')}.`);
-  return warning(needs, margin(voters) ? ' Too few of them are ready.' : ' One failure would stop all writes.');
+  const margin = voters.filter(node => node.working).length - quorum(voters.length);
+  if (margin > 0) return success(`${needs} Writes survive ${plural(margin, 'failure')}.`);
+  return warning(needs, margin ? ' Too few of them work.' : ' One failure would stop all writes.');
 }
 
-/** @param {keyof CHANGES} action @param {Node} node @param {Node[]} nodes */
-export function changeMember(action, node, nodes) {
+/**
+ * Returns the effect of a change, and the findings against it. A fault of the member that leaves is no objection.
+ * @param {Action} action @param {string} id of the member @param {Roster} roster
+ */
+function outlook(action, id, {nodes, health}) {
+  const joins = action === 'Promote';
+  const objections = health.findings.filter(finding => finding.against_changes && (joins || finding.member !== id));
+  return [
+    h('p', null, effect(nodes.filter(node => node.id === id ? joins : node.role === 'voter'))),
+    objections.length > 0 && h('h3.objections', null, 'Against this change'),
+    findingList(objections),
+  ];
+}
+
+/** @param {Action} action @param {Node} node @param {import('../panel.js').Source<Roster>} roster */
+export function changeMember(action, node, roster) {
   const {method, path, outcome} = CHANGES[action];
-  const others = votersOf(nodes).filter(voter => voter !== node);
+  const others = votersOf(roster.data?.nodes ?? []).filter(({id}) => id !== node.id);
   const losesPage = action === 'Remove' && node.servesPage;
   return dialog(`${action} ${node.id}?`, [
     h('p', null, `${node.id} ${outcome}.`, node.leader && ' Another voter becomes the leader.'),
     losesPage && others.length > 0 && warning('This node serves this page. ',
       `Afterwards, open the console on ${others.map(({httpAddr}) => httpAddr).join(' or ')}.`),
-    effect(action === 'Promote' ? [...others, node] : others),
+    panel(roster, 'monitor', data => outlook(action, node.id, data)),
   ], {
     action,
     async submit() {
@@ -49,7 +69,7 @@ export function changeMember(action, node, nodes) {
 /** @param {Node[]} nodes */
 export function transfer(nodes) {
   const title = 'Transfer leadership';
-  const candidates = readyOf(votersOf(nodes)).filter(node => !node.leader);
+  const candidates = votersOf(nodes).filter(node => node.working && !node.leader);
   if (!candidates.length) return dialog(title, warning('No other voter is ready to lead.'));
   return dialog(title, [
     h('p', null, 'Writes wait for a moment. The voters and their majority stay the same.'),
