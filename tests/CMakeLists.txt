@@ -37,7 +37,7 @@ add_library(faultlib STATIC ${fault_sources})
 # The libraries that the tests of each folder link.
 set(libs_tiers tierkv_tiers m PkgConfig::TIERKV_LMDB PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD
                PkgConfig::TIERKV_URING)
-set(libs_base tierkv_form)
+set(libs_base tierkv_findings tierkv_form)
 set(libs_runtime tierkv_access_trace tierkv_tiers)
 set(libs_state tierkv_state tierkv_backup tierkv_damage)
 set(libs_security tierkv_security)
@@ -381,7 +381,7 @@ if(NOT TIERKV_SANITIZE)
   set_tests_properties(year PROPERTIES RUN_SERIAL ON SKIP_RETURN_CODE 77)
   add_dependencies(all_tests tierkvd tierkv)
   tierkv_test(browser/report browser 1 ${system}/browser/run $<TARGET_FILE:tierbench> ${server})
-  foreach(part keys ops rules fleet undo sign_in)
+  foreach(part keys ops rules fleet undo health sign_in)
     tierkv_test(browser/console_${part} browser 1 ${system}/browser/run --console ${part} ${server})
   endforeach()
   tierkv_test(browser/console_sample browser 1 ${system}/browser/run --console keys ${server}

@@ -118,9 +118,11 @@ class RulesTest(KeysCase):
         self.see("modest room/calm/ 7 of 10 keys 70%", ".all-rules")
         self.see("greedy room/full/ writes up to 1 MiB/s", ".all-rules")
         self.assert_accessible("rules")
-        for page, within in (("overview", ".quotas"), ("cluster", ".finding")):
+        for page, within, text in (
+                ("overview", ".quotas", "room/full/: 80% of the quota is used, 8 of 10 keys."),
+                ("cluster", ".findings", '"room/full/" uses 80 % of the quota of rule "greedy": 8 of 10 keys')):
             self.go(page)
-            self.see("room/full/: 80% of the quota is used, 8 of 10 keys.", within)
+            self.see(text, within)
             self.assertNotIn("room/calm/", self.texts(within)[0])
             self.keep(f"quota-{page}")
 
