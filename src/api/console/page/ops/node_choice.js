@@ -21,7 +21,7 @@ export function nodeChoice(signal, changed, page) {
     if (before && before !== node) changed();
   }
 
-  /** Also takes a name out of the address if no member has it. @param {import('./health.js').Member[]} members */
+  /** Also takes a name out of the address if no member has it. @param {import('./roster.js').Member[]} members */
   function chooseAmong(members) {
     const name = route().page === page && route().rest;
     if (name && members.some(({id}) => id === name)) return name;
@@ -30,7 +30,7 @@ export function nodeChoice(signal, changed, page) {
   }
 
   const source = new Source(signal, async signal => {
-    /** @type {{members: import('./health.js').Member[]}} */
+    /** @type {{members: import('./roster.js').Member[]}} */
     const {members} = await get('members', {}, signal);
     show(chooseAmong(members) || shown || (await get('status', {}, signal)).id);
     return members.filter(({id}) => id);
