@@ -2,6 +2,7 @@
 import {fieldOf} from '../bytes.js';
 import {h} from '../dom.js';
 import {count, plural} from '../format.js';
+import {lazy} from '../lazy.js';
 import {Source, empty, panel} from '../panel.js';
 import {keyLink} from '../session.js';
 import {attempt, icon, visible} from '../widgets.js';
@@ -21,6 +22,8 @@ const NAMES_MAX = 3;
 const DIFFS_AT_FIRST = 10;
 const DIFFS_AT_ONCE_MAX = 100;
 
+const loadDiff = lazy(() => import('./version_diff.js'));
+
 /** @param {Change} change */
 function verb({type, version}) {
   if (type === 'delete') return h('span.tag.del', null, 'deleted');
@@ -31,7 +34,7 @@ function verb({type, version}) {
 function changeDiff(change, revision, signal, revert) {
   const key = fieldOf(change);
   const source = new Source(signal, async () => {
-    const [{versionDiff}, before, after] = await Promise.all([import('./version_diff.js'),
+    const [{versionDiff}, before, after] = await Promise.all([loadDiff(),
       change.version === 1 ? absent(key) : readKey(key, revision - 1), readKey(key, revision)]);
     return [
       h('div.file', null, h('a.key', {href: keyLink(key)}, visible(key)),
