@@ -29,7 +29,7 @@ struct query {
 static const struct parameter list[] = {
     {"prefix",            PARAMETER_TEXT,   AT(prefix),            0, TIERS_LONG_KEY_BYTES_MAX, NULL},
     {"key",               PARAMETER_TEXT,   AT(key),               1, TIERS_LONG_KEY_BYTES_MAX, NULL},
-    {"revert",            PARAMETER_NUMBER, AT(revert),            1, ABSENT - 1, WHEN_ALLOWED},
+    {"revert",            PARAMETER_NUMBER, AT(revert),            1, ABSENT - 1, "the number of a revision; for the changes after a time, use since"},
     {"since",             PARAMETER_NUMBER, AT(since),             0, ABSENT - 1, WHEN_ALLOWED},
     {"to",                PARAMETER_NUMBER, AT(to),                1, ABSENT - 1, WHEN_ALLOWED},
     {"until",             PARAMETER_NUMBER, AT(until),             1, ABSENT - 1, WHEN_ALLOWED},

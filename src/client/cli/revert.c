@@ -31,13 +31,17 @@ int cli_run_revert(struct cli *cli, char **arguments, int n)
     if (undo.author != NULL && *undo.author == '\0') {
         return cli_usage_error("--author needs a name", "");
     }
+    /* A time stands for the last revision before it, so "revert 10m" would hit some other change. */
+    if (n > 0 && !cli_number_read(arguments[0], &undo.revision)) {
+        return cli_usage_error("REVISION must be a number. For the changes after a time, use "
+                               "--prefix PREFIX --since ",
+                               arguments[0]);
+    }
     int code = undo.prefix != NULL ? undo_prefix_check(cli, undo.prefix) : CLI_OK;
     if (code != CLI_OK) {
         return code;
     }
-    if (n > 0) {
-        code = cli_when_resolve_state(cli, "REVISION", arguments[0], &undo.revision);
-    } else {
+    if (n == 0) {
         code = period_read(cli, &undo, &until);
     }
     if (code != CLI_OK) {

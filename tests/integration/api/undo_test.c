@@ -382,6 +382,7 @@ TEST(parameters_that_do_not_go_together_are_refused)
                                            "revert=1&values",
                                            "revert=1&in_steps&next=AAAA",
                                            "revert=99999999",
+                                           "revert=10m",
                                            "revert=1&other",
                                            "revert=1 {\"keys\":[]}",
                                            "revert=1 {\"keys\":[1]}",

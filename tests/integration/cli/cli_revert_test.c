@@ -140,7 +140,7 @@ TEST(an_unclear_command_line_changes_nothing)
            "ends 2 revert; ends 2 revert --prefix line/; ends 2 revert --since 1\n"
            "ends 2 revert $bad --prefix line/ --since 1; ends 2 revert $bad --author job\n"
            "ends 2 revert --prefix line --since 1; ends 2 revert --prefix '' --since 1\n"
-           "ends 2 revert --prefix line/ --since 1 --author ''; ends 2 revert soon\n"
+           "ends 2 revert --prefix line/ --since 1 --author ''; ends 2 revert 10m\n"
            "ends 2 rollback line/a $bad --in-steps; ends 4 revert 99999999; has line/ 'line/a 1'");
 }
 

@@ -5,7 +5,6 @@ import base64
 import http.client
 import importlib.util
 import json
-import os
 import re
 import shutil
 import subprocess
@@ -143,12 +142,11 @@ class Tenants(unittest.TestCase):
     def test_keys_come_from_redis(self) -> None:
         address = self.stage.free_address()
         host, port = address.split(":")
-        self.stage.environment |= {name: os.environ[name] for name in ("LD_LIBRARY_PATH", "PYTHONPATH")
-                                   if name in os.environ}
         self.stage.start("redis", str(shutil.which("redis-server")), "--bind", host, "--port", port)
         self.stage.wait("Redis listens", lambda: "Ready to accept" in self.stage.tail("redis"))
         source = importlib.import_module("redis").Redis(host, int(port))
-        source.mset({"r:plan": b"\xff\0", **{f"many:{i}": i for i in range(5000)}})
+        source.set("r:plan", b"\xff\0")
+        source.mset({f"many:{i}": i for i in range(5000)})
         source.hset("r:flags", mapping={"beta": "on"})
         source.set("r:session", "x", ex=1000)
         source.rpush("r:queue", "x")
