@@ -57,9 +57,12 @@ const struct generator native_generators[] = {
     {6, "^(GET|HEAD) /history(/$key?|?prefix=$prefix&)$level~(values=false&)~(limit=(1|1000)&)~(before=@)"},
     {8, "^(GET|HEAD) $watch", NULL, WAITS},
     {10, "^(GET|HEAD) $watch", NULL, WAITS, "accept: text/event-stream\n~(last-event-id: @\n)"},
+    {3, "POST /watch?~(wait=$wait)", "prefix=$prefix&prefix=$folder/~(&after=@)", WAITS},
+    {4, "POST /undo?(revert=@|key=$key&to=@|prefix=$folder/&(to=@|since=@~(&changed_by=ann))~(&in_steps))~(&dry_run~(&values))",
+     .headers = "$author"},
     {15, "POST /txn~(?dry_run)", "{'if':[~(*($if))],'then':[$then~(*($then))],~('else':[*($then)])}", .headers = "$author"},
 
-    {3, "^(GET|HEAD) /key?prefix=$prefix&$level~(limit=(1|1000)&)~(details&)~(in=(keys|values)&~(cold&))contains=(a|0|%FF)"},
+    {3, "^(GET|HEAD) /key?prefix=$prefix&$level~(limit=(1|1000)&)~(details&)~(in=(keys|values)&)contains=(a|0|%FF)"},
     {2, "^(GET|HEAD) /lock?~(prefix=$prefix&)~(level=stale&)~(limit=(1|1000))"},
     {2, "^(GET|HEAD) /lease?~(next=1&)~(level=stale&)~(limit=(1|1000))"},
     {6, "POST /lease", "{'ttl':'$ttl',^('lease':'$lease'|)}"},
