@@ -98,7 +98,7 @@ static const struct route_time
     get_times[] = {{"revision", ROUTE_TIME_STATE}, {"after", ROUTE_TIME_AFTER}, {0}},
     put_times[] = {{"from", ROUTE_TIME_STATE}, {0}},
     list_times[] = {{"revision", ROUTE_TIME_STATE}, {0}},
-    undo_times[] = {{"revert", ROUTE_TIME_STATE}, {"since", ROUTE_TIME_AFTER}, {"to", ROUTE_TIME_STATE}, {"until", ROUTE_TIME_STATE}, {0}},
+    undo_times[] = {{"since", ROUTE_TIME_AFTER}, {"to", ROUTE_TIME_STATE}, {"until", ROUTE_TIME_STATE}, {0}},
     watch_times[] = {{"after", ROUTE_TIME_RESUME}, {0}},
     history_times[] = {{"before", ROUTE_TIME_BEFORE}, {0}};
 
