@@ -120,7 +120,8 @@ class RulesTest(KeysCase):
         self.assert_accessible("rules")
         for page, within, text in (
                 ("overview", ".quotas", "room/full/: 80% of the quota is used, 8 of 10 keys."),
-                ("cluster", ".findings", '"room/full/" uses 80 % of the quota of rule "greedy": 8 of 10 keys')):
+                ("cluster", ".findings",
+                 '"room/full/" uses 80 % of the quota of rule "greedy": 8 of 10 keys')):
             self.go(page)
             self.see(text, within)
             self.assertNotIn("room/calm/", self.texts(within)[0])
