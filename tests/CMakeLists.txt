@@ -381,7 +381,7 @@ if(NOT TIERKV_SANITIZE)
   set_tests_properties(year PROPERTIES RUN_SERIAL ON SKIP_RETURN_CODE 77)
   add_dependencies(all_tests tierkvd tierkv)
   tierkv_test(browser/report browser 1 ${system}/browser/run $<TARGET_FILE:tierbench> ${server})
-  foreach(part keys editor screens ops rules fleet undo health sign_in)
+  foreach(part keys editor access screens ops rules fleet undo health sign_in)
     tierkv_test(browser/console_${part} browser 1 ${system}/browser/run --console ${part} ${server})
   endforeach()
   tierkv_test(browser/console_sample browser 1 ${system}/browser/run --console keys ${server}

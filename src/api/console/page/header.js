@@ -55,9 +55,10 @@ async function loadPulse(signal) {
     /** @type {import('./session.js').Identity} */
     const identity = await get('whoami', {}, signal);
     setSession('unreachable', false);
-    if (identity.checked && identity.by === 'none' && !identity.roles.length) setSession('refused', true);
-    else setSession('identity', identity);
+    setSession('identity', identity);
   } catch (error) {
+    // Without a token, 401 means that the user anonymous has no rights, or has lost them.
+    if (hasStatus(error, 401) && !sessionStorage.getItem('token')) setSession('refused', true);
     if (!signal.aborted) setSession('unreachable', !hasStatus(error, 401));
     throw error;
   }

@@ -8,6 +8,8 @@ import {failure, labeled, mark, segments, visible} from './widgets.js';
 
 const RENEW_RETRY_MS = 10000;
 const SIGN_OUT_MS = 5000;
+/** How a session token begins: see src/security/token.h. */
+const SESSION_TOKEN_START = 'tkl.';
 
 /** A provider's reply, until the sign-in page takes it. @type {import('./oidc.js').Reply | undefined} */
 let reply;
@@ -17,17 +19,20 @@ let waiting = new AbortController();
 /** Whether credentials would travel to another machine without TLS. */
 export const isExposed = () => !isSecureContext;
 
-/** @param {{token: string, ttl_ms?: number}} login an API token has no `ttl_ms`, and is never renewed */
-function remember({token, ttl_ms = Infinity}) {
+/** @param {{token: string, ttl_ms?: number}} login a token that the user has pasted has no `ttl_ms` */
+function remember({token, ttl_ms = 0}) {
   sessionStorage.setItem('token', token);
   sessionStorage.setItem('renew', String(Date.now() + ttl_ms / 3));
 }
 
-/** When the token is due for renewal. Without a session token, that is never. */
+/** When a session token is due for renewal. */
 const renewalMs = () => Number(sessionStorage.getItem('renew') ?? Infinity);
 
 /** Returns the token, unless it is an API token. */
-export const sessionToken = () => renewalMs() < Infinity ? sessionStorage.getItem('token') : null;
+export function sessionToken() {
+  const token = sessionStorage.getItem('token');
+  return token?.startsWith(SESSION_TOKEN_START) ? token : null;
+}
 
 /**
  * Renews the session token when that is due. Call it on user activity only, so that an idle user's session expires.
@@ -45,6 +50,7 @@ export async function signOut() {
   const token = sessionToken();
   const ending = token && request('POST', 'logout', {signal: AbortSignal.timeout(SIGN_OUT_MS)});
   sessionStorage.clear();
+  endPage();
   try {
     await ending;
   } catch (error) {
@@ -54,6 +60,23 @@ export async function signOut() {
   history.replaceState(null, '', '#/');
   location.reload();
 }
+
+/** Takes everything of the session off the page, which is about to be loaded again. */
+function endPage() {
+  setSession('ended', true);
+  document.body.replaceChildren();
+}
+
+// Back can restore a page from the browser's cache, with all that it showed. A later page of the tab may have signed
+// out since.
+addEventListener('pagehide', () => {
+  const token = sessionStorage.getItem('token');
+  addEventListener('pageshow', () => {
+    if (token === sessionStorage.getItem('token')) return;
+    endPage();
+    location.reload();
+  }, {once: true});
+});
 
 /** Opens the sign-in page if a provider has sent the browser here. A user who is signed in stays so. */
 export function resumeSignIn() {

@@ -6,7 +6,7 @@ import {h} from './dom.js';
 import {header, openSearch} from './header.js';
 import {lazy, whenLoaded} from './lazy.js';
 import {loginPage, renewLogin, resumeSignIn} from './login.js';
-import {link, may, onSession, route, session} from './session.js';
+import {link, may, onSession, rightsText, route, session} from './session.js';
 import {toast, warning} from './widgets.js';
 
 /** @typedef {(signal: AbortSignal) => HTMLElement | Promise<HTMLElement>} Screen */
@@ -25,7 +25,7 @@ const PAGES = {
 
 const forever = new AbortController().signal;
 let visit = new AbortController();
-let shown = '';
+let shown = {page: '', rights: ''};
 
 /** @param {string} page @param {AbortSignal} signal */
 async function build(page, signal) {
@@ -45,12 +45,14 @@ async function show() {
   if (!identity && !refused) return;
   if (!refused && !Object.hasOwn(PAGES, route().page)) location.replace(link(may('monitor') ? 'overview' : 'keys'));
   const page = refused ? 'login' : route().page;
-  if (page === shown) return;
-  shown = page;
+  // A screen is built again when the user's rights change, so that no refusal and no control outlasts its cause.
+  const rights = refused ? '' : rightsText();
+  if (page === shown.page && rights === shown.rights) return;
+  if (page !== shown.page) for (const dialog of document.querySelectorAll('dialog')) dialog.close();
+  shown = {page, rights};
   visit.abort();
   visit = new AbortController();
   const {signal} = visit;
-  for (const dialog of document.querySelectorAll('dialog')) dialog.close();
   document.title = `${refused ? 'Sign in' : PAGES[page].title} · TierKV`;
   const main = refused ? loginPage(signal) : await build(page, signal);
   if (signal.aborted) return;

@@ -11,6 +11,8 @@ export const session = {
   identity: undefined,
   /** The node has refused our credentials. */
   refused: false,
+  /** The user has signed out. This page stores nothing any more. */
+  ended: false,
   leaderless: false,
   unreachable: false,
   paused: false,
@@ -37,17 +39,31 @@ export function may(right) {
 }
 
 /**
- * Whether the user's rights allow writing a key. Only a hint: the server decides.
- * @param {string} key
+ * Whether a user has a right on a key. Only a hint: the server decides.
+ * @param {Identity | undefined} identity @param {string} right @param {string} key
  */
-export function mayWrite(key) {
+export function allows(identity, right, key) {
+  const {checked, allow = [], grants = []} = identity ?? {checked: true};
   const name = toBinary(key);
-  return may('admin') || (session.identity?.grants ?? []).some(grant => {
+  return !checked || allow.includes('admin') || grants.some(grant => {
     const [exact, prefix, from, to] = ['key', 'prefix', 'from', 'to']
       .map(part => part in grant || `${part}_base64` in grant ? toBinary(fieldOf(grant, part)) : null);
-    return grant.allow.includes('write') && (name === exact || (prefix !== null && name.startsWith(prefix))
+    return grant.allow.includes(right) && (name === exact || (prefix !== null && name.startsWith(prefix))
       || (from !== null && name >= from && (!to || name < to)));
   });
+}
+
+/** @param {string} key */
+export const mayWrite = key => allows(session.identity, 'write', key);
+
+/** The folders on which the user's roles give a right. They may be empty. @param {string} right */
+export const grantedFolders = right => (session.identity?.grants ?? []).filter(({allow}) => allow.includes(right))
+  .map(grant => fieldOf(grant, 'prefix')).filter(prefix => prefix.endsWith('/'));
+
+/** A text that changes when the user changes, or the user's rights. */
+export function rightsText() {
+  const {user, checked, allow, grants} = session.identity ?? {};
+  return JSON.stringify([user, checked, allow, grants]);
 }
 
 /** The address of a page, such as link('keys', KEY). @param {string} page */

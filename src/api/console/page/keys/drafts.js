@@ -45,11 +45,22 @@ const withValues = (draft, convert) => draft && {
   edit: withValues(draft.edit, convert),
 };
 
+/** The drafts that were known to be no secrets. They stay stored while the rules are unknown. @type {WeakSet<Draft>} */
+const cleared = new WeakSet();
+
+/** Whether a draft may reach the storage. @param {Draft} draft */
+function mayStore(draft) {
+  if (!rules.hides(draft.key)) cleared.add(draft);
+  return cleared.has(draft) && !rules.wasSecret(draft.key);
+}
+
 /** @param {string} item @returns {Shelf} */
 function readShelf(item) {
   /** @type {{note?: string, all?: Draft[]}} */
   const {note = '', all = []} = JSON.parse(sessionStorage.getItem(item) ?? '{}');
-  return {note, byKey: new Map(all.map(one => [one.key, withValues(one, packed => fieldOf(packed, 'value'))]))};
+  const byKey = new Map(all.map(one => [one.key, withValues(one, packed => fieldOf(packed, 'value'))]));
+  for (const draft of byKey.values()) cleared.add(draft);
+  return {note, byKey};
 }
 
 /**
@@ -87,8 +98,6 @@ class Drafts extends EventTarget {
   /** The drafts of those who were signed in earlier, by storage item. @type {Map<string, Shelf>} */
   #parked = new Map(Object.keys(sessionStorage).filter(item => item.startsWith(ITEM_PREFIX))
     .map(item => [item, readShelf(item)]));
-  /** The keys whose drafts were ever secret. The next user's rules may not say so. @type {Set<string>} */
-  #secrets = new Set();
   #item = '';
   #timer = 0;
   note = '';
@@ -99,10 +108,9 @@ class Drafts extends EventTarget {
     super();
     this.#load();
     onSession(['identity'], new AbortController().signal, () => this.#load());
-    rules.addEventListener('secrecy', () => this.#item && this.#save());
+    rules.addEventListener('secrecy', () => this.#saveAll());
     addEventListener('beforeunload', event => {
-      // Do not save or ask after a sign-out, which has removed the stored drafts.
-      if (!Object.keys(sessionStorage).some(item => item.startsWith(ITEM_PREFIX))) return;
+      if (session.ended) return;
       if (this.#item) this.#save();
       // A page cannot tell a reload from the closing of its tab, which empties the storage.
       if (this.#byKey.size || this.countOfOthers) event.preventDefault();
@@ -121,14 +129,15 @@ class Drafts extends EventTarget {
     this.#save();
   }
 
-  /** @param {string} key */
-  #noteSecrecy(key) {
-    if (rules.hides(key)) this.#secrets.add(key);
+  #save() {
+    if (!session.ended) this.volatile = !writeShelf(this.#item, this.note, this.all.filter(mayStore));
   }
 
-  #save() {
-    for (const {key} of this.all) this.#noteSecrecy(key);
-    this.volatile = !writeShelf(this.#item, this.note, this.all.filter(({key}) => !this.#secrets.has(key)));
+  /** Stores the drafts of earlier users again too, because a new rule may have made some secret. */
+  #saveAll() {
+    if (session.ended || !this.#item) return;
+    for (const [item, {note, byKey}] of this.#parked) writeShelf(item, note, [...byKey.values()].filter(mayStore));
+    this.#save();
   }
 
   /** Stores and draws the drafts now. */
@@ -145,7 +154,6 @@ class Drafts extends EventTarget {
     const replaced = earlier?.value === null ? earlier.edit : earlier;
     const edit = draft.value === null ? replaced : undefined;
     if (edit !== draft.edit) draft = {...draft, edit};
-    this.#noteSecrecy(draft.key);
     if (draft.value === draft.base && !draft.dropsTtl && !this.#sending.has(draft.key)) this.#byKey.delete(draft.key);
     else this.#byKey.set(draft.key, draft);
   }
@@ -155,7 +163,7 @@ class Drafts extends EventTarget {
   }
 
   get hasSecrets() {
-    return this.all.some(({key}) => this.#secrets.has(key));
+    return !this.all.every(mayStore);
   }
 
   /** How many drafts this tab keeps for other users, whose sessions have expired. */

@@ -50,7 +50,8 @@ function usageCard(prefix, signal) {
   const right = 'read on the whole prefix';
   return card('usage', 'Where the keys lie', h('span.muted', null, 'on this node'), panel(source, right, usage => {
     const total = keysIn(usage);
-    if (!total) return empty('No keys here. Choose New, or run:', firstWrite(prefix));
+    const line = firstWrite(prefix);
+    if (!total) return empty(line ? 'No keys here. Choose New, or run:' : 'No keys here.', line);
     return [
       split(TIERS.map(tier => usage[tier].keys)),
       TIERS.map(tier => h('div.row', null, mark(tier), MEDIUM[tier],

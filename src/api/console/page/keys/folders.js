@@ -1,7 +1,7 @@
 // The data of the tree: which folders are open, the names that are loaded, and the size of each folder.
 import {get, hasStatus} from '../api.js';
 import {fieldOf, toBinary} from '../bytes.js';
-import {keyLink, link} from '../session.js';
+import {grantedFolders, keyLink, link} from '../session.js';
 import {list, rowOf} from './store.js';
 
 /**
@@ -75,7 +75,9 @@ export class Folders {
     const listing = this.#open.get(parent);
     if (!listing) return [];
     const inside = extra.filter(key => key.startsWith(parent));
-    const unlisted = inside.map(key => {
+    // A team sees its folder, even while that is empty.
+    const granted = grantedFolders('read').filter(folder => folder.startsWith(parent) && folder !== parent);
+    const unlisted = [...granted, ...inside].map(key => {
       const slash = key.indexOf('/', parent.length);
       return slash < 0 ? keyName(key) : folderName(key.slice(0, slash + 1));
     });

@@ -3,7 +3,7 @@ import {url} from '../api.js';
 import {fieldOf, shellQuote} from '../bytes.js';
 import {h} from '../dom.js';
 import {count, moment} from '../format.js';
-import {link} from '../session.js';
+import {grantedFolders, link, mayWrite} from '../session.js';
 import {attempt, visible} from '../widgets.js';
 import {folderOf, foldersOf} from './store.js';
 
@@ -42,8 +42,12 @@ export function curl(path) {
     /\/\.\.?([/?]|$)/.test(path) && '--path-as-is', shellQuote(url('') + path)].filter(Boolean).join(' ');
 }
 
-/** A command that makes a first key. @param {string} prefix */
-export const firstWrite = prefix => `tierkv put ${shellQuote(`${prefix}motd`)} hello`;
+/** A command that makes a first key with this prefix, if the user may write one. @param {string} prefix */
+export function firstWrite(prefix) {
+  const key = [prefix, ...grantedFolders('write')].map(folder => `${folder}motd`)
+    .find(one => one.startsWith(prefix) && mayWrite(one));
+  return key && `tierkv put ${shellQuote(key)} hello`;
+}
 
 /** Who made a change, and when. `by` is only the client's claim. @param {import('./store.js').Version} version */
 export function byline(version) {

@@ -27,7 +27,9 @@ export async function change(done, ...call) {
  * @param {object} body
  */
 export async function save(kind, before, fields, body) {
-  const path = pathOf(kind, before?.name ?? String(fields.get('name')));
+  const name = before?.name ?? String(fields.get('name')).trim();
+  if (!name) throw new Error('the name is blank');
+  const path = pathOf(kind, name);
   if (before && JSON.stringify(await get(path)) !== JSON.stringify(before)) {
     throw new Error('somebody else has just changed this. Cancel, and edit it again');
   }

@@ -1,5 +1,5 @@
 // Lists and edits roles. A grant gives a role rights on some keys or services.
-import {field, fieldOf} from '../bytes.js';
+import {field, fieldOf, sizeOf, toBinary} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
 import {count, plural} from '../format.js';
@@ -13,13 +13,46 @@ import {checkboxes, nameField, none, pathOf, remove, save, tags} from './rights.
  * @typedef {{name: string, allow: string[], grants: Grant[], trusts?: Trust[]}} Role
  */
 
-/** @type {Record<string, string>} */
-const KINDS = {prefix: 'Prefix', key: 'Key', from: 'Range', service_prefix: 'Service prefix', service: 'Service'};
+const ON_KEYS = ['read', 'write', 'watch', 'lock'];
+const ON_PREFIX = [...ON_KEYS, 'schema'];
+const ON_SERVICES = ['read', 'write'];
+const NAME_BYTES_MAX = 2048;
+
+/**
+ * What a grant can apply to. A kind with `emptyOf` is that kind with an empty name.
+ * @type {Record<string, {title: string, rights: string[], emptyOf?: string}>}
+ */
+const KINDS = {
+  prefix: {title: 'Prefix', rights: ON_PREFIX},
+  key: {title: 'Key', rights: ON_KEYS},
+  from: {title: 'Range', rights: ON_KEYS},
+  all_keys: {title: 'All keys', rights: ON_PREFIX, emptyOf: 'prefix'},
+  service_prefix: {title: 'Service prefix', rights: ON_SERVICES},
+  service: {title: 'Service', rights: ON_SERVICES},
+  all_services: {title: 'All services', rights: ON_SERVICES, emptyOf: 'service_prefix'},
+};
 
 /** @param {Grant} grant */
 function rangeOf(grant) {
   const kind = Object.keys(KINDS).find(name => name in grant || `${name}_base64` in grant) ?? 'prefix';
-  return {kind, start: fieldOf(grant, kind), end: fieldOf(grant, 'to')};
+  const [start, end] = [fieldOf(grant, kind), fieldOf(grant, 'to')];
+  const all = kind.startsWith('service') ? 'all_services' : 'all_keys';
+  return {kind: start || end ? kind : all, start, end};
+}
+
+/**
+ * Says what is wrong with a grant, if anything.
+ * @param {ReturnType<rangeOf>} range @param {string[]} allow
+ */
+function faultOf({kind, start, end}, allow) {
+  const hasEnd = kind === 'from' && end !== '';
+  if (!KINDS[kind].emptyOf && !start && !hasEnd) {
+    return `is blank. Fill it in, or choose “${kind.startsWith('service') ? 'All services' : 'All keys'}”`;
+  }
+  if (hasEnd && toBinary(end) <= toBinary(start)) return 'must end after its start';
+  if (sizeOf(start) > NAME_BYTES_MAX) return `has a name of more than ${count(NAME_BYTES_MAX)} bytes`;
+  if (!allow.length) return 'needs at least one right';
+  return allow.includes('schema') && !allow.includes('read') ? 'needs “read” together with “schema”' : '';
 }
 
 /** @param {Grant} grant */
@@ -27,9 +60,9 @@ function describe(grant) {
   const {kind, start, end} = rangeOf(grant);
   /** @param {string} text */
   const name = text => h('code', null, visible(text));
-  const range = start || end
-    ? [`${KINDS[kind].toLowerCase()} `, name(start), kind === 'from' && [' to ', end ? name(end) : 'the end']]
-    : kind.startsWith('service') ? 'all services' : 'all keys';
+  const {title, emptyOf} = KINDS[kind];
+  const range = [title.toLowerCase(), !emptyOf && [' ', name(start)],
+    kind === 'from' && [' to ', end ? name(end) : 'the end']];
   return h('div.row', null, tags(grant.allow), h('span', null, 'on ', range));
 }
 
@@ -41,45 +74,60 @@ const describeTrust = ({issuer, claims, disabled}) => h('div.trust.muted.small',
 
 /**
  * Returns the form for one grant. An `input` drops line breaks, so its text is used only once the user types.
- * @param {Grant} grant
+ * @param {ReturnType<rangeOf>} range @param {string[]} allow
  */
-function grantEditor(grant) {
-  const range = rangeOf(grant);
+function grantEditor(range, allow) {
   /** @param {keyof range} part @param {string} label */
   const bind = (part, label) => ({
     'aria-label': label,
     /** @param {{target: HTMLInputElement}} event */
     input({target}) {
       range[part] = target.value;
-      end.hidden = range.kind !== 'from';
+      fitToKind();
     },
   });
-  /** @type {HTMLInputElement} */
-  const end = h('input.key',
-    {...bind('end', 'End, not included'), value: range.end, placeholder: 'the end', hidden: range.kind !== 'from'});
-  const rights = checkboxes('right', ['read', 'write', 'watch', 'lock', 'schema'], grant.allow);
+  const start = h('input.key', {...bind('start', 'Applies to'), value: range.start});
+  const end = h('input.key', {...bind('end', 'End, not included'), value: range.end, placeholder: 'the end'});
+  const rights = checkboxes('right', ON_PREFIX, allow);
+  const boxes = [...rights.querySelectorAll('input')];
+  function fitToKind() {
+    start.hidden = Boolean(KINDS[range.kind].emptyOf);
+    end.hidden = range.kind !== 'from';
+    for (const box of boxes) {
+      box.disabled = !KINDS[range.kind].rights.includes(box.value);
+      box.checked &&= !box.disabled;
+    }
+  }
   function drop() {
     element.closest('fieldset')?.querySelector('button')?.focus();
     element.remove();
   }
   const element = h('div.grant', {role: 'group', 'aria-label': 'Grant'},
     h('select', bind('kind', 'Kind'),
-      Object.entries(KINDS).map(([value, name]) => h('option', {value, selected: value === range.kind}, name))),
-    h('input.key', {...bind('start', 'Applies to'), value: range.start, placeholder: 'everything'}), end, rights,
+      Object.entries(KINDS).map(([value, {title}]) => h('option', {value, selected: value === range.kind}, title))),
+    start, end, rights,
     h('button.plain', {'aria-label': 'Remove this grant', click: drop}, icon('close')));
-  const value = () => ({
-    ...field(range.kind, range.start),
-    ...range.kind === 'from' && range.end && field('to', range.end),
-    allow: [...rights.querySelectorAll('input')].filter(box => box.checked).map(box => box.value),
-  });
+  /** Returns the grant, or throws what is wrong with it. @param {number} number its place in the dialog */
+  function value(number) {
+    const chosen = boxes.filter(box => box.checked).map(box => box.value);
+    const fault = faultOf(range, chosen);
+    if (fault) throw new Error(`grant ${number} ${fault}`);
+    const {emptyOf} = KINDS[range.kind];
+    return {
+      ...emptyOf ? field(emptyOf, '') : field(range.kind, range.start),
+      ...range.kind === 'from' && range.end && field('to', range.end),
+      allow: chosen,
+    };
+  }
+  fitToKind();
   return {element, value};
 }
 
 /** @param {Role} [role] */
 export function editRole(role) {
-  const editors = role?.grants.map(grantEditor) ?? [];
+  const editors = role?.grants.map(grant => grantEditor(rangeOf(grant), grant.allow)) ?? [];
   function add() {
-    const editor = grantEditor({allow: ['read']});
+    const editor = grantEditor({kind: 'prefix', start: '', end: ''}, ['read']);
     editors.push(editor);
     grants.append(editor.element);
     editor.element.querySelector('input')?.focus();
@@ -98,7 +146,7 @@ export function editRole(role) {
     wide: true,
     submit: fields => save('roles', role, fields, {
       allow: fields.getAll('allow'),
-      grants: editors.filter(({element}) => element.isConnected).map(({value}) => value()),
+      grants: editors.filter(({element}) => element.isConnected).map(({value}, i) => value(i + 1)),
     }),
   });
 }

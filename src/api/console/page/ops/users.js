@@ -15,6 +15,8 @@ import {change, checkboxes, nameField, pathOf, remove, save, tags} from './right
  */
 
 const DROP_PASSWORD = 'Remove the password';
+const DAY_MS = 24 * 3600 * 1000;
+const TOKEN_DAYS = [1, 7, 30, 90, 365];
 
 /** @param {Access} access @param {User} [user] */
 export const editUser = ({roles, enabled}, user) => dialog(user ? 'Edit user' : 'Add a user', [
@@ -27,14 +29,8 @@ export const editUser = ({roles, enabled}, user) => dialog(user ? 'Edit user' : 
 ], {
   action: 'Save',
   submit(fields) {
-    const chosen = fields.getAll('role');
     const password = fields.has('drop') ? null : fields.get('password') || undefined;
-    const isAdmin = roles.some(({name, allow}) => chosen.includes(name) && allow.includes('admin'));
-    const canSignIn = (password === undefined ? user?.password : password) || user?.tokens.length;
-    if (!enabled && isAdmin && !canSignIn && session.identity?.by === 'none') {
-      throw new Error('this administrator needs a password or a token, or you would be locked out');
-    }
-    return save('users', user, fields, {roles: chosen, password});
+    return save('users', user, fields, {roles: fields.getAll('role'), password});
   },
 });
 
@@ -46,11 +42,15 @@ export function addToken(access) {
     labeled('User', h('select', {name: 'user', required: true},
       h('option', {value: ''}, 'Choose…'), users.map(({name}) => h('option', {value: name}, name)))),
     labeled('Label (optional)', h('input', {name: 'label', autocomplete: 'off'})),
+    labeled('Expires', h('select', {name: 'ttl_ms'}, h('option', {value: ''}, 'Never'),
+      TOKEN_DAYS.map(days => h('option', {value: days * DAY_MS}, `In ${plural(days, 'day')}`)))),
   ], {
     action: 'Create',
     async submit(fields) {
       const path = `${pathOf('users', String(fields.get('user')))}/tokens`;
-      const {token} = await change('Created a token', 'POST', path, {body: {label: fields.get('label') || undefined}});
+      const label = String(fields.get('label')).trim() || undefined;
+      const body = {label, ttl_ms: Number(fields.get('ttl_ms')) || undefined};
+      const {token} = await change('Created a token', 'POST', path, {body});
       await dialog('The new token', [command(token), warning('Copy it now. It is shown only once.')]);
     },
   });

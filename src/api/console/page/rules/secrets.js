@@ -25,11 +25,8 @@ function hideAll() {
   changed();
 }
 
-/**
- * Whether a key's value must be hidden. While the rules are unknown, any key may be secret.
- * @param {string} key
- */
-export const isMasked = key => !revealed.has(key) && (!rules.all || rules.hides(key));
+/** Whether a key's value must be hidden. @param {string} key */
+export const isMasked = key => !revealed.has(key) && rules.hides(key);
 
 /** @param {string} key @param {boolean} shown */
 export function reveal(key, shown = true) {
