@@ -3,6 +3,7 @@ import {url} from '../api.js';
 import {fieldOf, shellQuote} from '../bytes.js';
 import {h} from '../dom.js';
 import {count, moment} from '../format.js';
+import {lazy} from '../lazy.js';
 import {grantedFolders, link, mayWrite} from '../session.js';
 import {attempt, visible} from '../widgets.js';
 import {folderOf, foldersOf} from './store.js';
@@ -17,8 +18,8 @@ const loading = load => (/** @type {(module: Module) => unknown} */ use) => atte
   // A second click may have opened a dialog while the module loaded.
   if (!document.querySelector('dialog')) await use(module);
 });
-export const act = loading(() => import('./actions.js'));
-export const undoing = loading(() => import('./undo.js'));
+export const act = loading(lazy(() => import('./actions.js')));
+export const undoing = loading(lazy(() => import('./undo.js')));
 
 /**
  * Returns the heading for a key or folder, with links to its parent folders.
