@@ -132,6 +132,10 @@ class DraftsTest(KeysCase):
         self.replace("old", SECRET)
         self.sign_in_after_expiry("second")
         self.assertEqual(self.texts(".review, .badge"), [])
+        self.click("Account")
+        self.click("Sign out")
+        self.see("1 draft for an earlier user", "dialog")
+        self.click("Cancel", "dialog")
         self.sign_in_after_expiry("first")
         self.see("Review 1 key")
         self.assertNotIn(SECRET, self.browser.evaluate("JSON.stringify(sessionStorage)"))
@@ -139,7 +143,7 @@ class DraftsTest(KeysCase):
         self.assertEqual(self.value("vault/a"), SECRET.encode())
 
     def test_a_change_of_leader_before_the_commit_publishes_once(self) -> None:
-        """The follower forwards Publish to a leader that hangs, and dies without having answered."""
+        """The follower forwards Publish to a leader that hangs and dies. No quorum is left for a while."""
         self.api("POST", "/key", {"handover/a": "before", "handover/b": "before"})
         self.open("keys/handover/a")
         self.replace("before", "first")
@@ -147,10 +151,14 @@ class DraftsTest(KeysCase):
         self.replace("before", "second")
         self.fill("Note", "Across leaders")
         leader = self.cluster.leader()
+        [third] = [node for node in self.cluster.followers() if node is not self.entry]
         with self.publish_held("Request"):
             self.cluster.stage.processes[leader.name].send_signal(signal.SIGSTOP)
         self.see("Publishing…")
+        third.kill()
         leader.kill()
+        self.see("No confirmation yet")
+        third.start()
         self.see("Published 2 keys", ".review h2")
         published, _ = self.revisions("handover/")
         self.see(f"as revision {published['revision']:,}", ".review h2")
