@@ -113,12 +113,12 @@ class HealthTest(ConsoleCase):
         process = self.cluster.stage.processes[self.other.name]
         process.send_signal(signal.SIGSTOP)
         self.addCleanup(process.send_signal, signal.SIGCONT)
-        wait(lambda: self.api("GET", "/status/health")["findings"])
+        wait(lambda: bool(self.api("GET", "/status/health")["findings"]))
         # This takes 2 s, in which the kept report expires.
         self.assertEqual(self.entry.request("GET", f"/status?node={self.other.name}")[0], 503)
         with ThreadPoolExecutor(100) as clients:
-            reports = list(clients.map(lambda _: self.api("GET", "/status/health"), range(100)))
-        for report in reports:
+            requests = [clients.submit(self.api, "GET", "/status/health") for _ in range(100)]
+        for report in (request.result() for request in requests):
             self.assertIn((self.other.name, "unreachable"),
                           [(each["member"], each["code"]) for each in report["findings"]])
 
