@@ -69,8 +69,11 @@ class HealthTest(ConsoleCase):
         new = self.cluster.nodes.pop()
         self.addCleanup(new.kill)
         self.addCleanup(self.api, "DELETE", "/members/new")
-        self.open("cluster")
+        self.open("rules")
+        self.see("Needs attention", ".bar")
+        self.go("cluster")
         self.see_the_only_finding("history_incomplete", "main")
+        self.assertEqual(self.texts(".bar .state"), ["Needs attention"])
         self.open_removal(self.other)
         self.see_the_only_finding("history_incomplete", "dialog")
         self.keep("cluster-objection")
@@ -107,6 +110,22 @@ class HealthTest(ConsoleCase):
         lag = int(self.texts(f"{card(old)} .progress b")[0].split()[2])
         written = leader.api("GET", "/status")["raft"]["last_log_index"] - before
         self.assertIn(lag, range(20, written + 50))
+
+    def test_the_header_agrees_with_the_cluster_screen_at_every_moment(self) -> None:
+        self.open("cluster")
+        self.see(HEALTHY, "h1")
+        self.browser.evaluate("""{
+            window.pairs = new Set();
+            const note = () => pairs.add(['.bar .state', '.node-groups .row .muted']
+                .map(selector => document.querySelector(selector)?.textContent.trim().slice(0, 6)).join());
+            new MutationObserver(note)
+                .observe(document.body, {subtree: true, childList: true, characterData: true}); }""")
+        self.other.kill()
+        self.see("2 of 3 nodes up", ".bar")
+        self.other.start()
+        self.see("3 of 3 nodes up", ".bar")
+        pairs = {tuple(pair.split(",")) for pair in self.browser.evaluate("[...pairs]")}
+        self.assertEqual(pairs - {("Needs ", "3 of 3")}, {("2 of 3", "2 of 3"), ("3 of 3", "3 of 3")})
 
     def test_many_clients_share_one_survey_of_a_silent_member(self) -> None:
         """A survey for each client would exceed the limit of 64 open questions to a member."""

@@ -11,7 +11,7 @@ import {nodeChoice} from './ops/node_choice.js';
 import {nodeGroups} from './ops/nodes.js';
 import {ask, loadRoster, Removed} from './ops/roster.js';
 import {panel, Source} from './panel.js';
-import {may} from './session.js';
+import {may, setSession} from './session.js';
 import {card, icon, table} from './widgets.js';
 
 /** @typedef {import('./ops/hour.js').NodeEvent & {node: string}} Event */
@@ -86,6 +86,8 @@ export default function cluster(signal) {
   const changed = () => Promise.all([roster.refresh(), events.refresh()]);
   const tools = h('div.tools');
   roster.subscribe(() => {
+    if (roster.error) setSession('health', undefined);
+    else if (roster.data) setSession('health', roster.data.health);
     const nodes = roster.data?.nodes;
     update(tools, nodes && [
       h('button', {click: () => showBackup(nodes)}, 'Back up…'),

@@ -10,10 +10,7 @@ import {Source} from './panel.js';
 import {link, may, onSession, route, session, setSession} from './session.js';
 import {attempt, copy, icon, mark, menu, success, visible, warning} from './widgets.js';
 
-/** @typedef {{id: string, leader: boolean, tooFarBehind: boolean, lastContactMs?: number | null}} Member */
-
 const PULSE_MS = 5000;
-const SILENCE_MS_MAX = 3000;
 
 const loadSearch = lazy(() => import('./search.js'));
 
@@ -32,22 +29,18 @@ export const openSearch = attempt(async () => {
 });
 
 /**
- * Loads the members from the leader, which alone knows who responds.
- * @param {AbortSignal} signal @returns {Promise<Member[]>}
+ * Refreshes the cluster's health, unless the Cluster screen does. Two reports of different age could disagree.
+ * @param {AbortSignal} signal
  */
-async function loadMembers(signal) {
-  /** @type {{members: Member[]}} */
-  const {members} = await get('members', {}, signal);
-  const leader = members.find(member => member.leader);
-  if (!leader) return [];
-  /** @type {Member[]} */
-  const seen = 'lastContactMs' in leader ? members : (await get('members', {node: leader.id}, signal)).members;
-  // The field is missing if the node that answered is no longer the leader.
-  return seen.filter(member => 'lastContactMs' in member);
+async function loadHealth(signal) {
+  const isWanted = () => route().page !== 'cluster' && !signal.aborted;
+  if (!isWanted()) return;
+  const health = may('monitor') ? await get('status/health', {}, signal).catch(() => undefined) : undefined;
+  if (isWanted()) setSession('health', health);
 }
 
 /**
- * Refreshes the user's identity, and returns the members if the user may see them.
+ * Refreshes the user's identity and the cluster's health.
  * @param {AbortSignal} signal
  */
 async function loadPulse(signal) {
@@ -62,15 +55,18 @@ async function loadPulse(signal) {
     if (!signal.aborted) setSession('unreachable', !hasStatus(error, 401));
     throw error;
   }
-  return may('monitor') ? loadMembers(signal) : [];
+  await loadHealth(signal);
 }
 
-/** @param {Member[]} members */
-function health(members) {
+function condition() {
   if (session.unreachable) return warning('No connection');
   if (session.leaderless) return warning('No leader');
-  const up = members.filter(({leader, lastContactMs}) => leader || (lastContactMs ?? Infinity) < SILENCE_MS_MAX).length;
-  return up > 0 && (up < members.length ? warning : success)(`${up} of ${plural(members.length, 'node')} up`);
+  if (!session.health) return null;
+  const {members, findings} = session.health;
+  const up = members.filter(member => member.working).length;
+  const tally = `${up} of ${plural(members.length, 'node')} up`;
+  if (up < members.length) return warning(tally);
+  return findings.length ? warning('Needs attention') : success(tally);
 }
 
 function banners() {
@@ -116,7 +112,7 @@ export function header(pages, signal) {
   const pulse = new Source(signal, loadPulse, PULSE_MS);
   function draw() {
     const {identity, paused, refused} = session;
-    const state = health(pulse.error ? [] : pulse.data ?? []);
+    const state = condition();
     const pauseLabel = paused ? 'Resume refreshes' : 'Pause refreshes';
     update(element, identity && !refused && h('div.bar', null,
       h('a.brand', {href: '#/'}, mark(), 'TierKV'),
@@ -132,7 +128,7 @@ export function header(pages, signal) {
       account(identity)), banners());
   }
   pulse.subscribe(draw);
-  onSession(['identity', 'leaderless', 'paused', 'refused'], signal, draw);
+  onSession(['health', 'identity', 'leaderless', 'paused', 'refused'], signal, draw);
   addEventListener('hashchange', draw, {signal});
   drafts.addEventListener('change', draw, {signal});
   return element;

@@ -13,6 +13,8 @@ export const session = {
   refused: false,
   /** The user has signed out. This page stores nothing any more. */
   ended: false,
+  /** The server's last judgement of the cluster. @type {import('./ops/findings.js').Health | undefined} */
+  health: undefined,
   leaderless: false,
   unreachable: false,
   paused: false,
