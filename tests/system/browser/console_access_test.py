@@ -97,6 +97,51 @@ class AccessTest(KeysCase):
         self.see("Show the value", ".value")
         self.assert_no_leak()
 
+    def test_a_shown_secret_is_masked_again_when_its_role_goes(self) -> None:
+        self.open("keys/shown/a", self.add_secret("shown"))
+        self.click("Show the value", ".value")
+        self.replace("1", "2")
+        self.set_roles("shown")
+        self.refresh()
+        self.see("Not permitted", ".value")
+        self.see("Show the value", ".review")
+        self.assertNotIn(SECRET, self.browser.evaluate("document.body.textContent"))
+
+    def test_a_new_secret_rule_takes_a_draft_out_of_the_storage_on_any_screen(self) -> None:
+        self.put("late/a", b"harmless")
+        self.open("keys/late/a")
+        self.replace("harmless", SECRET)
+        self.go("services")
+        self.see("Catalog")
+        is_stored = f"JSON.stringify(sessionStorage).includes({json.dumps(SECRET)})"
+        self.until(is_stored)
+        self.api("PUT", "/rules/late", {"prefix": "late/", "secret": True})
+        self.refresh()
+        self.until(f"!{is_stored}")
+
+    def test_long_names_leave_room_for_a_diff_and_stay_in_their_column(self) -> None:
+        team = "cramped" * 8
+        token = self.add_secret(team)
+        key = f"{team}/{'password' * 6}"
+        for value in (b"hunter1", b"hunter2"):
+            self.put(key, value)
+        self.browser.call("Emulation.setDeviceMetricsOverride", width=1280, height=720, deviceScaleFactor=1,
+                          mobile=False)
+        self.open(f"keys/{key}", token)
+        self.see("Earlier values", ".context")
+        self.assertEqual(self.browser.evaluate("""{
+            const column = document.querySelector('.context');
+            column.scrollWidth - column.clientWidth }"""), 0)
+        self.click("Show the value", ".value")
+        self.replace("2", "3")
+        self.go(f"keys/{team}/")
+        self.see("Show the value", ".values")
+        self.see("created", ".recent")
+        self.keep("folder-with-draft")
+        self.assertEqual(self.browser.evaluate("""{
+            const drafts = document.querySelector('.drafts');
+            drafts.scrollHeight - drafts.clientHeight }"""), 0)
+
     def test_refusals_end_when_the_role_comes_back(self) -> None:
         token = self.add_user("returner", "back/")
         self.put("back/a", b"here again")

@@ -31,6 +31,7 @@ class BytesTest(KeysCase):
                 ("a\r\nb\r\n", "End Shift+ArrowRight x", "axb\r\n"),
                 ("ab\r\nc\r\n", "Shift+End x", "x\r\nc\r\n"),
                 ("long\n a\r\nb", "End ArrowDown Enter x", "long\n a\r\n x\r\nb"),
+                ("a\r\nb\r\n", "End Shift+Enter x", "a\r\nx\r\nb\r\n"),
                 ("a\rb\r", "End 1 Enter x ArrowDown End Delete", "a1\rx\rb"),
                 ("\ufeffa\r\n", "x Control+Home y End Shift+Home z", "\ufeffz\r\n"))):
             with self.subTest(before=before, keys=keys):
@@ -41,7 +42,7 @@ class BytesTest(KeysCase):
                 self.assertIsNone(self.drafted(f"ends/case{i}"))
         self.browser.press(*5 * ["Control+y"])
         self.publish()
-        self.assertEqual(self.value("ends/case9"), "\ufeffz\r\n".encode())
+        self.assertEqual(self.value("ends/case10"), "\ufeffz\r\n".encode())
 
     def test_a_cut_keeps_its_line_ends_and_foreign_text_gets_those_of_the_value(self) -> None:
         self.open("keys/paste/")
@@ -107,6 +108,33 @@ class DraftsTest(KeysCase):
         self.click("Cancel", "dialog")
         self.publish()
         self.assertEqual([self.value("keep/a"), self.value("keep/new")], [b"after", b"fresh"])
+
+    def test_one_draft_is_discarded_only_after_a_question(self) -> None:
+        self.put("ask/a", b"before")
+        self.open("keys/ask/a")
+        self.replace("before", "after")
+        self.click("Discard this draft")
+        self.see("Discard 1 draft? ask/a", "dialog")
+        self.click("Cancel", "dialog")
+        self.see("after", ".review")
+        self.click("Discard this draft")
+        self.confirm("Discard")
+        self.see("before", ".editor")
+        self.gone(".drafts")
+
+    def test_text_typed_during_publish_remembers_the_flags_and_the_ttl_of_its_key(self) -> None:
+        self.put("during/a", b"before", "flags=7&ttl=1h")
+        self.open("keys/during/a")
+        self.replace("before", "first")
+        with self.publish_held("Response"):
+            self.replace("first", "second")
+        self.see("Published 1 key")
+        self.api("DELETE", "/key/during/a")
+        self.click("Keep mine")
+        self.see("This key had a TTL", ".review")
+        self.publish()
+        [row] = self.api("GET", "/key?prefix=during/")["keys"]
+        self.assertEqual((row["value"], row.get("flags")), ("second", 7))
 
     def test_a_full_storage_never_brings_back_a_discarded_draft(self) -> None:
         self.open("keys/full/")

@@ -672,6 +672,7 @@ class EditorTest(KeysCase):
             self.browser.press("x")
             self.see("Conflict")
             self.click(choice)
+        self.confirm("Discard")
         self.shows("v2")
 
     def test_a_conflict_says_why_it_cannot_be_merged(self) -> None:

@@ -13,11 +13,8 @@ import {endOf} from './store.js';
  * @property {string | null} [base] the value at that revision, if it was read
  * @property {string | null} value null deletes the key
  * @property {string} [baseFlags] the flags at that revision. A rule sees format flags only in the request
- * @property {string} [flags] the flags of a restored key that is absent now, or loses its present TTL
- * @property {number} [expires_ms] when the TTL of that key ends
- * @property {boolean} [dropsTtl] the key exists, and loses its present TTL
  * @property {string} [end] the key has 'a lock', 'a lease' or 'a TTL'
- * @property {string} [lostEnd] the lock, lease or TTL that the key had, and is restored without
+ * @property {string} [lostEnd] the lock, lease or TTL that the key had before somebody else deleted it
  * @property {Draft} [edit] the draft that this deletion has replaced
  */
 
@@ -107,7 +104,11 @@ class Drafts extends EventTarget {
   constructor() {
     super();
     this.#load();
-    onSession(['identity'], new AbortController().signal, () => this.#load());
+    onSession(['identity'], new AbortController().signal, () => {
+      this.#load();
+      // On any screen, a new secret rule must take its drafts out of the storage. The next identity tries again.
+      if (this.#byKey.size || this.countOfOthers) rules.refresh().catch(() => null);
+    });
     rules.addEventListener('secrecy', () => this.#saveAll());
     addEventListener('beforeunload', event => {
       if (session.ended) return;
@@ -154,7 +155,7 @@ class Drafts extends EventTarget {
     const replaced = earlier?.value === null ? earlier.edit : earlier;
     const edit = draft.value === null ? replaced : undefined;
     if (edit !== draft.edit) draft = {...draft, edit};
-    if (draft.value === draft.base && !draft.dropsTtl && !this.#sending.has(draft.key)) this.#byKey.delete(draft.key);
+    if (draft.value === draft.base && !this.#sending.has(draft.key)) this.#byKey.delete(draft.key);
     else this.#byKey.set(draft.key, draft);
   }
 
@@ -229,10 +230,10 @@ class Drafts extends EventTarget {
    */
   published(sent, written) {
     this.#sending.clear();
-    for (const {key, value} of sent) {
+    for (const {key, value, baseFlags, end} of sent) {
       const revision = value === null ? 0 : written;
       const draft = this.get(key);
-      if (draft) this.#put({key, revision, base: value, value: draft.value});
+      if (draft) this.#put({key, revision, base: value, value: draft.value, ...revision && {baseFlags, end}});
       this.stored({key, revision, value});
     }
     this.dispatchEvent(new Event('published'));

@@ -44,6 +44,14 @@ async function confirmJson(all) {
   return !broken.length || dialog('This is no longer valid JSON', broken, {action: 'Publish anyway'});
 }
 
+/** @param {Draft[]} unwanted */
+function askToDiscard(unwanted) {
+  return dialog(`Discard ${plural(unwanted.length, 'draft')}?`, [
+    unwanted.length === 1 && h('p', null, h('code', null, visible(unwanted[0].key))),
+    h('p', null, 'This cannot be undone.'),
+  ], {action: 'Discard', submit: () => drafts.discard(...unwanted)});
+}
+
 /** @param {Refusal} refusal @param {Draft} draft */
 function refusalView({message, line, column = 1, pointer}, {key, value}) {
   const click = () => goTo(key, line ? {line, column} : placeOf(value ?? '', pointer ?? ''));
@@ -218,7 +226,7 @@ export class Review {
         value === null && end && warning(`This key has ${end}`),
         lostEnd && warning(`This key had ${lostEnd}, and will be permanent`),
         !mayWrite(key) && warning('You may not write this key'),
-        h('button.plain.push', {'aria-label': label, title: label, click: () => drafts.discard(draft)}, icon('close'))),
+        h('button.plain', {'aria-label': label, title: label, click: () => askToDiscard([draft])}, icon('close'))),
       refusal && refusalView(refusal, draft),
       this.#views.get(draft)?.view);
   }
@@ -231,8 +239,7 @@ export class Review {
       this.#limit *= 2;
       this.#draw();
     };
-    const discard = () => dialog(`Discard ${plural(all.length, 'draft')}?`, h('p', null, 'This cannot be undone.'),
-      {action: 'Discard', submit: () => drafts.discard(...all)});
+    const discard = () => askToDiscard(all);
     return [
       h('div.head', null, h('h2', null, `Review ${plural(all.length, 'key')}`),
         h('span.muted', null, 'Not published yet. All drafts become one revision.')),

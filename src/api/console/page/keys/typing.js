@@ -125,6 +125,6 @@ export function guardTyping(view) {
   view.on('cut', rememberCopy);
   view.on('copy', rememberCopy);
   view.on('paste', paste);
-  view.addKeyMap({Enter: breakLine});
+  view.addKeyMap({Enter: breakLine, 'Shift-Enter': breakLine});
   view.getInputField().addEventListener('beforeinput', insertText.bind(null, view));
 }

@@ -1,8 +1,8 @@
 // Masks the values of secret keys. A masked value is not in the page. A click shows the values of one key, until the
-// user hides them or goes elsewhere.
+// user hides them or goes elsewhere, or the user's rights change.
 import {h, keep, update} from '../dom.js';
 import {rules} from './known.js';
-import {onSession} from '../session.js';
+import {onSession, rightsText} from '../session.js';
 import {icon} from '../widgets.js';
 
 /** @typedef {import('../dom.js').Child} Child */
@@ -13,6 +13,7 @@ export const masks = new EventTarget();
 const revealed = new Set();
 /** @type {WeakMap<Element, () => void>} */
 const redraws = new WeakMap();
+let rights = rightsText();
 
 function changed() {
   for (const element of document.querySelectorAll('.veil')) redraws.get(element)?.();
@@ -23,6 +24,12 @@ function hideAll() {
   if (!revealed.size) return;
   revealed.clear();
   changed();
+}
+
+function hideIfRightsChanged() {
+  if (rights === rightsText()) return;
+  rights = rightsText();
+  hideAll();
 }
 
 /** Whether a key's value must be hidden. @param {string} key */
@@ -68,3 +75,4 @@ export function veiled(key, content) {
 rules.addEventListener('secrecy', changed);
 addEventListener('hashchange', hideAll);
 onSession(['refused'], new AbortController().signal, hideAll);
+onSession(['identity'], new AbortController().signal, hideIfRightsChanged);
