@@ -202,7 +202,7 @@ get_target_property(tierkvd_libraries tierkvd LINK_LIBRARIES)
 add_executable(tierkvd_broken ${PROJECT_SOURCE_DIR}/src/main.c lib/broken/defects.c lib/broken/disk.c)
 target_link_libraries(tierkvd_broken PRIVATE ${tierkvd_libraries})
 target_link_options(tierkvd_broken PRIVATE LINKER:--wrap=driver_read_witnessed,--wrap=driver_submit
-                    LINKER:--wrap=mdb_version,--wrap=saved_results_find,--wrap=command_view_next,--wrap=watcher_add
+                    LINKER:--wrap=mdb_version,--wrap=saved_results_find,--wrap=command_view_next,--wrap=watcher_add_set
                     LINKER:--wrap=clock_gettime,--wrap=tiers_apply_ready,--wrap=peer_probe_is_admitted,--wrap=damage_finding_of)
 # The server with clocks that tests set.
 add_executable(tierkvd_clocks ${PROJECT_SOURCE_DIR}/src/main.c lib/broken/clocks.c)

@@ -449,7 +449,7 @@ TEST_WITH(a_crowd_waits_for_a_disk_that_takes_one_read_at_a_time, NULL, teardown
     static const char *const flags[] = {"--http-loops=1", "--hot-bytes=1MiB", "--warm-bytes=1MiB",
                                         "--disk-reads-in-flight-max=1", NULL};
     static const char *const paths[][2] = {
-        {"/key", "raw=true"}, {"/key", "level=consistent"}, {"/v1/kv", "raw"}};
+        {"/key", "raw=true"}, {"/key", "meta&level=consistent"}, {"/v1/kv", "raw"}};
     static char value[30000];
     struct random random = random_new();
 

@@ -33,9 +33,9 @@ void next_really(struct command_view *view,
 void next_maybe(struct command_view *view,
                 struct command_op *ret_op) __asm__("__wrap_command_view_next");
 bool add_really(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
-                const struct range_keys *keys, uint64_t after) __asm__("__real_watcher_add");
+                const struct range_set *keys, uint64_t after) __asm__("__real_watcher_add_set");
 bool add_maybe(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
-               const struct range_keys *keys, uint64_t after) __asm__("__wrap_watcher_add");
+               const struct range_set *keys, uint64_t after) __asm__("__wrap_watcher_add_set");
 int time_really(clockid_t clock, struct timespec *ret_time) __asm__("__real_clock_gettime");
 int time_maybe(clockid_t clock, struct timespec *ret_time) __asm__("__wrap_clock_gettime");
 bool ready_really(struct tiers *tiers) __asm__("__real_tiers_apply_ready");
@@ -164,7 +164,7 @@ bool knock_maybe(const char *raft_address, const struct preamble *preamble, int 
 
 /* A client that comes again misses the next change. */
 bool add_maybe(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
-               const struct range_keys *keys, uint64_t after)
+               const struct range_set *keys, uint64_t after)
 {
     return add_really(hub, watcher, type, keys, after + is_broken("watch goes on too late"));
 }

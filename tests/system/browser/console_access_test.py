@@ -172,15 +172,16 @@ class AccessTest(KeysCase):
         self.put("cached/a", b"hunter1")
         self.open("keys/cached/a")
         self.see("hunter1", ".value")
-        # The name outlasts the reload. It tells that the cache has restored the page, and what that showed.
+        # The note outlasts the reload. It tells that the cache has restored the page, and what that showed.
         self.browser.evaluate("""addEventListener('pagehide', () => addEventListener('pageshow', () => {
-            window.name = `restored: ${document.body.textContent}`; }))""")
+            localStorage.note = `restored: ${document.body.textContent}`; }))""")
         first = self.browser.call("Page.getNavigationHistory")["entries"][-1]["id"]
         self.browser.call("Page.navigate", url=f"{self.entry.url}/ui/?again#/rules")
         self.until("document.title.startsWith('Rules')")
         self.sign_out()
         self.browser.call("Page.navigateToHistoryEntry", entryId=first)
-        self.assertEqual(self.until("window.name"), "restored: ")
+        self.assertEqual(self.until("localStorage.note"), "restored: ")
+        self.browser.evaluate("localStorage.clear()")
         self.see("Sign in to TierKV")
         self.assertEqual(self.browser.evaluate("sessionStorage.length"), 0)
 

@@ -250,7 +250,7 @@ class SignInTest(ConsoleCase):
         self.see(f"trusts corp with groups={MARKUP}", "[aria-label=Roles]")
         self.assert_accessible("access-issuers")
         self.click("Create a token")
-        self.assertEqual(self.texts("dialog option"), ["Choose…", "local", "root"])
+        self.assertEqual(self.texts("dialog [name=user] option"), ["Choose…", "local", "root"])
 
     def test_tokens_show_their_expiry(self) -> None:
         self.api("POST", "/users/local/tokens", {"label": "long", "ttl_ms": 10 * 86_400_000})

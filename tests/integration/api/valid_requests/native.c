@@ -57,6 +57,7 @@ const struct generator native_generators[] = {
     {6, "^(GET|HEAD) /history(/$key?|?prefix=$prefix&)$level~(values=false&)~(limit=(1|1000)&)~(before=@)"},
     {8, "^(GET|HEAD) $watch", NULL, WAITS},
     {10, "^(GET|HEAD) $watch", NULL, WAITS, "accept: text/event-stream\n~(last-event-id: @\n)"},
+    {2, "^(GET|HEAD) /revision?$level(at=@|at=1s|at=10m|at=2020-01-01T00:00:00Z)"},
     {3, "POST /watch?~(wait=$wait)", "prefix=$prefix&prefix=$folder/~(&after=@)", WAITS},
     {4, "POST /undo?(revert=@|key=$key&to=@|prefix=$folder/&(to=@|since=@~(&changed_by=ann))~(&in_steps))~(&dry_run~(&values))",
      .headers = "$author"},
@@ -71,7 +72,7 @@ const struct generator native_generators[] = {
                                      "~('value':'$small'|'value_base64':<%FF>)}", WAITS},
     {3, "DELETE /lock/$lock?lease=$own_lease"},
 
-    {3, "^(GET|HEAD) /(livez|readyz|readyz?exclude=no_space|leader|status|metrics|members|tiers|tiers/curve)"},
+    {3, "^(GET|HEAD) /(livez|readyz|readyz?exclude=no_space|leader|status|status/health|metrics|members|tiers|tiers/curve)"},
     {1, "GET /(status/events|status/series~(?after=(0|1800000000000))|tiers/top~(?by=(key|prefix)))"},
     {1, "^(GET|HEAD) /watchers?(key=$key|prefix=$prefix)~(&node=n0)"},
     {1, "^(GET|HEAD) /(status|members|tiers|tiers/usage)?node=n0"},

@@ -64,7 +64,7 @@ says '^vote/[0-9a-f]+ me' begins 2 elect vote me
 says '(started, node[123].*){3}' ours member list
 says '(is healthy.*){3}status 0' all endpoint health
 says 'false, false.*false, false.*true, false' all endpoint status
-says '(http://127.0.0.1:[0-9]+, [0-9a-f]+, 3\.5.*){3}status 0' ours endpoint status --cluster
+says '(http://127.0.0.1:[0-9]+, [0-9a-f]+, 3\.7.*){3}status 0' ours endpoint status --cluster
 says '(http://127.0.0.1:[0-9]+, [0-9]+.*){3}status 0' ours endpoint hashkv --cluster
 says 'Finished defragmenting' ours defrag
 same alarm list
@@ -105,7 +105,7 @@ same lock --ttl=600 app/door echo inside
 says 'permission denied' ours watch other
 says '^PUT app/1 one' begins 3 watch app/1 --rev="$(ours get app/1 -w fields | field ModRevision)"
 says '(is healthy.*){3}status 0' all endpoint health
-says '(http://127.0.0.1:[0-9]+, [0-9a-f]+, 3\.5.*){3}status 0' ours endpoint status --cluster
+says '(http://127.0.0.1:[0-9]+, [0-9a-f]+, 3\.7.*){3}status 0' ours endpoint status --cluster
 ETCDCTL_USER=ann:wrong
 same get app/1
 unset ETCDCTL_USER
