@@ -11,7 +11,7 @@
 
 /* Of watch/hub.h, whose other names meet those of the replica. */
 struct hub;
-struct range_keys;
+struct range_set;
 struct watcher;
 struct watcher_type;
 
