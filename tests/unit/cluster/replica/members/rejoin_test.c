@@ -84,6 +84,7 @@ SIM_TEST(a_refused_pre_vote_tells_the_newer_term)
                                                 .last_log_term = SIM_FIRST_TERM,
                                                 .pre_vote = true}};
 
+    node->driver.promise_until_ms = 0; /* A node that has just started answers no such request */
     sim_receive(node, 9, 1, SIM_FIRST_TERM, 1, NULL, 0);
     node->send = send_and_keep_vote_results;
     driver_receive(&node->driver, &ask);
