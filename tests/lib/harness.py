@@ -117,7 +117,8 @@ class Stage:
     def free_address(self) -> str:
         """Keeps the port from other tests, in the way of port.c."""
         holder = self.ports.enter_context(socket.socket())
-        for port in random.sample(range(10000, 30000), 1000):
+        # Browsers and fetch() refuse the port 10080.
+        for port in random.sample(range(10081, 30000), 1000):
             with suppress(OSError):
                 holder.bind((HOST, port))
                 holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
