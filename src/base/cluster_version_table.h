@@ -51,7 +51,8 @@
     FEATURE(CLUSTER_VERSION_OF_NO_LOCKOUT)     /* An administrator keeps a way to sign in */       \
     FEATURE(CLUSTER_VERSION_OF_TIME_QUERIES)   /* Members ask each other for a time's revision */  \
     FEATURE(CLUSTER_VERSION_OF_FINAL_ENDS)     /* No expired key or ending lease is revived */     \
-    FEATURE(CLUSTER_VERSION_OF_FORMAT_FLAGS)   /* A put without flags keeps format flags */
+    FEATURE(CLUSTER_VERSION_OF_FORMAT_FLAGS)   /* A put without flags keeps format flags */    \
+    FEATURE(CLUSTER_VERSION_OF_DENSE_FILES)    /* Column blocks, packs, and their checkpoints */
 /* clang-format on */
 
 /* Expands to nothing, for a use of the table that needs only one kind of row. */

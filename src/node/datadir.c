@@ -709,6 +709,11 @@ bool datadir_is_old(const struct datadir *datadir)
     return datadir->version < CURRENT_VERSION_NEW;
 }
 
+bool datadir_is_dense(const struct datadir *datadir)
+{
+    return datadir->version > CLUSTER_VERSION_OF_DENSE_FILES;
+}
+
 int datadir_upgrade(struct datadir *datadir, unsigned cluster_version, char *error_text,
                     size_t error_text_size)
 {

@@ -108,6 +108,10 @@ static void on_upgraded(void *context, unsigned cluster_version)
     char error_text[ERROR_TEXT_BYTES] = "";
     if (datadir_upgrade(&node->datadir, cluster_version, error_text, sizeof(error_text)) != 0) {
         log_warning("data directory not marked as upgraded", LOG_TEXT("reason", error_text));
+        return;
+    }
+    if (datadir_is_dense(&node->datadir) && node->storage.tiers != NULL) {
+        tiers_formats_raise(node->storage.tiers);
     }
 }
 
@@ -437,6 +441,7 @@ enum damage_finding node_tiers_open(struct node *node, char *ret_reason, size_t 
                                         .warm_bytes = warm_bytes_fit(node),
                                         .dirty_bytes_max = dirty_bytes_max(node),
                                         .placement = node->placement,
+                                        .keeps_previous_formats = !datadir_is_dense(&node->datadir),
                                         .cold_chore = directory_sign_later,
                                         .on_stopped = on_tiers_stopped,
                                         .context = node};

@@ -13,6 +13,7 @@
 #include "checkpoint/private.h"
 #include "damage.h"
 #include "warm/item.h"
+#include "warm/row.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -139,7 +140,8 @@ static int begin_write(struct tiers_checkpoint *checkpoint)
 {
     unsigned char payload[CHECKPOINT_BEGIN_BYTES] = CHECKPOINT_MAGIC;
     const struct tiers_position position = checkpoint->position;
-    bytes_little_endian_put(payload + 8, CHECKPOINT_VERSION, 8);
+    const bool is_dense = warm_copy_is_dense(checkpoint->copy);
+    bytes_little_endian_put(payload + 8, CHECKPOINT_VERSION_DENSE - !is_dense, 8);
     bytes_little_endian_put(payload + 16, position.index, 8);
     bytes_little_endian_put(payload + 24, position.revision, 8);
     bytes_little_endian_put(payload + 32, position.state_hash, 8);
@@ -158,27 +160,31 @@ static int rows_flush(struct tiers_checkpoint *checkpoint)
                                   n);
 }
 
-static unsigned char *row_put(unsigned char *to, const void *key, size_t key_len, const void *row,
-                              size_t row_len)
+static unsigned char *row_put(unsigned char *to, const struct warm_copy_row *row)
 {
-    bytes_little_endian_put(to, key_len, 4);
-    bytes_little_endian_put(to + 4, row_len, 4);
-    memcpy(to + CHECKPOINT_ROW_BYTES, key, key_len);
-    memcpy(to + CHECKPOINT_ROW_BYTES + key_len, row, row_len);
-    return to + CHECKPOINT_ROW_BYTES + key_len + row_len;
+    bytes_little_endian_put(to, row->key_len, 4);
+    bytes_little_endian_put(to + 4, row->len, 4);
+    to = mempcpy(to + CHECKPOINT_ROW_BYTES, row->key, row->key_len);
+    if (row->bytes != NULL) {
+        memcpy(to, row->bytes, row->len);
+    } else {
+        const MDB_val key = warm_val(row->key, row->key_len);
+        warm_item_encode(&row->item, &key, to);
+    }
+    return to + row->len;
 }
 
 /* Writes a frame for one row that is too large for an ordinary frame. */
 static int row_write_alone(struct tiers_checkpoint *checkpoint, enum warm_copy_table table,
-                           const void *key, size_t key_len, const void *row, size_t row_len)
+                           const struct warm_copy_row *row)
 {
-    size_t n = CHECKPOINT_ROWS_PREFIX_BYTES + CHECKPOINT_ROW_BYTES + key_len + row_len;
+    size_t n = CHECKPOINT_ROWS_PREFIX_BYTES + CHECKPOINT_ROW_BYTES + row->key_len + row->len;
     unsigned char *payload = malloc(n);
     if (payload == NULL) {
         return TIERS_NO_MEMORY;
     }
     bytes_little_endian_put(payload, table, CHECKPOINT_ROWS_PREFIX_BYTES);
-    row_put(payload + CHECKPOINT_ROWS_PREFIX_BYTES, key, key_len, row, row_len);
+    row_put(payload + CHECKPOINT_ROWS_PREFIX_BYTES, row);
     int error = checkpoint_frame_write(&checkpoint->writer, CHECKPOINT_FRAME_ROWS, payload, n);
     free(payload);
     return error;
@@ -186,9 +192,9 @@ static int row_write_alone(struct tiers_checkpoint *checkpoint, enum warm_copy_t
 
 /* Appends a row to the current frame. Sends that frame first if the row does not fit. */
 static int row_write(struct tiers_checkpoint *checkpoint, enum warm_copy_table table,
-                     const void *key, size_t key_len, const void *row, size_t row_len)
+                     const struct warm_copy_row *row)
 {
-    size_t bytes = CHECKPOINT_ROW_BYTES + key_len + row_len;
+    size_t bytes = CHECKPOINT_ROW_BYTES + row->key_len + row->len;
     int error = 0;
     if (checkpoint->n + bytes > CHECKPOINT_FRAME_BYTES) {
         error = rows_flush(checkpoint);
@@ -197,13 +203,13 @@ static int row_write(struct tiers_checkpoint *checkpoint, enum warm_copy_table t
         return error;
     }
     if (CHECKPOINT_ROWS_PREFIX_BYTES + bytes > CHECKPOINT_FRAME_BYTES) {
-        return row_write_alone(checkpoint, table, key, key_len, row, row_len);
+        return row_write_alone(checkpoint, table, row);
     }
     if (checkpoint->n == 0) {
         bytes_little_endian_put(checkpoint->payload, table, CHECKPOINT_ROWS_PREFIX_BYTES);
         checkpoint->n = CHECKPOINT_ROWS_PREFIX_BYTES;
     }
-    unsigned char *end = row_put(checkpoint->payload + checkpoint->n, key, key_len, row, row_len);
+    unsigned char *end = row_put(checkpoint->payload + checkpoint->n, row);
     checkpoint->n = (size_t)(end - checkpoint->payload);
     return 0;
 }
@@ -218,16 +224,11 @@ static int row_take(struct tiers_checkpoint *checkpoint, enum warm_copy_table ta
         return 0;
     }
     if (table < WARM_COPY_SEGMENTS) {
-        int error;
-        if (row->item.stored != NULL) {
-            error = checkpoint_row_repair(checkpoint, (enum tiers_space)table, row);
-        } else {
-            /* The index is damaged, and this item was built in memory to replace an unreadable one.
-             * So it has no encoded form yet. */
-            error = checkpoint_row_encode(&checkpoint->repairs, row, &row->item);
-        }
-        if (error) {
-            return error;
+        if (!row->item.is_substitute) {
+            const int error = checkpoint_row_repair(checkpoint, (enum tiers_space)table, row);
+            if (error) {
+                return error;
+            }
         }
         checkpoint->digests += row->item.digest;
         checkpoint_places_add(&checkpoint->places, (enum tiers_space)table, row->key, row->key_len,
@@ -237,7 +238,7 @@ static int row_take(struct tiers_checkpoint *checkpoint, enum warm_copy_table ta
     if (checkpoint->repairs.n_lost > 0 && !checkpoint->allows_lost) {
         return 0;
     }
-    return row_write(checkpoint, table, row->key, row->key_len, row->bytes, row->len);
+    return row_write(checkpoint, table, row);
 }
 
 /* Callback for each item that could be recovered from a damaged index: writes the item as a row.
@@ -246,11 +247,8 @@ static int readable_take(void *context, enum tiers_space space, const MDB_val *k
                          const struct warm_item *item)
 {
     struct tiers_checkpoint *checkpoint = context;
-    struct warm_copy_row row = {.key = key->mv_data,
-                                .key_len = key->mv_size,
-                                .bytes = item->stored,
-                                .len = warm_item_size(item),
-                                .item = *item};
+    struct warm_copy_row row = {
+        .key = key->mv_data, .key_len = key->mv_size, .len = warm_item_size(item), .item = *item};
     const bool is_next_table =
         checkpoint->n > 0 &&
         bytes_little_endian_get(checkpoint->payload, CHECKPOINT_ROWS_PREFIX_BYTES) != space;

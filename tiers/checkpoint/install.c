@@ -40,6 +40,7 @@ struct install {
     struct checkpoint_receiver receiver;
     const char *warm_dir, *cold_dir;
     struct tiers_checkpoint_place noted;
+    uint64_t version;  /* Of the stream */
     bool is_resumable; /* It records its progress */
     const struct tiers_checkpoint_choices *choices;
     int create_flags;
@@ -83,9 +84,9 @@ static int index_result(const struct checkpoint_receiver *receiver, int error)
 static int index_open(struct install *install, struct warm_dictionaries *dictionaries)
 {
     const struct checkpoint_receiver *receiver = &install->receiver;
-    const int error =
-        warm_fill_open(install->warm_dir, install->choices->warm_map_bytes, &install->fill,
-                       receiver->error_text, receiver->error_text_size);
+    const int error = warm_fill_open(install->warm_dir, install->choices->warm_map_bytes,
+                                     install->version >= CHECKPOINT_VERSION_DENSE, &install->fill,
+                                     receiver->error_text, receiver->error_text_size);
     if (error != 0 || !install->is_resumable) {
         return error;
     }
@@ -99,6 +100,7 @@ static int index_open(struct install *install, struct warm_dictionaries *diction
 static int index_begin(struct checkpoint_receiver *receiver, uint64_t version)
 {
     struct install *install = receiver->context;
+    install->version = version;
     install->is_resumable =
         install->noted.ticket != 0 && version >= CHECKPOINT_VERSION_DICTIONARIES_FIRST;
     return index_open(install, NULL);
@@ -317,7 +319,7 @@ static int progress_note(struct install *install)
     install->noted.offset = receiver->reader.offset;
     const struct checkpoint_progress progress = {.place = install->noted,
                                                  .frames = receiver->reader.number,
-                                                 .version = CHECKPOINT_VERSION,
+                                                 .version = install->version,
                                                  .position = receiver->position,
                                                  .sums = receiver->sums,
                                                  .n_dictionaries = receiver->dictionaries.n,
@@ -440,6 +442,7 @@ static int install_resume(struct checkpoint_receiver *receiver)
     receiver->position = progress.position;
     receiver->sums = progress.sums;
     install->is_resumable = true;
+    install->version = progress.version;
     install->segment = progress.segment;
     install->segment_end = progress.segment_end;
     const int error = reopen_files(install, progress.n_dictionaries > 0);

@@ -97,9 +97,6 @@ bool checkpoint_replaces(const struct tiers_checkpoint *checkpoint, const struct
  * another version by now or the repair takes too long. */
 int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space space,
                         const struct warm_copy_row *row, const struct tiers_record **ret_record);
-/* Encodes `item`, and points `row->bytes` to the result, which is valid until the next call. */
-int checkpoint_row_encode(struct checkpoint_repairs *repairs, struct warm_copy_row *row,
-                          const struct warm_item *item);
 /* Checks the value of the next row, which must be an item. If the value is damaged, changes the row
  * to a good copy or a marker, valid until the next call. Returns TIERS_BUSY if neither can be sent
  * now. */

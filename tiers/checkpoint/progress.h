@@ -13,7 +13,7 @@
 struct checkpoint_progress {
     struct tiers_checkpoint_place place; /* Where the stream resumes; always the end of a frame */
     uint64_t frames;
-    uint64_t version; /* The writer's CHECKPOINT_VERSION. Resuming does not depend on it */
+    uint64_t version; /* The version of the stream */
     struct tiers_position position;
     struct checkpoint_sums sums;
     uint64_t n_dictionaries, live_bytes;

@@ -225,8 +225,9 @@ int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space sp
 
 /* ---- Replacing the rows of damaged values ---- */
 
-int checkpoint_row_encode(struct checkpoint_repairs *repairs, struct warm_copy_row *row,
-                          const struct warm_item *item)
+/* Encodes `item`, and points `row->bytes` to the result, which is valid until the next call. */
+static int row_encode(struct checkpoint_repairs *repairs, struct warm_copy_row *row,
+                      const struct warm_item *item)
 {
     const MDB_val key = warm_val(row->key, row->key_len);
     row->len = warm_item_size(item);
@@ -248,7 +249,7 @@ static int row_replace(struct checkpoint_repairs *repairs, struct warm_copy_row 
         item.frame = NULL;
         item.value = tiers_record_value(copy);
     }
-    return checkpoint_row_encode(repairs, row, &item);
+    return row_encode(repairs, row, &item);
 }
 
 static int patch_add(struct checkpoint_repairs *repairs, uint64_t row, bool is_marker)

@@ -29,6 +29,8 @@ struct cold_location {
     uint64_t segment;
     uint64_t offset; /* File offset of the record's first byte */
     uint32_t bytes;  /* Size of the stored record, with its header */
+    /* 0 if the record has one value. Otherwise it is a pack, and this is its uncompressed size. */
+    uint32_t plain_bytes;
 };
 
 #define COLD_READ_QUEUE_MAX (1u << 16)

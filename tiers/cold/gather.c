@@ -207,7 +207,8 @@ int cold_gather_get(struct cold_gather *gather, struct cold_item *ret_item)
         return TIERS_NOT_FOUND;
     }
     const struct gather_place *place = &gather->places[gather->n_taken];
-    ret_item->location = (struct cold_location){place->segment, place->offset, place->bytes};
+    ret_item->location = (struct cold_location){
+        .segment = place->segment, .offset = place->offset, .bytes = place->bytes};
     if (place->bytes == 0) {
         return TIERS_STALE;
     }

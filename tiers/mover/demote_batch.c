@@ -15,6 +15,7 @@
 #include "damage.h"
 #include "fetcher/keep_warm.h"
 #include "mover/private.h"
+#include "warm/frame.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -275,9 +276,8 @@ static int candidate_append(struct demote_batch *batch, struct demote_candidate 
     if (error) {
         return error;
     }
-    const struct cold_frame frame = {.bytes = item->frame,
-                                     .n_bytes = item->frame_len,
-                                     .dictionary = warm_frame_dictionary(tiers->warm, item)};
+    struct warm_frame_room room;
+    const struct cold_frame frame = warm_cold_frame(tiers->warm, item, &room);
     return cold_append_frame(tiers->cold, TIERS_SPACE_USER, candidate->key, candidate->key_len,
                              &item->meta, value, item->value_len, &frame, &candidate->location);
 }

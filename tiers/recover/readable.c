@@ -259,6 +259,7 @@ static struct warm_item make_substitute(const struct readable *readable, enum ti
     if (space == TIERS_SPACE_USER) {
         warm_item_lose(&item);
     }
+    item.is_substitute = true;
     return item;
 }
 

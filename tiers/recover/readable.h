@@ -22,8 +22,8 @@ int readable_open(struct warm_copy *copy, const struct tiers_salvage_options *op
                   struct readable **ret_readable, bool *ret_lacks_vital);
 void readable_close(struct readable *readable); /* NULL is ignored */
 
-/* Receives an intact item, or the substitute for a lost item. In a substitute, `item->stored` is
- * NULL. Returns 0, or an error code that ends the pass. */
+/* Receives an intact item, or the substitute for a lost item (warm_item.is_substitute).
+ * Returns 0, or an error code that ends the pass. */
 typedef int (*readable_keep)(void *context, enum tiers_space space, const MDB_val *key,
                              const struct warm_item *item);
 /* Calls `keep` for each item of all key spaces, in key order, and computes their state hash. Each

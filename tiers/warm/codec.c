@@ -8,7 +8,9 @@
 
 #include "base/damage_site.h"
 #include "base/entropy.h"
+#include "base/number.h"
 #include "record/packed.h"
+#include "warm/frame.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -87,7 +89,8 @@ bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *s
         sample_add(encoder, set, key, value, value_len);
         return false;
     }
-    size_t room = warm_stored_len(item) - warm_stored_len(item) / SAVED_SHARE - 1;
+    const size_t stored_len = item->frame != NULL ? warm_frame_whole_len(set, item) : value_len;
+    const size_t room = number_least(stored_len - stored_len / SAVED_SHARE - 1, value_len);
     if ((encoder->context == NULL && (encoder->context = ZSTD_createCCtx()) == NULL) ||
         !buffer_reserve(&encoder->frame, value_len)) {
         return false;
@@ -113,6 +116,7 @@ bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *s
     item->value = NULL;
     item->frame = frame;
     item->frame_len = (uint32_t)n;
+    item->is_headless = false;
     item->dictionary = (uint8_t)dictionary;
     return true;
 }
@@ -160,9 +164,11 @@ int warm_decode_to(struct warm_decoder *decoder, const struct warm_dictionaries 
     if (decoder->context == NULL && (decoder->context = ZSTD_createDCtx()) == NULL) {
         return TIERS_NO_MEMORY;
     }
+    struct warm_frame_room room;
+    const MDB_val frame = warm_frame_whole(set, item, &room);
     size_t n =
-        ZSTD_decompress_usingDDict(decoder->context, ret_bytes, item->value_len, item->frame,
-                                   item->frame_len, packed_decompressor(dictionary_of(set, item)));
+        ZSTD_decompress_usingDDict(decoder->context, ret_bytes, item->value_len, frame.mv_data,
+                                   frame.mv_size, packed_decompressor(dictionary_of(set, item)));
     if (n != item->value_len) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
@@ -193,11 +199,13 @@ const struct tiers_packed *warm_frame_copy(const struct warm_dictionaries *set,
     if (item->dictionary > set->n) {
         return NULL;
     }
+    struct warm_frame_room room;
+    const MDB_val frame = warm_frame_whole(set, item, &room);
     return packed_copy(&(struct tiers_packed){.meta = item->meta,
                                               .claims = item->claims,
                                               .digest = item->digest,
                                               .value_len = item->value_len,
-                                              .frame_len = item->frame_len,
-                                              .frame = item->frame,
+                                              .frame_len = (uint32_t)frame.mv_size,
+                                              .frame = frame.mv_data,
                                               .dictionary = dictionary_of(set, item)});
 }

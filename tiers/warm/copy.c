@@ -147,6 +147,11 @@ void warm_copy_close(struct warm_copy *copy)
     free(copy);
 }
 
+bool warm_copy_is_dense(const struct warm_copy *copy)
+{
+    return copy->format >= WARM_FORMAT_DENSE;
+}
+
 void warm_copy_position(const struct warm_copy *copy, struct tiers_position *ret_position)
 {
     *ret_position = copy->position;
@@ -252,7 +257,7 @@ static int item_next(struct warm_copy *copy, struct warm_copy_row *row)
     if (error == 0) {
         row->key = copy->key;
         row->key_len = copy->key_len;
-        row->bytes = row->item.stored;
+        row->bytes = NULL;
         row->len = warm_item_size(&row->item);
     }
     return error;
@@ -317,8 +322,8 @@ struct warm_fill {
     struct warm_finger finger;
 };
 
-int warm_fill_open(const char *directory, uint64_t map_bytes, struct warm_fill **ret_fill,
-                   char *error_text, size_t error_text_size)
+int warm_fill_open(const char *directory, uint64_t map_bytes, bool is_dense,
+                   struct warm_fill **ret_fill, char *error_text, size_t error_text_size)
 {
     struct warm_fill *fill = calloc(1, sizeof(*fill));
     if (fill == NULL) {
@@ -328,6 +333,9 @@ int warm_fill_open(const char *directory, uint64_t map_bytes, struct warm_fill *
     if (error) {
         free(fill);
         return error;
+    }
+    if (is_dense) {
+        warm_dense_begin(fill->warm);
     }
     warm_sync_skip(fill->warm);
     warm_name_set(&fill->last, TIERS_SPACE_USER, NULL, 0);

@@ -11,10 +11,20 @@
 #define FORMAT_MAGIC     "TKVWARM"
 #define FORMAT_ROW_BYTES 16
 
-int warm_format_put(const struct warm *warm, MDB_txn *txn)
+bool warm_is_dense(const struct warm *warm)
+{
+    return atomic_load(&warm->is_dense);
+}
+
+void warm_dense_begin(struct warm *warm)
+{
+    atomic_store(&warm->is_dense, true);
+}
+
+int warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format)
 {
     unsigned char row[FORMAT_ROW_BYTES] = FORMAT_MAGIC;
-    bytes_little_endian_put(row + 8, WARM_FORMAT, 8);
+    bytes_little_endian_put(row + 8, format, 8);
     MDB_val key = warm_val(WARM_META_FORMAT, strlen(WARM_META_FORMAT));
     MDB_val value = warm_val(row, sizeof(row));
     return mdb_put(txn, warm->meta, &key, &value, 0);
@@ -36,7 +46,7 @@ int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format)
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     uint64_t format = bytes_little_endian_get(row + 8, 8);
-    if (format < WARM_FORMAT_PLAIN || format > WARM_FORMAT) {
+    if (format < WARM_FORMAT_PLAIN || format > WARM_FORMAT_DENSE) {
         return TIERS_VERSION;
     }
     *ret_format = format;

@@ -6,6 +6,7 @@
 #include "base/damage_site.h"
 #include "record/record.h"
 #include "warm/dictionaries.h"
+#include "warm/frame.h"
 
 #include <assert.h>
 #include <string.h>
@@ -18,6 +19,9 @@
 enum { FORMAT_2 = 0x20, ITEM_COLD = 1, ITEM_CLAIMED = 2, ITEM_KEPT = 0x40 };
 /* The first byte of a compressed item, without and with a lease or lock. */
 enum { FRAME = 0x10, FRAME_CLAIMED = 0x11 };
+/* Added to the first byte of a cold item that points to a pack, and of a compressed item whose frame
+ * lacks its head. Only a dense index (warm_is_dense) has such items. */
+enum { ITEM_DENSE = 4 };
 
 #define CHECK_BYTES  4
 #define PREFIX_BYTES (1 + CHECK_BYTES) /* The checksum covers the bytes after this prefix */
@@ -42,6 +46,7 @@ size_t warm_item_size(const struct warm_item *item)
         return n + (item->frame != NULL ? bytes_varint_size(item->dictionary) : 0) +
                warm_stored_len(item);
     }
+    n += item->location.plain_bytes != 0 ? bytes_varint_size(item->location.plain_bytes) : 0;
     return n + bytes_varint_size(item->location.segment) +
            bytes_varint_size(item->location.offset) + bytes_varint_size(item->location.bytes);
 }
@@ -84,8 +89,13 @@ void warm_item_encode(const struct warm_item *item, const MDB_val *key, void *re
         out = bytes_varint_put(out, item->location.segment);
         out = bytes_varint_put(out, item->location.offset);
         out = bytes_varint_put(out, item->location.bytes);
+        if (item->location.plain_bytes != 0) {
+            header[0] |= ITEM_DENSE;
+            out = bytes_varint_put(out, item->location.plain_bytes);
+        }
     } else if (item->frame != NULL) {
         header[0] = claimed ? FRAME_CLAIMED : FRAME;
+        header[0] |= item->is_headless ? ITEM_DENSE : 0;
         out = bytes_varint_put(out, item->dictionary);
         memcpy(out, item->frame, item->frame_len);
     } else if (item->value_len > 0) {
@@ -110,8 +120,16 @@ void warm_item_lose(struct warm_item *item)
 
 bool warm_item_is_lost(const struct warm_item *item)
 {
-    return !item->cold && item->frame != NULL && item->frame_len == 1 &&
+    return !item->cold && item->frame != NULL && !item->is_headless && item->frame_len == 1 &&
            *(const unsigned char *)item->frame == 0;
+}
+
+bool warm_item_frame_is_valid(const struct warm_item *item)
+{
+    if (item->frame_len == 0 || (item->is_headless && item->frame_len > WARM_HEADLESS_BYTES_MAX)) {
+        return false;
+    }
+    return item->frame_len < item->value_len || (item->value_len == 1 && warm_item_is_lost(item));
 }
 
 /* Decodes the lease and lock fields. Returns false if all are 0, because such an item is encoded
@@ -134,8 +152,28 @@ static bool frame_get(struct bytes_reader *rest, struct warm_item *item)
     item->dictionary = (uint8_t)dictionary;
     item->frame = rest->at;
     item->frame_len = (uint32_t)frame_len;
-    return !rest->failed && dictionary <= WARM_DICTIONARIES_MAX && frame_len > 0 &&
-           (frame_len < item->value_len || (item->value_len == 1 && warm_item_is_lost(item)));
+    if (rest->failed || dictionary > WARM_DICTIONARIES_MAX || frame_len > UINT32_MAX) {
+        return false;
+    }
+    return warm_item_frame_is_valid(item);
+}
+
+/* Decodes the location of a cold value, which ends the item. Returns false if it is invalid. */
+static bool location_get(struct bytes_reader *rest, bool is_packed, struct cold_location *location)
+{
+    location->segment = bytes_get_varint_strict(rest);
+    location->offset = bytes_get_varint_strict(rest);
+    const uint64_t bytes = bytes_get_varint_strict(rest);
+    const uint64_t plain_bytes = is_packed ? bytes_get_varint_strict(rest) : 0;
+    location->bytes = (uint32_t)bytes;
+    location->plain_bytes = (uint32_t)plain_bytes;
+    if (rest->failed || bytes_left(rest) > 0) {
+        return false;
+    }
+    if (bytes == 0 || bytes > UINT32_MAX) {
+        return false;
+    }
+    return !is_packed || (plain_bytes > 0 && plain_bytes <= UINT32_MAX);
 }
 
 __attribute__((flatten)) int warm_item_decode(const MDB_val *key, const MDB_val *data,
@@ -146,7 +184,8 @@ __attribute__((flatten)) int warm_item_decode(const MDB_val *key, const MDB_val 
     if (n < PREFIX_BYTES + 8) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
-    const unsigned kind = in[0] & ~ITEM_KEPT;
+    const unsigned kind = in[0] & ~(ITEM_KEPT | ITEM_DENSE);
+    const bool is_dense = (in[0] & ITEM_DENSE) != 0;
     bool compressed = kind == FRAME || kind == FRAME_CLAIMED;
     if (!compressed && (kind & ~(ITEM_COLD | ITEM_CLAIMED)) != FORMAT_2) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
@@ -155,7 +194,8 @@ __attribute__((flatten)) int warm_item_decode(const MDB_val *key, const MDB_val 
     /* Set field by field, because an initializer compiles to a slow `rep stos`. */
     struct warm_item item;
     item.cold = !compressed && (in[0] & ITEM_COLD) != 0;
-    item.stored = in;
+    item.is_headless = compressed && is_dense;
+    item.is_substitute = false;
     item.digest = bytes_little_endian_get(in + PREFIX_BYTES, 8);
     item.value = item.frame = NULL;
     item.frame_len = item.dictionary = 0;
@@ -169,7 +209,7 @@ __attribute__((flatten)) int warm_item_decode(const MDB_val *key, const MDB_val 
     item.meta.flags = bytes_get_varint_strict(&rest);
     item.meta.expires_ms = bytes_get_varint_strict(&rest);
     item.until = 0;
-    if (kind != in[0]) {
+    if ((in[0] & ITEM_KEPT) != 0) {
         item.until = item.meta.mod_revision + bytes_get_varint_strict(&rest);
     }
     bool complete = !claimed || claims_get(&rest, &item.claims);
@@ -185,22 +225,15 @@ __attribute__((flatten)) int warm_item_decode(const MDB_val *key, const MDB_val 
     item.meta.create_revision = item.meta.mod_revision - age;
     item.value_len = (uint32_t)value_len;
     if (item.cold) {
-        item.location.segment = bytes_get_varint_strict(&rest);
-        item.location.offset = bytes_get_varint_strict(&rest);
-        uint64_t record_bytes = bytes_get_varint_strict(&rest);
-        if (rest.failed || bytes_left(&rest) > 0) {
+        if (!location_get(&rest, is_dense, &item.location)) {
             return DAMAGE_FOUND(TIERS_CORRUPT);
         }
-        if (record_bytes == 0 || record_bytes > UINT32_MAX) {
-            return DAMAGE_FOUND(TIERS_CORRUPT);
-        }
-        item.location.bytes = (uint32_t)record_bytes;
     } else if (compressed) {
         if (!frame_get(&rest, &item)) {
             return DAMAGE_FOUND(TIERS_CORRUPT);
         }
     } else {
-        if (bytes_left(&rest) != value_len) {
+        if (is_dense || bytes_left(&rest) != value_len) {
             return DAMAGE_FOUND(TIERS_CORRUPT);
         }
         item.value = rest.at;

@@ -4,7 +4,8 @@
  * key's lease and lock. A *kept* version is an earlier version of a key (tiers/kept.h).
  *
  *   u8      format and kind: 0x20 inline, 0x21 cold; 0x22 and 0x23: the same with claims;
- *           0x10 inline and compressed, 0x11 the same with claims; plus 0x40 for a kept version
+ *           0x10 inline and compressed, 0x11 the same with claims; plus 0x40 for a kept version;
+ *           plus 0x04 for a cold value in a pack, and for a frame without its head (warm/frame.h)
  *   u32     checksum
  *   u64     digest
  *   varint  value_len, mod_revision, mod_revision - create_revision, version, flags, expires_ms
@@ -12,7 +13,7 @@
  *   claims: varint lease, holder, lock_index, lock_token; not all of them are 0
  *   inline: the value
  *   compressed: varint number of the dictionary or 0, then a zstd frame shorter than the value
- *   cold:   varint segment, offset, bytes of the record
+ *   cold:   varint segment, offset, bytes of the record; for a pack also its plain bytes
  *
  * The checksum is the low half of an XXH3-64 over all later fields, except a value or a frame. Its
  * seed is the XXH3-64 of the key plus the first byte. The checksum lets a reader verify these
@@ -54,5 +55,7 @@ size_t warm_item_measure(const MDB_val *bytes);
  * value can still be repaired. */
 void warm_item_lose(struct warm_item *item);
 bool warm_item_is_lost(const struct warm_item *item);
+/* Whether the length of a compressed item's frame is one that a writer could have produced. */
+bool warm_item_frame_is_valid(const struct warm_item *item);
 
 #endif

@@ -28,9 +28,10 @@
  *   RUNS       runs, in place of one row for each key
  *   KEPT       kept versions (tiers/kept.h), and duplicate rows (warm/duplicates.h)
  *   WIDE       wide blocks (warm/block.h)
+ *   DENSE      column blocks, frames without heads (warm/frame.h), and pointers to packs
  *
- * All are read, but only WARM_FORMAT is written. An index of a lower format gets it with its first
- * commit.
+ * All are read. Each commit gives the index the format DENSE if warm_is_dense says so, and otherwise
+ * WIDE.
  */
 #define WARM_FORMAT_PLAIN     2
 #define WARM_FORMAT_CLAIMS    3
@@ -39,7 +40,7 @@
 #define WARM_FORMAT_RUNS      6
 #define WARM_FORMAT_KEPT      7
 #define WARM_FORMAT_WIDE      8
-#define WARM_FORMAT           WARM_FORMAT_WIDE
+#define WARM_FORMAT_DENSE     9
 
 #define WARM_NOT_OPENED (-2)
 /* With this many runs, a transaction that may add a run must merge first. */
@@ -82,6 +83,7 @@ struct warm {
     /* The stored sum of all items' hashes (the state hash) may be wrong. That happens, for example,
      * when an unreadable item is overwritten, because its hash cannot be subtracted. */
     atomic_bool is_inexact;
+    atomic_bool is_dense; /* See warm_is_dense */
     /* The file seems to be in the page cache, so scans need not read ahead. */
     atomic_bool is_cached;
     /* For each tree: it may have keys above LMDB's length limit (warm/long_keys.h). Set before the
@@ -166,6 +168,7 @@ struct warm_write {
      * the commit. */
     uint64_t spilled_bytes;
     enum warm_cause cause;
+    uint64_t format; /* The format that the commit stores. Unset before the commit */
     /* The disk was nearly full when the transaction began. By the time of a failure, space may be
      * free again. */
     bool disk_short;
@@ -203,8 +206,8 @@ int warm_directory_lock(const char *directory, int *ret_fd, char *error_text,
 #define warm_error(lmdb_error) warm_error_at(lmdb_error, __FILE__, __LINE__)
 int warm_error_at(int lmdb_error, const char *file, int line);
 
-/* Writes the row that names the format, as WARM_FORMAT. Returns an error of LMDB. */
-int warm_format_put(const struct warm *warm, MDB_txn *txn);
+/* Writes the row that names the format. Returns an error of LMDB. */
+int warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format);
 /* Reads the format. Returns TIERS_CORRUPT if its row is missing or damaged, and TIERS_VERSION if
  * the format is unknown. */
 int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format);

@@ -12,6 +12,7 @@
 #include "record/record.h"
 #include "warm/cursor.h"
 #include "warm/direct_read.h"
+#include "warm/frame.h"
 #include "warm/page_cache.h"
 #include "warm/read_ahead.h"
 #include "warm/walk.h"
@@ -148,11 +149,11 @@ static int item_take(struct warm_read *read, const struct warm_entry *entry,
 {
     const int error = warm_find_item(&read->view, entry, ret_item);
     if (error == 0 && !ret_item->cold && warm_stored_len(ret_item) >= LONG_VALUE_BYTES &&
-        ret_item->stored != read->long_value) {
+        warm_stored_bytes(ret_item) != read->long_value) {
         if (read->long_value != NULL) {
             warm_unmap(&read->view, read->long_value, read->long_value_len);
         }
-        read->long_value = ret_item->stored;
+        read->long_value = warm_stored_bytes(ret_item);
         read->long_value_len = warm_stored_len(ret_item);
     }
     return error;
@@ -283,9 +284,16 @@ int warm_value_checked(struct warm_read *read, enum tiers_space space, const voi
     return 0;
 }
 
-uint32_t warm_frame_dictionary(const struct warm *warm, const struct warm_item *item)
+struct cold_frame warm_cold_frame(const struct warm *warm, const struct warm_item *item,
+                                  struct warm_frame_room *room)
 {
-    return item->dictionary != 0 ? warm->dictionaries.ids[item->dictionary - 1] : 0;
+    if (item->frame == NULL) {
+        return (struct cold_frame){0};
+    }
+    const MDB_val frame = warm_frame_whole(&warm->dictionaries, item, room);
+    return (struct cold_frame){.bytes = frame.mv_data,
+                               .n_bytes = frame.mv_size,
+                               .dictionary = warm_frame_dictionary(&warm->dictionaries, item)};
 }
 
 struct warm_view *warm_read_view(struct warm_read *read)
@@ -308,7 +316,8 @@ int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
         return error;
     }
     if (entry.is_row || entry.is_elsewhere) {
-        warm_ahead_visit(&read->ahead, ret_item->stored, read->view.warm->page_bytes);
+        const void *row = entry.is_row ? entry.item.mv_data : warm_stored_bytes(ret_item);
+        warm_ahead_visit(&read->ahead, row, read->view.warm->page_bytes);
     }
     const MDB_val key = warm_key_plain(&entry.key);
     *ret_key = key.mv_data;

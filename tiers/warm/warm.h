@@ -47,11 +47,12 @@ struct warm_item {
     bool cold;
     /* Number of the zstd dictionary that `frame` was compressed with, or 0 for none. */
     uint8_t dictionary;
+    bool is_headless;   /* `frame` lacks its head: see warm/frame.h */
+    bool is_substitute; /* A salvage has made the item up, in place of an unreadable one */
     struct tiers_meta meta;
     struct tiers_claims claims; /* The key's lease and lock. All zeros: none */
     uint64_t digest;
-    uint64_t until;     /* For a kept version, the revision that replaced it. Otherwise 0 */
-    const void *stored; /* The encoded item, in LMDB's map. Valid as long as `value` */
+    uint64_t until; /* For a kept version, the revision that replaced it. Otherwise 0 */
     /* The value, if it is inline and uncompressed. Valid until the transaction ends or writes. */
     const void *value;
     const void *frame;  /* The zstd frame, if the value is inline and compressed: see warm_value */
@@ -150,6 +151,11 @@ bool warm_overwrites(struct warm *warm, enum tiers_space space, int error);
  * overwritten and could not be subtracted, or tiers_reindex could not read all keys. This flag is
  * stored. Only a salvage, which rewrites the index (tiers/salvage.h), clears it. */
 bool warm_is_inexact(const struct warm *warm);
+/* Whether the *dense* formats may be written, which release 0.8.0 cannot read: column blocks,
+ * frames without heads, and packs in the cold tier. That holds after warm_dense_begin, and after
+ * opening an index that has had a commit since. Any thread may call both. */
+bool warm_is_dense(const struct warm *warm);
+void warm_dense_begin(struct warm *warm);
 /* Whether warm_open has checked the whole file, or has just created it. */
 bool warm_checked(const struct warm *warm);
 
@@ -255,9 +261,11 @@ const struct tiers_packed *warm_packed(struct warm_read *read, const struct warm
 /* Works like warm_value, but also returns TIERS_CORRUPT if the value does not match its digest. */
 int warm_value_checked(struct warm_read *read, enum tiers_space space, const void *key,
                        size_t key_len, const struct warm_item *item, const void **ret_value);
-/* Returns the id (cold_dictionary_id) of the dictionary that the item's frame uses, or 0. The frame
- * must have been decoded successfully. Any thread may call it. */
-uint32_t warm_frame_dictionary(const struct warm *warm, const struct warm_item *item);
+struct warm_frame_room;
+/* Returns the item's whole frame, as a cold record stores it, or none if the value is plain.
+ * The result may point into `room` (warm/frame.h). Any thread may call it. */
+struct cold_frame warm_cold_frame(const struct warm *warm, const struct warm_item *item,
+                                  struct warm_frame_room *room);
 
 /* Estimates the bytes that an item with a key of this length takes in the file. */
 uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct warm_item *item);

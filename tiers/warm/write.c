@@ -192,10 +192,10 @@ static int meta_rows_put(struct warm_write *write)
 {
     const struct warm *warm = write->view.warm;
     MDB_txn *txn = write->view.txn;
-    const bool is_upgrade = warm->format != WARM_FORMAT;
+    const bool is_upgrade = warm->format != write->format;
     int rc;
     if (is_upgrade) {
-        rc = warm_format_put(warm, txn);
+        rc = warm_format_put(warm, txn, write->format);
         if (rc != 0) {
             return rc;
         }
@@ -240,6 +240,7 @@ static int commit_prepare(struct warm_write *write)
         return error;
     }
     warm_moves_end(write);
+    write->format = warm_is_dense(write->view.warm) ? WARM_FORMAT_DENSE : WARM_FORMAT_WIDE;
     error = warm_segment_changes_put(write);
     if (error) {
         return error;
@@ -283,7 +284,7 @@ int warm_write_commit(struct warm_write *write)
         warm->usage = write->usage;
         warm->kept = write->kept;
         warm->next_segment = write->next_segment;
-        warm->format = WARM_FORMAT;
+        warm->format = write->format;
     }
     pthread_mutex_unlock(&warm->mutex);
     if (error == 0) {

@@ -288,7 +288,7 @@ TEST_WITH(a_target_that_is_in_use_is_not_touched, set_up, tear_down)
 
 /* ---- Layouts ---- */
 
-/* Installs the tape. The copy has the newest format, whatever the sender has. */
+/* Installs the tape. The copy has runs, whatever the sender has, and is dense if the sender is. */
 static void tape_expect(struct copy *copy, uint64_t version)
 {
     struct tiers_position position;
@@ -297,7 +297,8 @@ static void tape_expect(struct copy *copy, uint64_t version)
     assert_int_equal(install(copy, &position), 0);
     fixture_open(copy->to, false);
     const struct tiers_stats stats = fixture_stats(copy->to);
-    assert_int_equal(copy->to->tiers->warm->format, WARM_FORMAT_WIDE);
+    assert_int_equal(copy->to->tiers->warm->format,
+                     version < 7 ? WARM_FORMAT_WIDE : WARM_FORMAT_DENSE);
     assert_int_equal(stats.warm_runs, 1);
     assert_int_equal(stats.warm_unmigrated_keys, 0);
     assert_int_equal(stats.warm_garbage_bytes, 0);
@@ -398,11 +399,11 @@ TEST(each_version_is_installed_in_the_newest_format)
     fixture_fill(copy.from, copy.model, 0, KEYS, VALUE_BYTES);
     fixture_settle(copy.from);
     assert_int_equal(copy.from->tiers->warm->dictionaries.n, 1);
-    for (uint64_t version = 1; version <= 6; version++) {
+    for (uint64_t version = 1; version <= 7; version++) {
         write_tape_as(&copy, version);
         tape_expect(&copy, version);
     }
-    write_tape_as(&copy, 7);
+    write_tape_as(&copy, 8);
     assert_int_equal(install(&copy, &position), TIERS_VERSION);
     model_text_revision = UINT64_MAX;
     fixture_free(copy.from);

@@ -52,7 +52,7 @@ static void scene_make(void)
             .meta = {.create_revision = 1, .mod_revision = number, .version = 1},
             .claims = {.lease = i % 2 * number, .holder = i % 3, .lock_index = i % 3},
             .value_len = sizeof(number),
-            .location = {SEGMENT, COLD_BLOCK_BYTES + i * RECORD_BYTES, RECORD_BYTES}};
+            .location = {SEGMENT, COLD_BLOCK_BYTES + i * RECORD_BYTES, RECORD_BYTES, 0}};
         item->digest = record_digest(TIERS_SPACE_USER, &i, sizeof(i), &number, sizeof(number),
                                      &item->meta, &item->claims);
         scene.keys[i] = i;

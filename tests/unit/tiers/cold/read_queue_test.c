@@ -38,7 +38,7 @@ static struct cold_request *add(struct queue_fixture *f, uint64_t segment, uint6
     assert_true(f->n < CAPACITY && segment < 4);
     struct cold_request *request = &f->requests[f->n++];
     *request = (struct cold_request){.file = &f->files[segment],
-                                     .location = {segment, offset + 8, 100},
+                                     .location = {segment, offset + 8, 100, 0},
                                      .offset = offset,
                                      .length = BLOCK};
     cold_read_queue_add(&f->queue, request);

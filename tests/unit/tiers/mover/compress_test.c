@@ -406,7 +406,7 @@ TEST_WITH(every_damage_to_a_compressed_item_is_found, set_up, fixture_tear_down)
     assert_int_equal(warm_value_copy(read, &item, plain), 0);
     const size_t n = warm_item_size(&item);
     const size_t header_len = n - item.frame_len;
-    memcpy(bytes, item.stored, n);
+    warm_item_encode(&item, &key, bytes);
     /* Each bit flips, and then the item ends at each byte. */
     for (size_t i = 0; i < 9 * n; i++) {
         const void *value = NULL;

@@ -405,9 +405,9 @@ static void format_1_item_write(MDB_txn *txn)
     row_put(txn, "user", "apple", item, sizeof(item));
 }
 
-static void format_9_write(MDB_txn *txn)
+static void format_10_write(MDB_txn *txn)
 {
-    static const unsigned char format[16] = {'T', 'K', 'V', 'W', 'A', 'R', 'M', 0, 9};
+    static const unsigned char format[16] = {'T', 'K', 'V', 'W', 'A', 'R', 'M', 0, 10};
     row_put(txn, "meta", "format", format, sizeof(format));
 }
 
@@ -428,7 +428,7 @@ IN_ROWS(an_item_of_an_older_format_is_refused)
 
 IN_BOTH(a_later_format_is_refused)
 {
-    assert_format_refused(*test_state, format_9_write);
+    assert_format_refused(*test_state, format_10_write);
 }
 
 static void row_delete(MDB_txn *txn, const char *database, const char *key)
