@@ -10,6 +10,7 @@
  */
 #include "mover/demote_batch.h"
 
+#include "base/key.h"
 #include "base/number.h"
 #include "base/prefetch.h"
 #include "damage.h"
@@ -373,8 +374,18 @@ void demote_batch_drop(struct demote_batch *batch)
     }
 }
 
+/* Whether the batch covers further keys, warm or cold, after this candidate. */
+static bool batch_goes_beyond(const struct demote_batch *batch,
+                              const struct demote_candidate *candidate)
+{
+    return key_compare(batch->end_key, batch->end_key_len, candidate->key, candidate->key_len) > 0;
+}
+
 /* Shortens the batch to the size limits in batch->decision. If its items were collected while the
- * previous batch was written, there may be more than need to be demoted by now. */
+ * previous batch was written, there may be more than need to be demoted by now.
+ *
+ * A full batch ends at the candidate that fills it, even if only cold keys follow. They may be warm
+ * by the next batch, and would otherwise escape this round. */
 static void batch_cut(struct demote_batch *batch)
 {
     uint64_t bytes = 0;
@@ -385,7 +396,8 @@ static void batch_cut(struct demote_batch *batch)
         bytes += candidate->item.value_len;
         room += room_freed(&batch->decision, candidate);
     }
-    if (n < batch->n) {
+    if (batch_is_full(n, bytes, room, &batch->decision) &&
+        batch_goes_beyond(batch, &batch->candidates[n - 1])) {
         batch_shorten(batch, n);
         batch->bytes = bytes;
         batch->room = room;
