@@ -17,7 +17,8 @@ bool bare_text_is_printable(uint32_t c)
            c != 0xfffe && c != 0xffff;
 }
 
-bool bare_text_has_open_code(const char *text)
+/* Whether the text has a <%= without its %>. */
+static bool has_open_code(const char *text)
 {
     const char *code = strstr(text, "<%=");
     return code != NULL && strstr(code, "%>") == NULL;
@@ -35,7 +36,7 @@ static bool can_stand_bare(const char *text, size_t n)
         }
     }
     struct settings_format_error ignored;
-    if (bare_text_has_open_code(text) || !syntax_check_yaml_scalar(text, 1, &ignored)) {
+    if (has_open_code(text) || !syntax_check_yaml_scalar(text, 1, &ignored)) {
         return false;
     }
     const bool is_indicator = strchr(" ,[]{}#&*!|>'\"%@`", *text) != NULL ||
@@ -57,6 +58,11 @@ bool bare_text_is_active(const char *text, size_t n)
     return !is_inert(text, n) && can_stand_bare(text, n) && !format_hint_is_typed(text, n);
 }
 
+bool bare_text_has_name_placeholder(const char *name, size_t n)
+{
+    return memmem(name, n, "${", 2) != NULL || memmem(name, n, "<%", 2) != NULL;
+}
+
 bool bare_text_is_active_name(const char *name, size_t n)
 {
     char text[NAME_BYTES_MAX + 1];
@@ -66,8 +72,8 @@ bool bare_text_is_active_name(const char *name, size_t n)
     }
     memcpy(text, name, n);
     text[n] = '\0';
-    return (*text == ':' || strstr(text, "${") != NULL || strstr(text, "<%") != NULL) &&
-           strchr(text, '/') == NULL && strspn(text, "-.") < 3 && can_stand_bare(text, n);
+    return (*text == ':' || bare_text_has_name_placeholder(text, n)) && strchr(text, '/') == NULL &&
+           strspn(text, "-.") < 3 && can_stand_bare(text, n);
 }
 
 /* Whether the text is a number in base 60, such as 12:30. */

@@ -12,12 +12,12 @@
 /* Whether the character needs no escape sequence. YAML forbids the others, or treats them as line
  * breaks. */
 bool bare_text_is_printable(uint32_t c);
-/* Whether the text has a <%= without its %>, as when YAML takes the rest for a comment. */
-bool bare_text_has_open_code(const char *text);
 /* Whether the text is active, and YAML's block style reads it back without quotes. A NUL must
  * follow the text. */
 bool bare_text_is_active(const char *text, size_t n);
-/* The same for one part of a key's name. Only symbols, ${NAME} and <% %> count. */
+/* Whether one part of a key's name has ${NAME} or <% %>. */
+bool bare_text_has_name_placeholder(const char *name, size_t n);
+/* Like bare_text_is_active(), for one part of a key's name. Only symbols, ${NAME} and <% %> count. */
 bool bare_text_is_active_name(const char *name, size_t n);
 /* Whether some YAML parser reads the bare text as a boolean or number that JSON spells otherwise,
  * as with no or 0644. A NUL must follow the text. */

@@ -73,7 +73,11 @@ static const struct parse_tree_node *string_read(struct parse_tree *parse_tree)
     }
     if (node != NULL && !parse_tree->is_file) {
         const char *next = parse_tree->cursor->at;
-        node->is_bare = next[0] == ' ' && strspn(next + 1, ":,]}") > 0;
+        const size_t n = strspn(next, " ");
+        if (n > 0 && n <= 1 + QUOTING_FLOW && strspn(next + n, ":,]}") > 0) {
+            node->quoting = (enum quoting)(n - 1);
+            node->is_bare = node->quoting == QUOTING_DEFAULT || node->quoting == QUOTING_FLOW;
+        }
     }
     free(text.bytes);
     return node;

@@ -5,7 +5,8 @@
  * - Names appear in the order of the original file. A level appears at the position of its earliest
  *   setting.
  * - A value is written without quotes if it is JSON that an import would read back byte for byte.
- * - A YAML array is in flow style, unless it has active text (see bare_text.h).
+ * - A YAML array is in flow style, unless it has active text (see bare_text.h) or a block (see
+ *   quoting.h).
  * - Outside arrays, the YAML uses only forms that mean the same in YAML 1.1 and 1.2.
  *
  * A setting's *shape* (the SHAPE_ bits of base/syntax/settings.h) records its quoting and nesting
@@ -18,7 +19,6 @@
 #include "base/format/bare_text.h"
 #include "base/format/parse_tree.h"
 #include "base/syntax/format_flags.h"
-#include "base/syntax/unicode.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -29,9 +29,6 @@
 /* A longer name is written as an explicit key ("? name"). Once escaped, it could exceed YAML's
  * limit of 1,024 characters for an implicit key. */
 #define YAML_SIMPLE_BYTES 128
-/* Replaces a slash that is part of a name, and does not separate levels. Valid UTF-8 never contains
- * this byte. */
-#define INNER_SLASH '\xff'
 
 struct writer {
     const struct settings *settings;
@@ -48,78 +45,18 @@ static bool is_plain_in_yaml(const char *text, size_t n)
            strspn(text, SYNTAX_LETTERS SYNTAX_DIGITS "_-./:@") >= n && text[n - 1] != ':';
 }
 
-static void quoted_write(struct text *out, const char *text, size_t n)
+/* `indent` is as for quoting_write(). */
+static void string_write(const struct writer *writer, const char *text, size_t n, bool is_bare,
+                         enum quoting quoting, size_t indent)
 {
-    text_add(out, "\"", 1);
-    for (const char *at = text; at < text + n;) {
-        if (*at == INNER_SLASH) {
-            text_add(out, "/", 1);
-            at++;
-            continue;
-        }
-        const char *begin = at;
-        const uint32_t c = unicode_next(&at);
-        if (c == '"' || c == '\\') {
-            text_add(out, "\\", 1);
-        }
-        if (bare_text_is_printable(c)) {
-            text_add(out, begin, (size_t)(at - begin));
-        } else {
-            unicode_escape(out, c);
-        }
-    }
-    text_add(out, "\"", 1);
-}
+    const bool keeps_quotes = quoting != QUOTING_DEFAULT && quoting_has_placeholder(text, n);
 
-/* Whether the text has Ruby code between <% and %> that the escapes of double quotes could break.
- * Ruby runs that code before YAML removes any escape. */
-static bool has_fragile_code(const char *text, size_t n)
-{
-    return memmem(text, n, "<%", 2) != NULL &&
-           (memchr(text, '"', n) != NULL || memchr(text, '\\', n) != NULL ||
-            memchr(text, '\n', n) != NULL);
-}
-
-/* Whether the text has only line feeds, and characters that need no escape sequence. */
-static bool is_printable_lines(const char *text, size_t n)
-{
-    if (memchr(text, (unsigned char)INNER_SLASH, n) != NULL) {
-        return false;
-    }
-    for (const char *at = text; at < text + n;) {
-        const uint32_t c = unicode_next(&at);
-        if (c != '\n' && !bare_text_is_printable(c)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static bool fits_single_quotes(const char *text, size_t n)
-{
-    return memchr(text, '\'', n) == NULL && memchr(text, '\n', n) == NULL &&
-           is_printable_lines(text, n);
-}
-
-static void yaml_quoted_write(struct text *out, const char *text, size_t n)
-{
-    if (has_fragile_code(text, n) && fits_single_quotes(text, n)) {
-        text_add_string(out, "'");
-        text_add(out, text, n);
-        text_add_string(out, "'");
-    } else {
-        quoted_write(out, text, n);
-    }
-}
-
-static void string_write(const struct writer *writer, const char *text, size_t n, bool is_bare)
-{
     if (!writer->is_yaml) {
-        quoted_write(writer->out, text, n);
-    } else if (is_bare || is_plain_in_yaml(text, n)) {
+        quoting_write_double(writer->out, text, n);
+    } else if (is_bare || (is_plain_in_yaml(text, n) && !keeps_quotes)) {
         text_add(writer->out, text, n);
     } else {
-        yaml_quoted_write(writer->out, text, n);
+        quoting_write(writer->out, text, n, quoting, indent);
     }
 }
 
@@ -295,7 +232,7 @@ static void line_begin(const struct writer *writer, size_t level)
 }
 
 static void name_write(const struct writer *writer, const char *name, size_t n, size_t level,
-                       bool is_bare)
+                       bool is_bare, enum quoting quoting)
 {
     const bool is_explicit = writer->is_yaml && n > YAML_SIMPLE_BYTES;
 
@@ -303,20 +240,31 @@ static void name_write(const struct writer *writer, const char *name, size_t n, 
     if (is_explicit) {
         text_add_string(writer->out, "? ");
     }
-    string_write(writer, name, n, is_bare);
+    string_write(writer, name, n, is_bare, quoting, 0);
     if (is_explicit) {
         line_begin(writer, level);
     }
     text_add_string(writer->out, ":");
 }
 
+static bool is_active(const struct parse_tree_node *node)
+{
+    return node->is_bare && bare_text_is_active(node->text, node->text_len);
+}
+
+/* Whether the node was active text inside [] or {}, and can stand there again. */
+static bool is_active_in_flow(const struct parse_tree_node *node)
+{
+    return node->quoting == QUOTING_FLOW && is_active(node) && strpbrk(node->text, ",[]{}") == NULL;
+}
+
 static void flow_string_write(const struct parse_tree_node *node, bool marks, struct text *out)
 {
     if (marks && node->is_bare && node->text_len > 0 &&
-        format_hint_is_typed(node->text, node->text_len)) {
+        (format_hint_is_typed(node->text, node->text_len) || is_active_in_flow(node))) {
         text_add(out, node->text, node->text_len);
     } else {
-        yaml_quoted_write(out, node->text, node->text_len);
+        quoting_write(out, node->text, node->text_len, marks ? node->quoting : QUOTING_DEFAULT, 0);
     }
 }
 
@@ -345,45 +293,48 @@ static void flow_write(const struct parse_tree_node *node, bool marks, struct te
     text_add_string(out, node->kind == PARSE_TREE_ARRAY ? "]" : "}");
 }
 
-static bool is_active(const struct parse_tree_node *node)
-{
-    return node->is_bare && bare_text_is_active(node->text, node->text_len);
-}
-
-static bool has_active_text(const struct parse_tree_node *node)
+/* Whether the node is or contains a string that the flow style cannot express: a block, or active
+ * text, which braces and commas would end. */
+static bool needs_block_style(const struct parse_tree_node *node, bool marks)
 {
     for (size_t i = 0; i < node->n_members; i++) {
         const struct parse_tree_member *member = &node->members[i];
-        if ((member->name != NULL && is_active(member->name)) || has_active_text(member->value)) {
+        if ((member->name != NULL && needs_block_style(member->name, marks)) ||
+            needs_block_style(member->value, marks)) {
             return true;
         }
     }
-    return is_active(node);
+    if (marks && is_active(node)) {
+        return !is_active_in_flow(node);
+    }
+    return quoting_is_block(node->text, node->text_len, marks ? node->quoting : QUOTING_DEFAULT);
 }
 
-/* Writes parsed JSON that has marks, after the dash or colon that it belongs to. Active text needs
- * the block style, because braces and commas end a bare text in flow style. */
-static void block_write(const struct writer *writer, const struct parse_tree_node *node,
-                        size_t level)
+/* Writes parsed JSON as YAML, after the dash or colon that it belongs to. */
+static void node_write(const struct writer *writer, const struct parse_tree_node *node, bool marks,
+                       size_t level)
 {
-    if (!has_active_text(node)) {
+    if (!needs_block_style(node, marks)) {
         text_add_string(writer->out, " ");
-        flow_write(node, true, writer->out);
+        flow_write(node, marks, writer->out);
         return;
     }
     if (node->kind == PARSE_TREE_STRING) {
         text_add_string(writer->out, " ");
-        text_add(writer->out, node->text, node->text_len);
+        string_write(writer, node->text, node->text_len, marks && is_active(node),
+                     marks ? node->quoting : QUOTING_DEFAULT, 2 * (level - 1));
     }
     for (size_t i = 0; i < node->n_members; i++) {
         const struct parse_tree_node *name = node->members[i].name;
         if (name != NULL) {
-            name_write(writer, name->text, name->text_len, level, parse_tree_needs_mark(name));
+            name_write(writer, name->text, name->text_len, level,
+                       marks && parse_tree_needs_mark(name),
+                       marks ? name->quoting : QUOTING_DEFAULT);
         } else {
             line_begin(writer, level);
             text_add_string(writer->out, "-");
         }
-        block_write(writer, node->members[i].value, level + 1);
+        node_write(writer, node->members[i].value, marks, level + 1);
     }
 }
 
@@ -395,12 +346,9 @@ static bool array_write(const struct writer *writer, const struct setting *setti
     struct syntax_cursor cursor = {setting->value, 1, &ignored};
     struct parse_tree parse_tree = parse_tree_begin(&cursor);
     const struct parse_tree_node *node = array_parse(&parse_tree, setting->value_len);
-    if (node != NULL && writer->is_yaml &&
-        parse_tree_has_marks(setting->value, setting->value_len)) {
-        block_write(writer, node, level + 1);
-    } else if (node != NULL && writer->is_yaml) {
-        text_add_string(writer->out, " ");
-        flow_write(node, false, writer->out);
+    if (node != NULL && writer->is_yaml) {
+        node_write(writer, node, parse_tree_has_marks(setting->value, setting->value_len),
+                   level + 1);
     } else if (node != NULL) {
         struct text json = {0};
         text_add_string(writer->out, " ");
@@ -413,25 +361,38 @@ static bool array_write(const struct writer *writer, const struct setting *setti
     return node != NULL;
 }
 
-/* Whether the text has code that only a literal block leaves as it is. A block cannot simply begin
- * with white space, or end with an empty line. */
-static bool needs_literal_block(const char *text, size_t n)
+bool parse_tree_has_room_for_quoting(const struct setting *setting)
 {
-    return has_fragile_code(text, n) && !fits_single_quotes(text, n) &&
-           is_printable_lines(text, n) && *text != ' ' && *text != '\n' &&
-           memcmp(text + n - 2, "\n\n", 2) != 0;
+    uint32_t next_bit = SETTING_NAME;
+
+    for (size_t begin = 0, end = 0; end <= setting->name_len; end++) {
+        const bool is_slash =
+            setting->name[end] == '/' || setting->name[end] == QUOTING_INNER_SLASH;
+        if (!is_slash && end < setting->name_len) {
+            continue;
+        }
+        next_bit <<=
+            is_slash + (begin < end && format_hint_is_typed(setting->name + begin, end - begin));
+        if (next_bit > SETTING_SINGLE_NAMES) {
+            return false;
+        }
+        begin = end + 1;
+    }
+    return true;
 }
 
-static void literal_block_write(const struct writer *writer, const char *text, size_t n,
-                                size_t level)
+/* Whether the shape has `bit`, and it stands for a quoting and not for a part of the name. */
+static bool has_quoting(const struct setting *setting, uint32_t bit)
 {
-    text_add_string(writer->out, text[n - 1] == '\n' ? "|" : "|-");
-    for (size_t at = 0; at < n;) {
-        const size_t line_len = strcspn(text + at, "\n");
-        line_begin(writer, line_len > 0 ? level : 0);
-        text_add(writer->out, text + at, line_len);
-        at += line_len + 1;
+    return (setting->shape & bit) != 0 && parse_tree_has_room_for_quoting(setting);
+}
+
+static enum quoting value_quoting(const struct setting *setting)
+{
+    if (has_quoting(setting, SETTING_BLOCK)) {
+        return QUOTING_BLOCK;
     }
+    return has_quoting(setting, SETTING_SINGLE) ? QUOTING_SINGLE : QUOTING_DEFAULT;
 }
 
 static void value_write(const struct writer *writer, const struct setting *setting, size_t level)
@@ -454,10 +415,8 @@ static void value_write(const struct writer *writer, const struct setting *setti
     } else if (is_bare || ((setting->shape & SETTING_QUOTED) == 0 &&
                            reads_back_unquoted(writer->is_yaml, value, n))) {
         text_add(writer->out, value, n);
-    } else if (writer->is_yaml && needs_literal_block(value, n)) {
-        literal_block_write(writer, value, n, level + 1);
     } else {
-        string_write(writer, value, n, false);
+        string_write(writer, value, n, false, value_quoting(setting), 2 * level);
     }
 }
 
@@ -474,7 +433,7 @@ static bool decode_name_bits(const struct setting *setting, size_t offset)
 
     for (size_t end = setting->name_len; bits != 0; bits >>= 1) {
         size_t begin = end;
-        while (begin > 0 && name[begin - 1] != '/' && name[begin - 1] != INNER_SLASH) {
+        while (begin > 0 && name[begin - 1] != '/' && name[begin - 1] != QUOTING_INNER_SLASH) {
             begin--;
         }
         if (begin < end && format_hint_is_typed(name + begin, end - begin)) {
@@ -608,6 +567,16 @@ static bool has_bare_names(const struct syntax_turn *turn)
     return false;
 }
 
+static enum quoting name_quoting(const struct syntax_turn *turn, const char *name, size_t n)
+{
+    for (size_t i = 0; i < turn->n && bare_text_has_name_placeholder(name, n); i++) {
+        if (has_quoting(&turn->first[i], SETTING_SINGLE_NAMES)) {
+            return QUOTING_SINGLE;
+        }
+    }
+    return QUOTING_DEFAULT;
+}
+
 /* Writes one child of a folder: a name with its value, a subfolder, or a further YAML document. */
 static bool write_child(const struct writer *writer, const struct syntax_turn *turn,
                         size_t folder_len, size_t level)
@@ -628,7 +597,8 @@ static bool write_child(const struct writer *writer, const struct syntax_turn *t
     }
     name_write(writer, name, n, level,
                (is_bare && format_hint_is_typed(name, n)) ||
-                   (bare_text_is_active_name(name, n) && has_bare_names(turn)));
+                   (bare_text_is_active_name(name, n) && has_bare_names(turn)),
+               name_quoting(turn, name, n));
     if (end == first->name_len) {
         value_write(writer, first, level);
         return true;
@@ -667,7 +637,7 @@ static bool folder_write(const struct writer *writer, const struct syntax_turn *
     return ok;
 }
 
-/* Makes a sorted copy of the settings, in which INNER_SLASH replaces each slash that does not
+/* Makes a sorted copy of the settings, in which QUOTING_INNER_SLASH replaces each slash that does not
  * separate levels. The settings of one folder are then adjacent. Returns false if out of memory. */
 static bool slashes_mark(const struct settings *settings, struct settings *marked)
 {
@@ -679,7 +649,7 @@ static bool slashes_mark(const struct settings *settings, struct settings *marke
         }
         for (size_t at = 0; at < from->name_len; at++) {
             if (from->name[at] == '/' && !parse_tree_opens_level(from, at)) {
-                to->name[at] = INNER_SLASH;
+                to->name[at] = QUOTING_INNER_SLASH;
             }
         }
     }

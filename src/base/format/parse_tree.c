@@ -194,8 +194,10 @@ bool parse_tree_needs_mark(const struct parse_tree_node *node)
 static void string_to_json(const struct parse_tree_node *node, bool marks, struct text *out)
 {
     json_put_stringn(out, NULL, node->text, node->text_len);
-    if (marks && parse_tree_needs_mark(node)) {
-        text_add(out, " ", 1);
+    const bool has_quoting = !node->is_bare && node->quoting != QUOTING_DEFAULT &&
+                             quoting_has_placeholder(node->text, node->text_len);
+    if (marks && (has_quoting || parse_tree_needs_mark(node))) {
+        text_add(out, "    ", 1 + node->quoting);
     }
 }
 
@@ -277,10 +279,34 @@ static size_t slashes_count(const struct setting *setting)
     return n;
 }
 
+/* Beside SETTING_BARE_NAMES and SETTING_SINGLE_NAMES, for a name that needs double quotes. It is
+ * not stored. */
+#define DOUBLE_NAMES 1u
+
+/* Returns the bit for the name's quoting, or 0 if its meaning does not depend on that. */
+static uint32_t name_quoting(const struct parse_tree_node *name)
+{
+    if (name->is_bare) {
+        return bare_text_is_active_name(name->text, name->text_len) ? SETTING_BARE_NAMES : 0;
+    }
+    if (!bare_text_has_name_placeholder(name->text, name->text_len)) {
+        return 0;
+    }
+    return name->quoting == QUOTING_SINGLE ? SETTING_SINGLE_NAMES : DOUBLE_NAMES;
+}
+
+static uint32_t value_quoting(const struct parse_tree_node *value)
+{
+    if (value->quoting == QUOTING_BLOCK) {
+        return SETTING_BLOCK;
+    }
+    return value->quoting == QUOTING_SINGLE ? SETTING_SINGLE : 0;
+}
+
 /* Returns the reason why an export would change the setting's meaning, or else NULL. The setting's flags record the slashes and types of the nested names that lead to it.
- * `has_all_bits` is false if they had no room for the outer names. */
+ * `has_all_bits` is false if they had no room for the outer names. `names` is as in flatten(). */
 static const char *loss_find(const struct setting *setting, const struct parse_tree_node *value,
-                             bool has_all_bits)
+                             bool has_all_bits, uint32_t names)
 {
     if (value->lacks_tag) {
         return "would lose the tag !!float; write the number with a point";
@@ -288,6 +314,15 @@ static const char *loss_find(const struct setting *setting, const struct parse_t
     if (!has_all_bits) {
         return "is nested too deeply to keep the slashes and types of its outer names; store the "
                "file as one value: tierkv put KEY < FILE";
+    }
+    if (((names & SETTING_SINGLE_NAMES) != 0 || value_quoting(value) != 0) &&
+        !parse_tree_has_room_for_quoting(setting)) {
+        return "is nested too deeply to keep the quotes of a placeholder; store the file as one "
+               "value: tierkv put KEY < FILE";
+    }
+    if ((names & (names - 1)) != 0) {
+        return "has placeholders in names that are quoted differently; quote them alike, or store "
+               "the file as one value: tierkv put KEY < FILE";
     }
     if (parse_tree_loses_level(setting)) {
         return "has [ and ] in different names, which an export would join; store the file as one "
@@ -298,10 +333,10 @@ static const char *loss_find(const struct setting *setting, const struct parse_t
 
 /* Adds a setting for each value below `object`, recursively. An array or an empty object is one
  * value, stored as JSON text. `path` holds the names that lead to the object, each followed by a
- * slash. `above` holds the result of name_bits_append() for these names, and `is_below_active`
- * says that one of them is bare and active. */
+ * slash. `above` holds the result of name_bits_append() for these names, and `names_above`
+ * their bits of name_quoting(). */
 static bool flatten(const struct parse_tree_node *object, struct text *path, uint64_t above,
-                    bool is_below_active, struct settings *settings,
+                    uint32_t names_above, struct settings *settings,
                     struct settings_format_error *error)
 {
     const uint64_t bits_end = (1u << FORMAT_FLAGS_BITS) / SETTING_NAME;
@@ -317,12 +352,10 @@ static bool flatten(const struct parse_tree_node *object, struct text *path, uin
             text_add(path, name->text, name->text_len);
         }
         const uint64_t bits = name_bits_append(above, name);
-        const bool is_active =
-            is_below_active ||
-            (name->is_bare && bare_text_is_active_name(name->text, name->text_len));
+        const uint32_t names = names_above | name_quoting(name);
         if (value->kind == PARSE_TREE_OBJECT && value->n_members > 0) {
             text_add(path, "/", 1);
-            ok = flatten(value, path, bit_append(bits, false), is_active, settings, error);
+            ok = flatten(value, path, bit_append(bits, false), names, settings, error);
             continue;
         }
         text.n = 0;
@@ -338,10 +371,11 @@ static bool flatten(const struct parse_tree_node *object, struct text *path, uin
                 value->kind == PARSE_TREE_ARRAY || value->kind == PARSE_TREE_PACKED;
             setting->shape = (uint32_t)(bits % bits_end) * SETTING_NAME |
                              (is_array ? array_shape(setting) : parse_tree_shape(value));
-            setting->shape |= is_active ? SETTING_BARE_NAMES : 0;
+            setting->shape |= (names & ~DOUBLE_NAMES) | value_quoting(value);
+            const bool is_active = (names & SETTING_BARE_NAMES) != 0;
             const bool has_all_bits =
                 bits < bits_end && (!is_active || slashes_count(setting) <= BARE_NAMES_SLASHES_MAX);
-            const char *loss = loss_find(setting, value, has_all_bits);
+            const char *loss = loss_find(setting, value, has_all_bits, names);
             if (loss != NULL) {
                 ok = syntax_fail(error, name->line, "%.300s %s", setting->name, loss);
             }
@@ -361,7 +395,7 @@ bool parse_tree_read(parse_tree_parser *parse, struct syntax_cursor *cursor,
     bool ok = false;
 
     if (root != NULL && root->kind == PARSE_TREE_OBJECT) {
-        ok = flatten(root, &path, 0, false, settings, cursor->error);
+        ok = flatten(root, &path, 0, 0, settings, cursor->error);
     } else if (root != NULL) {
         syntax_fail(cursor->error, root->line,
                     "expected names with values at the top level, but found %s",

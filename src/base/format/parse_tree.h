@@ -6,12 +6,14 @@
  *
  * An array is stored as one value, in JSON. A *mark* is a space after a string in such an array. It
  * records that the string was *bare* (unquoted) in YAML, and that quotes would change its meaning,
- * as for no, 0644 or ${PORT}.
+ * as for no, 0644 or ${PORT}. After a string with a placeholder, further spaces record its
+ * enum quoting.
  */
 #ifndef TIERKV_BASE_FORMAT_PARSE_TREE_H
 #define TIERKV_BASE_FORMAT_PARSE_TREE_H
 
 #include "base/format/fields.h"
+#include "base/format/quoting.h"
 #include "base/syntax/format_flags.h"
 #include "base/syntax/syntax.h"
 
@@ -45,6 +47,7 @@ struct parse_tree_node {
     /* The scalar has no quotes in YAML. That is known either from parsing YAML, or from the space
      * (the mark) that follows the string in an array stored as JSON. */
     bool is_bare;
+    enum quoting quoting; /* Known like `is_bare`. Counts only if the text has a placeholder */
     bool lacks_tag; /* The node is or contains an integer whose !!float tag is lost on import */
     size_t line;
     struct parse_tree_member *members;
@@ -99,8 +102,8 @@ size_t parse_tree_literal_length(const char *text);
 const char *parse_tree_word(const char *text, size_t n);
 /* Whether the node is a bare string that must stay unquoted in YAML. */
 bool parse_tree_needs_mark(const struct parse_tree_node *node);
-/* Appends the node to `out` as compact JSON. If `marks` is set, a space follows each string that
- * must stay unquoted in YAML. */
+/* Appends the node to `out` as compact JSON. If `marks` is set, each string that must keep
+ * its quoting in YAML gets its mark. */
 void parse_tree_to_json(const struct parse_tree_node *node, bool marks, struct text *out);
 /* Returns whether a stored array contains marks. Spaces count as marks only if the whole text is
  * exactly what parse_tree_to_json() writes with `marks` set. */
@@ -125,6 +128,8 @@ bool parse_tree_opens_level(const struct setting *setting, size_t offset);
 /* Returns whether a setting from JSON or YAML has a [ in one name and the matching ] in a deeper
  * one. An export joins these names into one. */
 bool parse_tree_loses_level(const struct setting *setting);
+/* Returns whether the bits that describe the setting's name stay below SETTING_SINGLE_NAMES. */
+bool parse_tree_has_room_for_quoting(const struct setting *setting);
 /* Parses a file and adds its settings. */
 bool parse_tree_read(parse_tree_parser *parse, struct syntax_cursor *cursor,
                      struct settings *settings);

@@ -1,7 +1,7 @@
 /* Parses YAML into a tree (see parse_tree.h), using libyaml's events. Supports anchors, aliases and
  * merge keys. Scalars keep their text, and are not converted to numbers or booleans. */
-#include "base/format/bare_text.h"
 #include "base/format/parse_tree.h"
+#include "base/format/ruby_code.h"
 
 #include <search.h>
 #include <stdio.h>
@@ -24,7 +24,9 @@ struct reader {
     struct syntax_cursor *cursor;
     yaml_parser_t parser;
     yaml_event_t event;
-    void *anchors; /* The root of a tsearch() tree of struct anchor */
+    struct ruby_code_scan code;
+    bool is_in_flow; /* The current event lies inside [] or {} */
+    void *anchors;   /* The root of a tsearch() tree of struct anchor */
 };
 
 static bool event_next(struct reader *reader)
@@ -34,7 +36,8 @@ static bool event_next(struct reader *reader)
         return syntax_fail_yaml(reader->cursor->error, &reader->parser, reader->cursor->at);
     }
     reader->cursor->line = reader->event.start_mark.line + 1;
-    return true;
+    return !reader->parse_tree->is_file ||
+           ruby_code_check(&reader->code, &reader->event, reader->cursor->error);
 }
 
 static int by_name(const void *left, const void *right)
@@ -114,28 +117,37 @@ static enum parse_tree_kind plain_kind(const char *text, size_t n)
     return parse_tree_literal_length(text) == n ? PARSE_TREE_LITERAL : PARSE_TREE_STRING;
 }
 
+static enum quoting quoting_of(yaml_scalar_style_t style)
+{
+    if (style == YAML_LITERAL_SCALAR_STYLE || style == YAML_FOLDED_SCALAR_STYLE) {
+        return QUOTING_BLOCK;
+    }
+    return style == YAML_SINGLE_QUOTED_SCALAR_STYLE ? QUOTING_SINGLE : QUOTING_DEFAULT;
+}
+
 static const struct parse_tree_node *scalar_read(const struct reader *reader)
 {
     const char *text = (const char *)reader->event.data.scalar.value;
     const size_t n = reader->event.data.scalar.length;
+    struct parse_tree_node *node;
 
     if (is_marked_as_string(&reader->event)) {
-        return parse_tree_node_new(reader->parse_tree, PARSE_TREE_STRING, text, n);
+        node = parse_tree_node_new(reader->parse_tree, PARSE_TREE_STRING, text, n);
+        if (node != NULL && quoting_has_placeholder(text, n)) {
+            node->quoting = quoting_of(reader->event.data.scalar.style);
+        }
+        return node;
     }
     const char *tag = (const char *)reader->event.data.scalar.tag;
     if (!syntax_check_yaml_scalar(text, reader->cursor->line, reader->cursor->error)) {
         return NULL;
     }
-    if (bare_text_has_open_code(text)) {
-        syntax_fail(reader->cursor->error, reader->cursor->line,
-                    "YAML ends this value between <%%= and %%>; quote it, or store the file as one "
-                    "value: tierkv put KEY < FILE");
-        return NULL;
-    }
-    struct parse_tree_node *node =
-        parse_tree_node_new(reader->parse_tree, plain_kind(text, n), text, n);
+    node = parse_tree_node_new(reader->parse_tree, plain_kind(text, n), text, n);
     if (node != NULL) {
         node->is_bare = true;
+        if (reader->is_in_flow && quoting_has_placeholder(text, n)) {
+            node->quoting = QUOTING_FLOW;
+        }
         node->lacks_tag = tag != NULL && strcmp(tag, YAML_FLOAT_TAG) == 0 &&
                           strspn(text, "+-" SYNTAX_DIGITS) == n;
     }
@@ -216,10 +228,15 @@ static const struct parse_tree_node *collection_read(struct reader *reader, size
     const bool is_mapping = reader->event.type == YAML_MAPPING_START_EVENT;
     struct parse_tree_node *node = parse_tree_node_new(
         reader->parse_tree, is_mapping ? PARSE_TREE_OBJECT : PARSE_TREE_ARRAY, "", 0);
+    const bool was_in_flow = reader->is_in_flow;
 
+    reader->is_in_flow = is_mapping
+                             ? reader->event.data.mapping_start.style == YAML_FLOW_MAPPING_STYLE
+                             : reader->event.data.sequence_start.style == YAML_FLOW_SEQUENCE_STYLE;
     if (node == NULL || !members_read(reader, node, depth)) {
         return NULL;
     }
+    reader->is_in_flow = was_in_flow;
     return node;
 }
 
@@ -324,6 +341,7 @@ const struct parse_tree_node *parse_tree_from_yaml(struct parse_tree *parse_tree
         syntax_fail_memory(reader.cursor->error);
         return NULL;
     }
+    reader.code = ruby_code_scan_begin(text);
     yaml_parser_set_input_string(&reader.parser, (const unsigned char *)text, strlen(text));
     const struct parse_tree_node *root = stream_read(&reader);
     tdestroy(reader.anchors, free);
@@ -334,5 +352,17 @@ const struct parse_tree_node *parse_tree_from_yaml(struct parse_tree *parse_tree
 
 bool format_read_yaml(struct syntax_cursor *cursor, struct settings *settings)
 {
-    return parse_tree_read(parse_tree_from_yaml, cursor, settings);
+    const char *text = cursor->at;
+    char *message = cursor->error->message;
+
+    if (parse_tree_read(parse_tree_from_yaml, cursor, settings)) {
+        return true;
+    }
+    /* Many files with Ruby code are valid YAML only after the code has run. */
+    if (ruby_code_has_any(text, strlen(text), "%") && strstr(message, "as one value") == NULL) {
+        const size_t n = strlen(message);
+        snprintf(message + n, sizeof(cursor->error->message) - n,
+                 "; if Ruby code is the cause, store the file as one value: tierkv put KEY < FILE");
+    }
+    return false;
 }

@@ -30,6 +30,11 @@
 /* The same bit in YAML, for a name that is too short to reach it: the parts of the name that are
  * symbols or placeholders, such as :queues or ${REGION}, were unquoted. */
 #define SETTING_BARE_NAMES (1u << 23)
+/* Three more such bits of YAML. They say how text with a placeholder was quoted, if not in double
+ * quotes: see src/base/format/quoting.h. */
+#define SETTING_SINGLE_NAMES (1u << 20) /* Such parts of the name had single quotes */
+#define SETTING_SINGLE       (1u << 21) /* The value had single quotes */
+#define SETTING_BLOCK        (1u << 22) /* The value was a block, after | or > */
 
 struct setting {
     char *name, *value; /* Any bytes, each with a final NUL. One allocation, owned by `name` */

@@ -35,6 +35,14 @@ def ordered(value: Any) -> Any:
     return [ordered(item) for item in value] if isinstance(value, list) else repr(value)
 
 
+def meaning(text: str) -> Any:
+    """The ordered() content of a YAML document, or None if it is invalid."""
+    try:
+        return ordered(yaml.safe_load(text))
+    except yaml.YAMLError:
+        return None
+
+
 def flattened(value: Any, name: str = "") -> dict[str, Any]:
     """The properties of a document, in one spelling. A list is one property."""
     if not isinstance(value, dict):
@@ -198,6 +206,43 @@ class RoundTrip(unittest.TestCase):
         for value in (" <%\n", "\n<%", "<%\n\n", "<%\n ", "<%\n \n", "<%\r\n", "<%\n\tb", "<%\n---\nb: 1"):
             self.tierkv("put", self.prefix + "city", value)
             self.assertEqual(next(yaml.safe_load_all(self.export("yaml")))["city"], value)
+
+    def test_a_replaced_placeholder_means_what_it_means_in_the_source(self) -> None:
+        forms = ("'X'", '"X"', "'it''s X'", '"\\"X\\n"', "|-\nINX", ">-\nINa\nINX", "|\nINX\n\nIN\tb",
+                 "|+\nINX\n", "|2\nIN X", "['X', \"X\", no]")
+        places = (("a: ", 2), ("a:\n  b: ", 4), ("a:\n- ", 2), ("a:\n- b: ", 4), ("a:\n- - ", 4))
+        sources = [place + form.replace("IN", " " * indent) for form in forms for place, indent in places]
+        sources += ["'X': 1", "'X':\n  b: 1", "a: [{'X': 1}]", "a: [X]", "a:\n- X\n- [X]"]
+        for placeholder in ("${PW}", "<%= pw %>", "$PW", "@pw@", "__PW__"):
+            texts = [source.replace("X", placeholder) + "\n" for source in sources
+                     if not source.startswith("'") or placeholder in ("${PW}", "<%= pw %>")]
+            texts = [text for text in texts if meaning(text) is not None]
+            self.publish("in.yaml", "---\n".join(texts))
+            found = self.render("out.yaml")
+            self.assertEqual(self.publish("in.yaml", found)["keys"], 0)
+            for before, after in zip(texts, found.split("---\n"), strict=True):
+                for secret in ("a\\tb", 'a"b', "a'b", "a, b", "31"):
+                    if (wanted := meaning(before.replace(placeholder, secret))) is not None:
+                        self.assertEqual(meaning(after.replace(placeholder, secret)), wanted, after)
+
+    def test_ruby_over_several_lines_stays_so_in_a_list(self) -> None:
+        text = 'a:\n  - |\n    <%= x = "a" # first\n        x + \'b\' %>\n'
+        self.publish("in.yaml", text)
+        self.assertEqual(self.render("out.yaml"), text)
+
+    def test_ruby_that_an_import_would_change_is_refused(self) -> None:
+        deep = "".join(" " * i + "a:\n" for i in range(17)) + " " * 17
+        for text in ("a:\n- <%= x = 1\n  x %>", "a: >\n  <%= x\n  y %>", 'a: "<%= \'a\\tb\' %>"',
+                     "a: '<%= x || '' %>'", "a: [<%= f(1, 2) %>]", "# <% x = 1 %>\na: <%= x %>",
+                     "a: é\n# <% end %>", "a: 1\n  <% if x %>\nb: 2\n  <% end %>",
+                     "<% if x %>\na: 1\n<% end %>", "'${A}':\n  ${B}: 1", deep + "b: '${A}'"):
+            self.stage.write("in.yaml", text + "\n")
+            self.tierkv("import", "in.yaml", "--into", self.prefix, code=6)
+            self.assertIn("tierkv put KEY < FILE", self.said, text)
+        for text in ("é: 😀\r\n# url: <%= ENV['URL'] %>\r\nb: <%= b %>", "left: '<%='\nright: '%>'",
+                     "a: <% if x %>1<% else %>2<% end %>", "a: '<%thread> %msg'", deep + 'b: "${A}"'):
+            self.publish("in.yaml", text + "\n")
+            self.assertEqual(meaning(self.export("yaml")), meaning(text))
 
     def test_properties_come_back_as_they_were(self) -> None:
         text = "a/b/1/c=1\nnothing=null\nlist=[1, 2]\nmap={}\n"

@@ -1,0 +1,151 @@
+/* Compares the tags in a YAML text with the scalars that the parser finds. See ruby_code.h. */
+#include "base/format/ruby_code.h"
+
+#include "base/utf8.h"
+
+#include <string.h>
+
+struct tag {
+    const char *begin, *end;
+};
+
+/* Advances `tag` to the next tag that begins before `limit`. The tag may end behind that limit.
+ * Returns false if there is none. ERB takes <%% for text. */
+static bool tag_next(struct tag *tag, const char *limit)
+{
+    for (const char *at = tag->end; at < limit;) {
+        const char *begin = memmem(at, (size_t)(limit - at), "<%", 2);
+        if (begin == NULL) {
+            break;
+        }
+        at = begin + 2;
+        /* A value such as "<%=" only names a delimiter. */
+        const char *code = at + strspn(at, "=-#");
+        if (*at == '%' || code + strspn(code, "\"'") >= limit) {
+            continue;
+        }
+        const char *end = strstr(at, "%>");
+        if (end == NULL) {
+            break;
+        }
+        *tag = (struct tag){begin, end + 2};
+        return true;
+    }
+    return false;
+}
+
+/* Whether the tag is neither an expression nor a comment, as in <% if a %>. */
+static bool is_statement(struct tag tag)
+{
+    return tag.begin[2] != '=' && tag.begin[2] != '#';
+}
+
+bool ruby_code_has_any(const char *text, size_t n, const char *characters)
+{
+    for (struct tag tag = {.end = text}; tag_next(&tag, text + n);) {
+        for (const char *at = tag.begin; at < tag.end; at++) {
+            if (strchr(characters, *at) != NULL) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+struct ruby_code_scan ruby_code_scan_begin(const char *text)
+{
+    struct ruby_code_scan scan = {
+        .at = text + utf8_mark_bytes(text, strlen(text)), .end = text, .text = text};
+
+    for (const char *at = text; (at = strstr(at, "%>")) != NULL; at += 2) {
+        scan.end = at + 2;
+    }
+    return scan;
+}
+
+/* Moves the scan to one of libyaml's marks, and returns that position. */
+static const char *advance(struct ruby_code_scan *scan, const yaml_mark_t *mark)
+{
+    for (; scan->index < mark->index && *scan->at != '\0'; scan->index++) {
+        scan->at += utf8_length((const unsigned char *)scan->at);
+    }
+    return scan->at;
+}
+
+static bool tag_refuse(const struct ruby_code_scan *scan, struct tag tag, const char *cause,
+                       struct settings_format_error *error)
+{
+    size_t line = 1;
+
+    for (const char *at = scan->text; at < tag.begin; at++) {
+        line += *at == '\n';
+    }
+    return syntax_fail(error, line, "%s, or store the file as one value: tierkv put KEY < FILE",
+                       cause);
+}
+
+/* Checks the comments between two scalars, which an import drops. */
+static bool gap_check(const struct ruby_code_scan *scan, const char *begin, const char *end,
+                      struct settings_format_error *error)
+{
+    for (struct tag tag = {.end = begin}; tag_next(&tag, end);) {
+        if (is_statement(tag) || tag.end > end) {
+            return tag_refuse(scan, tag,
+                              "Ruby runs the code in this comment, but an import drops comments; "
+                              "remove the code",
+                              error);
+        }
+    }
+    return true;
+}
+
+/* Checks the scalar of `event`, whose source lies between `begin` and `end`. */
+static bool scalar_check(const struct ruby_code_scan *scan, const yaml_event_t *event,
+                         const char *begin, const char *end, struct settings_format_error *error)
+{
+    const yaml_scalar_style_t style = event->data.scalar.style;
+    const char *value = (const char *)event->data.scalar.value;
+    const char *value_end = value + event->data.scalar.length;
+    const bool has_lines = event->start_mark.line != event->end_mark.line;
+
+    for (struct tag tag = {.end = begin}; tag_next(&tag, end);) {
+        const size_t n = (size_t)(tag.end - tag.begin);
+        if (tag.end > end) {
+            return tag_refuse(scan, tag,
+                              "YAML ends this value between <% and %>; simplify the code", error);
+        }
+        if (style == YAML_LITERAL_SCALAR_STYLE) {
+            continue;
+        }
+        if (memchr(tag.begin, '\n', n) != NULL || (has_lines && is_statement(tag))) {
+            return tag_refuse(
+                scan, tag, "YAML joins the lines of this Ruby code; write it on one line", error);
+        }
+        value = memmem(value, (size_t)(value_end - value), tag.begin, n);
+        if (value == NULL) {
+            return tag_refuse(scan, tag,
+                              "YAML takes a part of this Ruby code for an escape or a comment; "
+                              "simplify the code",
+                              error);
+        }
+        value += n;
+    }
+    return true;
+}
+
+bool ruby_code_check(struct ruby_code_scan *scan, const yaml_event_t *event,
+                     struct settings_format_error *error)
+{
+    const char *gap = scan->at;
+
+    if (gap >= scan->end ||
+        (event->type != YAML_SCALAR_EVENT && event->type != YAML_STREAM_END_EVENT)) {
+        return true;
+    }
+    const char *begin = advance(scan, &event->start_mark);
+    if (!gap_check(scan, gap, begin, error)) {
+        return false;
+    }
+    return event->type != YAML_SCALAR_EVENT ||
+           scalar_check(scan, event, begin, advance(scan, &event->end_mark), error);
+}
