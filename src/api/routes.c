@@ -16,6 +16,7 @@
 #include "api/native/list_leases.h"
 #include "api/native/list_usage.h"
 #include "api/native/lock.h"
+#include "api/native/rollouts.h"
 #include "api/native/txn.h"
 #include "api/native/undo.h"
 #include "api/native/watch.h"
@@ -72,6 +73,9 @@ static const struct parameter
     prefix_list[] = {
         {"prefix", PARAMETER_TEXT, MEMBER(prefix), 0, TIERS_LONG_KEY_BYTES_MAX, NULL},
         {"all",    PARAMETER_FLAG, MEMBER(all),    0, 0, NULL}},
+    rollout_list[] = {
+        {"prefix", PARAMETER_TEXT, MEMBER(prefix), 1, TIERS_LONG_KEY_BYTES_MAX, NULL},
+        LEASE},
     dry_run_list[] = {DRY_RUN},
     txn_list[] = {
         /* The order is that of TXN_GIVEN_MAX_STALE and TXN_GIVEN_READ. */
@@ -87,6 +91,7 @@ static const struct parameter_list
     of_key = LIST("locked, token and dry_run; keep, ttl, lease, flags and from belong to a PUT", key_list),
     of_post = LIST("rows", post_list),
     of_prefix = LIST("prefix and all", prefix_list),
+    of_rollout = LIST("prefix and lease", rollout_list),
     of_dry_run = LIST("dry_run", dry_run_list),
     of_txn = LIST("level, max_stale, peek and dry_run", txn_list),
     of_unlock = LIST("lease", unlock_list),
@@ -134,6 +139,8 @@ static const struct route rows[] = {
     {ROUTE_LIKE("/lease/", "*"),           .methods = READS,    .rights = LEASE_RIGHTS,         .rest_handler = lease_look_endpoint},
     {ROUTE_LIKE("/lease/", "*"),           .methods = "POST",   .rights = LEASE_RIGHTS,         .write = lease_renew_endpoint},
     {ROUTE_LIKE("/lease/", "*"),           .methods = "DELETE", .rights = LEASE_RIGHTS,         .write = lease_revoke_endpoint},
+    {ROUTE_AT("/rollouts"),                .methods = READS,    .rights = GRANTS_RIGHT_READ | GRANTS_RIGHT_WRITE, .handler = rollouts_endpoint, .reads_query = true},
+    {ROUTE_AT("/rollouts"),                .methods = "DELETE", .rights = GRANTS_RIGHT_WRITE,   .write = rollouts_abort_endpoint, .parameters = &of_rollout, .headers = ROUTE_HEADER_ORIGIN},
 
     /* /livez refuses no query, because an orchestrator would restart the node. */
     {ROUTE_AT("/livez"),                   .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = probe_livez_endpoint, .reads_query = true},

@@ -29,7 +29,7 @@ static int prefix_try(const struct undo *undo, struct changes *changes, struct r
     if (code != CLI_OK) {
         return code;
     }
-    return rivals_abort_in_scope(rivals, changes->total > 0);
+    return rivals_abort_in_scope(rivals);
 }
 
 static int prefix_rollback(const struct undo *undo, struct changes *changes)

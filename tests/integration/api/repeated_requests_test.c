@@ -57,6 +57,9 @@ static const struct write {
     {"POST /lock/own {'lease':7,'value':'again'}", 200, "token", "DELETE /key/own"},
     {"POST /lock/own {'lease':7,'wait':'1m'}", 200, "token", NULL},
     {"DELETE /lock/own?lease=7", 200, "revision", "POST /lock/own {'lease':7}"},
+    {"PUT /key/.rollout/w/?lease=7 {}", 200, "revision", NULL},
+    {"DELETE /rollouts?prefix=w/&lease=7", 200, "revision", "PUT /key/.rollout/w/?lease=7 {}"},
+    {"DELETE /rollouts?prefix=x/&lease=7", 412, "changed", "PUT /key/.rollout/x/?lease=7 {}"},
     {"DELETE /lease/7", 200, "revision", "POST /lease {'ttl':'1h','lease':7}"},
     {"DELETE /lease/8", 404, "no_such_lease", "POST /lease {'ttl':'1h','lease':8}"},
 

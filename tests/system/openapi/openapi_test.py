@@ -197,6 +197,10 @@ class OpenApi(unittest.TestCase):
                        "key?prefix=&contains=port&in=values watchers?prefix= history?prefix= history/t lease "
                        "lease/7 lock tiers/usage?prefix=").split():
             self.call(f"GET /{target}")
+        plan = {"id": "a", "into": "app/", "changes": [{"name": "db", "base": 1}, {"name": "new", "base": 0}]}
+        self.call("PUT /key/.rollout%2Fapp%2F?lease=7", json.dumps(plan))
+        self.call("GET /rollouts")
+        self.call("DELETE /rollouts?prefix=app/&lease=7")
         for request in ("POST /lease/7", "DELETE /lock/l?lease=7", "DELETE /lease/7", "DELETE /key?prefix=a",
                         "DELETE /history/t", "DELETE /history?prefix=a"):
             self.call(request)

@@ -12,6 +12,8 @@ import sys
 import threading
 import time
 import unittest
+import urllib.error
+import urllib.request
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
@@ -260,9 +262,10 @@ class Rivals(Fixture):
         self.load(0, "held", "kin/a/", {"x": "new"}, "--hosts=h0")
         self.load(0, "", "kin/b/", {"x": "new"}, "--rollout=1", "--dry-run")
         self.load(4, "outlasted --step-timeout", "kin/b/", {"x": "new"}, "--rollout=1", "--step-timeout=1s")
-        reverted = queue("b")
-        self.load(0, "aborted the rollout of kin/b/", "kin/b/", {"x": "old"})
-        self.finish(reverted, 4, "aborted while it waited")
+        for token in (ROOT_TOKEN, self.user("kin", ("kin/b/", "read write"))):
+            reverted = queue("b")
+            self.load(0, "aborted the rollout of kin/b/", "kin/b/", {"x": "old"}, token=token)
+            self.finish(reverted, 4, "aborted while it waited")
         drivers = [queue("b"), queue("c")]
         self.tierkv(0, "", "rollout", "promote", "kin", "--force")
         for driver in drivers:
@@ -342,26 +345,64 @@ class Rivals(Fixture):
         self.fleet("stay", 1)
         self.load(0, "", "stay/", {"v": "old"})
         self.hold("stay/v")
-        own, plans = ("stay/", "read write"), ".rollout/stay/"
-        self.load(4, "nothing was written.* read,write --prefix .rollout/stay/", "stay/", {"v": "old"},
-                  token=self.user("blind", own))
+        plans = ".rollout/stay/"
         self.load(4, "cannot abort.* write --prefix .rollout/stay/", "stay/", {"v": "old"},
-                  token=self.user("sees", own, (plans, "read")))
+                  token=self.user("reads", ("stay/", "read"), ("stay/other/", "write")))
+        self.load(0, "^1 key", "stay/", {"u": 1}, token=self.user("blind", ("stay/", "read write")))
         self.load(4, "", "stay/", {"v": "old", "w": 1},
                   token=self.user("fails", ("stay/", "read"), (plans, "read write")))
         self.load(0, "^1 key", "stay/", {"w": 1})
         self.assertTrue(self.runs("stay"))
 
-    def test_a_rollback_needs_no_right_to_abort_a_rollout_that_its_write_ends(self) -> None:
+    def test_a_rollback_needs_no_rights_on_rollouts(self) -> None:
         good = self.tierkv(0, "", "put", "back/v", "good").split()[-1]
         host, = self.fleet("back", 1)
         base = str(self.row("back/v")["mod_revision"])
-        token = self.user("watches", ("back/", "read write"), (".rollout/", "read"))
-        self.hold("back/v")
-        self.tierkv(0, "", "put", "back/other", "1")
-        self.tierkv(6, "cannot abort", "rollback", "--prefix", "back/", base, token=token)
-        self.tierkv(0, "^1 key", "rollback", "--prefix", "back/", good, token=token)
+        token = self.user("undoes", ("back/", "read write"))
+        for key, revision in (("v", base), ("added", base), ("v", good)):
+            self.hold(f"back/{key}")
+            self.tierkv(0, "aborted the rollout", "rollback", "--prefix", "back/", revision, token=token)
+            self.assertEqual(self.tierkv(0, "", "list", ".rollout/back/"), "")
         wait(lambda: host.has("good"))
+
+    def test_a_writer_of_a_subfolder_aborts_a_rollout_that_no_host_has_yet(self) -> None:
+        self.fleet("team", 1)
+        base = {"w": "old"}
+        self.load(0, "", "team/sub/", base)
+        token = self.user("narrow", ("team/sub/", "read write"))
+        for bad in ({"w": "bad"}, {**base, "added": "bad"}):
+            driver = self.start("import", self.stage.write("team.json", bad), "--into=team/sub/",
+                                "--rollout=1", "--bake=0", self.gate("team"))
+            for _ in self.gates("team", driver):
+                self.load(0, "aborted the rollout.*0 keys", "team/sub/", base, token=token)
+            self.finish(driver, 1, "a later import")
+            self.assertNotIn("bad", self.tierkv(0, "", "export", "team/", "--format=yaml"))
+
+    def test_an_outline_has_no_value_and_no_name_of_a_new_or_foreign_key(self) -> None:
+        def ask(method: str, query: str, token: str) -> tuple[int, Any]:
+            request = urllib.request.Request(f"http://{self.node.address}/rollouts{query}", method=method,
+                                             headers={"Authorization": f"Bearer {token}"})
+            try:
+                with urllib.request.urlopen(request, timeout=WAIT_S_MAX) as response:
+                    return response.status, json.load(response)
+            except urllib.error.HTTPError as error:
+                return error.code, None
+
+        self.fleet("shy", 1)
+        self.load(0, "", "shy/", {"own": {"a": "old"}, "hush": "old"})
+        self.load(0, "held", "shy/", {"own": {"a": "hush", "hush": 1}, "hush": "new"}, "--hosts=h0")
+        owner = self.user("owner", ("shy/own/", "read write"))
+        outsider = self.user("outsider", ("shy/v", "read write"))
+        outline, = ask("GET", "", owner)[1]["rollouts"]
+        self.assertEqual([change["name"] for change in outline["changes"]], ["own/a"])
+        self.assertNotRegex(json.dumps(outline), "hush|h0")
+        self.assertEqual(ask("GET", "", outsider), (200, {"rollouts": []}))
+        query = f"?prefix=shy/&lease={outline['lease']}"
+        for wrong, token, status in ((query, outsider, 403), ("?prefix=shy/&lease=7", owner, 412),
+                                     ("?prefix=shy/", owner, 400)):
+            self.assertEqual(ask("DELETE", wrong, token)[0], status)
+        self.assertTrue(self.runs("shy"))
+        self.assertEqual([ask("DELETE", query, owner)[0] for _ in range(2)], [200, 412])
 
     def test_an_import_that_a_promotion_overtakes_compares_again(self) -> None:
         self.fleet("race", 1)

@@ -1,7 +1,8 @@
 /* Finds and aborts the "rivals" of an import or rollback: running rollouts that would undo the
  * command's change, or break a schema together with it.
  *
- * 1. rivals_read() reads all running rollouts, before the command compares its keys.
+ * 1. rivals_read() reads all running rollouts, before the command compares its keys. Of a rollout
+ *    whose plan the user may not read, it gets the outline (see src/api/native/rollouts.h).
  * 2. rivals_judge() tells how each rollout conflicts with the command's change.
  * 3. rivals_overrule() or rivals_displace() aborts the rivals, once the server has accepted the
  *    change or a dry run of it.
@@ -18,8 +19,8 @@
 #include "client/cli/own_rights.h"
 #include "client/cli/rollout/change_walk.h"
 #include "client/cli/rollout/combined_check.h"
-#include "client/cli/rollout/hidden_rivals.h"
 #include "client/cli/rows.h"
+#include "client/library/call.h"
 #include "client/library/row.h"
 
 #include <ctype.h>
@@ -81,61 +82,135 @@ void rivals_free(struct rivals *rivals)
     free(rivals->list);
     rivals->list = NULL;
     rivals->n = rivals->capacity = 0;
-    rivals->are_hidden = false;
 }
 
-static int rival_add(struct rivals *rivals, const char *prefix)
+/* Appends a rival without a plan. Returns NULL if out of memory. */
+static struct rival *rival_add(struct rivals *rivals, const char *prefix)
 {
     if (!array_reserve(&rivals->list, &rivals->capacity, rivals->n + 1)) {
-        return TIERKV_NO_MEMORY;
+        return NULL;
     }
     struct rival *rival = &rivals->list[rivals->n++];
     *rival = (struct rival){.prefix = strdup(prefix)};
-    if (rival->prefix == NULL) {
-        return TIERKV_NO_MEMORY;
-    }
-    return stage_read(rivals->cli->client, prefix, &rival->stage);
+    return rival->prefix != NULL ? rival : NULL;
 }
 
-/* Lists STAGE_FOLDER, and reads each running rollout's plan from there.
- * The key of such a description has a lease, and ends with a punctuation character such as a slash.
- */
-int rivals_read(struct rivals *rivals)
+/* Lists STAGE_FOLDER, and reads each running rollout's plan from there. The key of a plan has a
+ * lease, and ends with a punctuation character such as a slash. Returns 0 or a TIERKV_ code. */
+static int plans_read(struct rivals *rivals)
 {
     const size_t skip = strlen(STAGE_FOLDER);
     const struct tierkv_row *row = NULL;
     struct rows rows;
     int status = 0;
-    const bool is_first = rivals->began_ms == 0;
-    if (is_first) {
-        rivals->began_ms = cli_now_ms(CLOCK_REALTIME);
-    }
-    rivals_free(rivals);
-    if (!own_rights_may_list(rivals->cli, STAGE_FOLDER, skip)) {
-        rivals->are_hidden = true;
-        return CLI_OK;
-    }
     rows_open(&rows, rivals->cli, STAGE_FOLDER, skip, 0);
     rows.silent = true;
     rows.options.keys_only = 1;
     while (status == 0 && rows_next(&rows, &row) == CLI_OK && row != NULL) {
-        if (row->lease != 0 && row->key_len > skip &&
-            ispunct((unsigned char)row->key[row->key_len - 1])) {
-            status = rival_add(rivals, row->key + skip);
+        if (row->lease == 0 || row->key_len <= skip ||
+            !ispunct((unsigned char)row->key[row->key_len - 1])) {
+            continue;
+        }
+        struct rival *rival = rival_add(rivals, row->key + skip);
+        if (rival == NULL) {
+            status = TIERKV_NO_MEMORY;
+        } else {
+            status = stage_read(rivals->cli->client, rival->prefix, &rival->stage);
         }
     }
     if (status == 0) {
         status = rows.status;
     }
     rows_close(&rows);
+    return status;
+}
+
+/* Adds the rollout of an outline, unless its plan was read. Returns 0 or a TIERKV_ code. */
+static int outline_add(struct rivals *rivals, json_t *outline)
+{
+    const uint64_t lease = row_number(outline, "lease");
+    char *prefix = NULL;
+    size_t n = 0;
+    for (size_t i = 0; i < rivals->n; i++) {
+        if (rivals->list[i].stage.lease == lease) {
+            return 0;
+        }
+    }
+    const int status = row_bytes_read(outline, "prefix", &prefix, &n);
+    if (prefix == NULL) {
+        return status != 0 ? status : TIERKV_PROTOCOL;
+    }
+    struct rival *rival = rival_add(rivals, prefix);
+    free(prefix);
+    if (rival == NULL) {
+        return TIERKV_NO_MEMORY;
+    }
+    rival->is_outline = true;
+    rival->stage = (struct stage){
+        .plan = json_incref(outline), .created = row_number(outline, "created"), .lease = lease};
+    return 0;
+}
+
+/* Returns 0 or a TIERKV_ code. */
+static int outlines_read(struct rivals *rivals)
+{
+    char target[sizeof("/rollouts?level=consistent")];
+    json_t *answer = NULL;
+    snprintf(target, sizeof(target), "/rollouts?level=%s", call_levels[rivals->cli->level]);
+    int status =
+        call_write(rivals->cli->client, &(struct call){.method = "GET", .target = target}, &answer);
+    const json_t *outlines = json_object_get(answer, "rollouts");
+    for (size_t i = 0; status == 0 && i < json_array_size(outlines); i++) {
+        status = outline_add(rivals, json_array_get(outlines, i));
+    }
+    json_decref(answer);
+    return status;
+}
+
+/* Whether the last request went to a node that is too old to have /rollouts. */
+static bool lacks_outlines(const struct tierkv_client *client)
+{
+    return strcmp(tierkv_client_error_code(client), "no_such_path") == 0;
+}
+
+/* Reads the plans that the user may read, and the outlines of the others. */
+static int rollouts_read(struct rivals *rivals)
+{
+    struct cli *cli = rivals->cli;
+    bool has_plans = own_rights_may_list(cli, STAGE_FOLDER, strlen(STAGE_FOLDER));
+    if (has_plans) {
+        const int status = plans_read(rivals);
+        has_plans = status == 0;
+        if (status != 0 && !(status == TIERKV_REFUSED && stage_is_denied(cli->client))) {
+            return cli_report(cli, status);
+        }
+    }
+    const int status = outlines_read(rivals);
+    if (status == 0 || (has_plans && lacks_outlines(cli->client))) {
+        return CLI_OK;
+    }
+    if (lacks_outlines(cli->client)) {
+        fputs("tierkv: this node is too old to show whether a rollout would undo the command. "
+              "Upgrade the nodes, or get the rights for the hosts' prefix: tierkv role grant ROLE "
+              "read,write --prefix " STAGE_FOLDER "PREFIX\n",
+              stderr);
+        return CLI_REFUSED;
+    }
+    return cli_report(cli, status);
+}
+
+int rivals_read(struct rivals *rivals)
+{
+    const bool is_first = rivals->began_ms == 0;
+    if (is_first) {
+        rivals->began_ms = cli_now_ms(CLOCK_REALTIME);
+    }
+    rivals_free(rivals);
+    const int code = rollouts_read(rivals);
     for (size_t i = 0; is_first && i < rivals->n; i++) {
         rivals->first_seen = number_most(rivals->first_seen, rivals->list[i].stage.created);
     }
-    rivals->are_hidden = status == TIERKV_REFUSED && stage_is_denied(rivals->cli->client);
-    if (status != 0 && !rivals->are_hidden) {
-        return cli_report(rivals->cli, status);
-    }
-    return CLI_OK;
+    return code;
 }
 
 static bool rival_is_earlier(const struct rivals *rivals, const struct rival *rival)
@@ -165,6 +240,23 @@ static enum rival_conflict key_judge(const struct rivals *rivals, const struct r
     return may_revert || needs_place ? RIVAL_CONFLICT_PREFIX : RIVAL_CONFLICT_NONE;
 }
 
+/* Like key_judge(), for the keys that an outline does not name, such as new ones. They may be any
+ * keys below the prefix that the rollout's command writes to. */
+static enum rival_conflict unnamed_judge(const struct rivals *rivals, const struct rival *rival)
+{
+    const json_t *outline = rival->stage.plan;
+    const char *prefix = rivals->scope.prefix, *into = rivals->scope.into;
+    if (!json_is_true(json_object_get(outline, "unnamed"))) {
+        return RIVAL_CONFLICT_NONE;
+    }
+    const bool has_into = json_object_get(outline, "into") != NULL;
+    const char *folder = has_into ? row_text(outline, "into") : rival->prefix;
+    const bool overlaps = prefix != NULL && (text_begins(folder, strlen(folder), prefix) ||
+                                             text_begins(prefix, strlen(prefix), folder));
+    const bool may_revert = has_into && into != NULL && strcmp(into, folder) == 0;
+    return overlaps || may_revert ? RIVAL_CONFLICT_PREFIX : RIVAL_CONFLICT_NONE;
+}
+
 /* `context` is a change set with the keys of a rival. */
 static int shared_match(void *context, const struct tierkv_operation *change)
 {
@@ -179,7 +271,7 @@ static int keys_judge(const struct rivals *rivals, const struct rival *rival,
     const size_t skip = strlen(rival->prefix);
     struct change_set keys = {0};
     int status = 0;
-    *ret_rivalry = RIVAL_CONFLICT_NONE;
+    *ret_rivalry = unnamed_judge(rivals, rival);
     for (size_t i = 0; i < json_array_size(changes) && status == 0; i++) {
         char key[TIERKV_LONG_KEY_BYTES_MAX], *name = NULL;
         size_t n = 0;
@@ -214,7 +306,7 @@ int rivals_judge(const struct rivals *rivals, const struct rival *rival,
                  const struct change_set *change_set, enum rival_conflict *ret_rivalry)
 {
     int status = keys_judge(rivals, rival, change_set, ret_rivalry);
-    if (status != 0 || *ret_rivalry > RIVAL_CONFLICT_SCHEMA ||
+    if (status != 0 || *ret_rivalry > RIVAL_CONFLICT_SCHEMA || rival->is_outline ||
         json_object_get(rival->stage.plan, "changes") == NULL ||
         json_is_false(json_object_get(rival->stage.plan, "fits"))) {
         return status;
@@ -276,17 +368,34 @@ void rivals_mention(const struct rivals *rivals, const struct change_set *change
     }
 }
 
+/* Returns like stage_abort(). That function is preferred, since it also ends the lease at once. */
+static int rival_abort(struct cli *cli, const struct rival *rival, const char *cause)
+{
+    char *key = stage_key(rival->prefix);
+    if (key == NULL) {
+        return TIERKV_NO_MEMORY;
+    }
+    const bool has_rights = !rival->is_outline && own_rights_cover(cli, key, strlen(key));
+    free(key);
+    if (!has_rights) {
+        const int status = stage_abort_as_writer(cli->client, rival->prefix, &rival->stage, cause);
+        if (!lacks_outlines(cli->client)) {
+            return status;
+        }
+    }
+    return stage_abort(cli->client, rival->prefix, &rival->stage, cause);
+}
+
 /* Aborts a rival, and tells the user. Returns 0 or a TIERKV_ code. If the user lacks the right to
  * abort it, prints an error and returns RIVAL_STAYS. That is no error if the rival
  * `is_ending` by itself, because the command has written one of its keys. */
 static int rival_end(struct cli *cli, const struct rival *rival, enum rival_conflict rivalry,
                      bool is_ending)
 {
-    const int status =
-        stage_abort(cli->client, rival->prefix, &rival->stage,
-                    rivalry == RIVAL_CONFLICT_SCHEMA
-                        ? "it breaks a schema together with a later import or rollback"
-                        : "a later import or rollback has replaced the change");
+    const char *cause = rivalry == RIVAL_CONFLICT_SCHEMA
+                            ? "it breaks a schema together with a later import or rollback"
+                            : "a later import or rollback has replaced the change";
+    const int status = rival_abort(cli, rival, cause);
     if (status == 0) {
         rival_tell("aborted", rival, rivalry, "");
     } else if (status == TIERKV_REFUSED && stage_is_denied(cli->client)) {
@@ -346,7 +455,8 @@ static int conflict_check(const struct rivals *rivals, const struct change_set *
         const struct rival *rival = &rivals->list[i];
         struct stage present = {0};
         enum rival_conflict rivalry;
-        const bool has_ended = rivals_judge(rivals, rival, change_set, &rivalry) == 0 &&
+        const bool has_ended = !rival->is_outline &&
+                               rivals_judge(rivals, rival, change_set, &rivalry) == 0 &&
                                rivalry == RIVAL_CONFLICT_KEY &&
                                stage_read(rivals->cli->client, rival->prefix, &present) == 0 &&
                                present.lease != rival->stage.lease;
@@ -422,11 +532,7 @@ int rivals_overrule(struct rivals *rivals, const struct change_set *change_set)
         return change_set_write(change_set);
     }
     if (change_set_size(change_set) == 0) {
-        const int code = rivals_displace(rivals, change_set);
-        if (code != CLI_OK) {
-            return code;
-        }
-        return hidden_rivals_check(rivals, false);
+        return rivals_displace(rivals, change_set);
     }
     for (size_t i = 0; i < rivals->n; i++) {
         const struct rival *rival = &rivals->list[i];
@@ -446,17 +552,14 @@ int rivals_overrule(struct rivals *rivals, const struct change_set *change_set)
             return rival_fail(rivals, status);
         }
     }
-    int code = change_set_write(change_set);
+    const int code = change_set_write(change_set);
     if (code != CLI_OK) {
         return conflict_check(rivals, change_set, code);
     }
-    if (!rivals->are_hidden) {
-        code = abort_remaining_rivals(rivals, change_set, known);
+    if (rivals->are_ignored) {
+        return CLI_OK;
     }
-    if (code != CLI_OK) {
-        return code;
-    }
-    return hidden_rivals_check(rivals, true);
+    return abort_remaining_rivals(rivals, change_set, known);
 }
 
 /* Aborts one rollout if it began before the command, and changes a key of the scope. Returns like
@@ -476,14 +579,16 @@ static int scope_defend(const struct rivals *rivals, const struct rival *rival)
     /* Only the server knows which keys it has written, so the rollout's keys are looked up. A user
      * who may not read them all must abort the rollout. */
     bool is_ending = false;
-    status = stage_is_overtaken(rivals->cli, rival->prefix, &rival->stage, &is_ending);
+    if (!rival->is_outline) {
+        status = stage_is_overtaken(rivals->cli, rival->prefix, &rival->stage, &is_ending);
+    }
     if (status != 0 && !(status == TIERKV_REFUSED && stage_is_denied(rivals->cli->client))) {
         return status;
     }
     return rival_end(rivals->cli, rival, rivalry, is_ending);
 }
 
-int rivals_abort_in_scope(const struct rivals *rivals, bool has_written)
+int rivals_abort_in_scope(const struct rivals *rivals)
 {
     for (size_t i = 0; i < rivals->n; i++) {
         const int status = scope_defend(rivals, &rivals->list[i]);
@@ -496,8 +601,5 @@ int rivals_abort_in_scope(const struct rivals *rivals, bool has_written)
         }
         return code;
     }
-    if (rivals->cli->dry_run) {
-        return CLI_OK;
-    }
-    return hidden_rivals_check(rivals, has_written);
+    return CLI_OK;
 }

@@ -10,8 +10,7 @@
  * A rollout that exists at a command's first rivals_read() counts as earlier than the command.
  * Clocks decide the order only if two imports start together, so that neither sees the other.
  *
- * hidden_rivals.h covers rollouts that the user may not read. Functions return an exit code, and print their
- * errors.
+ * Functions return an exit code, and print their errors.
  */
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_RIVALS_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_RIVALS_H
@@ -39,6 +38,7 @@ struct rival_scope {
 struct rival {
     char *prefix;
     struct stage stage;
+    bool is_outline; /* The user may not read the plan, so `stage` has the server's outline */
     bool is_aborted; /* rivals_displace() has aborted this rollout */
 };
 
@@ -52,7 +52,7 @@ struct rivals {
     /* If the command runs a rollout itself: the key prefix of that rollout, once it is known.
      * Otherwise NULL. */
     const char *claimed;
-    bool are_hidden; /* The user may not read rollouts, or the command does not check them */
+    bool are_ignored; /* The command does not look for rivals after its write */
 
     /* rivals_free() does not reset the fields below. So a retry of the command after RIVALS_AGAIN
      * does not change which rollouts count as earlier than the command. */
@@ -90,7 +90,7 @@ void rivals_mention(const struct rivals *rivals, const struct change_set *change
 int rivals_overrule(struct rivals *rivals, const struct change_set *change_set);
 /* Call this after the server has rolled the scope back. Aborts the rollouts that rivals_read() has
  * found before, if they change a key of the scope. May return RIVALS_AGAIN. */
-int rivals_abort_in_scope(const struct rivals *rivals, bool has_written);
+int rivals_abort_in_scope(const struct rivals *rivals);
 /* Aborts the rivals that started before the command, without writing `change_set`. If the server
  * refuses a dry run of the change set, no rival is aborted. May return RIVALS_AGAIN. */
 int rivals_displace(struct rivals *rivals, const struct change_set *change_set);

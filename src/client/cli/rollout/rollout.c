@@ -220,7 +220,7 @@ int rollout_put(struct cli *cli, struct tierkv_operation operation, const uint64
     changes.transients.n_kept = !cli->wait && transient_kind(row) != NULL;
     /* A put need not look for conflicting rollouts. It always writes its key, and any rollout of
      * that key then aborts by itself. */
-    struct rollout_outset outset = {.rivals = {.cli = cli, .are_hidden = true}};
+    struct rollout_outset outset = {.rivals = {.cli = cli, .are_ignored = true}};
     code = rollout_write(&change_set, &outset, NULL);
     rivals_free(&outset.rivals);
 done:

@@ -9,6 +9,7 @@
 #include "client/library/call.h"
 #include "client/library/row.h"
 
+#include <inttypes.h>
 #include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
@@ -306,6 +307,26 @@ int stage_abort(struct tierkv_client *client, const char *prefix, const struct s
         status = tierkv_lease_end(client, stage->lease);
     }
     return status == TIERKV_NOT_FOUND ? 0 : status;
+}
+
+int stage_abort_as_writer(struct tierkv_client *client, const char *prefix,
+                          const struct stage *stage, const char *cause)
+{
+    char query[sizeof("&lease=18446744073709551615")], note[sizeof(client->note)];
+    json_t *answer = NULL;
+    snprintf(query, sizeof(query), "&lease=%" PRIu64, stage->lease);
+    char *target = endpoint_key_target("/rollouts?prefix=", prefix, strlen(prefix), query);
+    if (target == NULL) {
+        return no_memory(client);
+    }
+    memcpy(note, client->note, sizeof(note));
+    identity_remarks_set(client, NULL, cause);
+    const struct call call = {.method = "DELETE", .target = target, .write = true};
+    const int status = call_write(client, &call, &answer);
+    memcpy(client->note, note, sizeof(note));
+    json_decref(answer);
+    free(target);
+    return status;
 }
 
 /* Refuses a promotion if the change breaks a schema together with the keys written since the

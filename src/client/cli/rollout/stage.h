@@ -85,6 +85,10 @@ int stage_update(struct tierkv_client *client, const char *prefix, struct stage 
  */
 int stage_abort(struct tierkv_client *client, const char *prefix, const struct stage *stage,
                 const char *cause);
+/* Like stage_abort(), but the server deletes the plan and the candidates. The right to write one of
+ * the changed keys is enough. */
+int stage_abort_as_writer(struct tierkv_client *client, const char *prefix,
+                          const struct stage *stage, const char *cause);
 /* Promotes the rollout: one transaction writes the real keys, and deletes the plan and the
  * candidates. Its condition is that neither the plan nor the real keys have changed. Other clients
  * may have written further keys since the rollout began. If the changes violate a JSON Schema in

@@ -515,15 +515,28 @@ static int record_schema_fit(struct driver *driver)
     return CLI_OK;
 }
 
-/* Waits until the plan's key is free, and renews `lease` meanwhile. Also returns CLI_OK if the
- * lease ends or a signal arrives. Failed requests are retried. Gives up with an error at
- * `until_ms`. */
-static int await_free_plan_key(const struct driver *driver, uint64_t lease, uint64_t until_ms)
+/* Renews the lease of a waiting rollout. Returns false if its plan is gone, and true in doubt. */
+static bool waiter_renew(const struct driver *waiter)
+{
+    struct tierkv_client *client = waiter->cli->client;
+    struct stage stored = {0};
+    const bool is_gone =
+        tierkv_lease_renew(client, waiter->stage.lease) == TIERKV_NOT_FOUND ||
+        (stage_read(client, waiter->prefix, &stored) == 0 && stored.lease != waiter->stage.lease);
+    stage_free(&stored);
+    return !is_gone;
+}
+
+/* Waits until the plan's key is free, and renews the lease of `waiter` meanwhile. Also returns
+ * CLI_OK if `waiter` is aborted or a signal arrives. Failed requests are retried. Gives up with an
+ * error at `until_ms`. */
+static int await_free_plan_key(const struct driver *driver, const struct driver *waiter,
+                               uint64_t until_ms)
 {
     struct cli *cli = driver->cli;
     struct stage other = {0}; /* Each stage_read() frees the previous plan */
     int code = CLI_OK;
-    while (supervisor_end() < 0 && tierkv_lease_renew(cli->client, lease) != TIERKV_NOT_FOUND) {
+    while (supervisor_end() < 0 && waiter_renew(waiter)) {
         const int status = stage_read(cli->client, driver->prefix, &other);
         if (status == 0 && other.plan == NULL) {
             break;
@@ -567,7 +580,7 @@ static int turn_await(struct driver *driver, uint64_t until_ms)
         goto done;
     }
     driver_say(driver, "waiting for another rollout on the hosts of %s\n", driver->prefix);
-    code = await_free_plan_key(driver, waiter.stage.lease, until_ms);
+    code = await_free_plan_key(driver, &waiter, until_ms);
     const int status = stage_abort(cli->client, waiter.prefix, &waiter.stage, "its wait has ended");
     if (code != CLI_OK) {
         goto done;
