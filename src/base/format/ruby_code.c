@@ -99,6 +99,44 @@ static bool gap_check(const struct ruby_code_scan *scan, const char *begin, cons
     return true;
 }
 
+/* Whether the code means the same with a space for each line break. That is certain only outside
+ * strings and comments, where a statement cannot end: as after a comma, or before %>. */
+static bool may_join_lines(struct tag tag)
+{
+    char quote = '\0', last = '\0';
+
+    for (const char *at = tag.begin; at < tag.end; at++) {
+        if (*at == '\n' && (quote != '\0' || (strchr(",([{=", last) == NULL &&
+                                              at + strspn(at, "\n ") != tag.end - 2))) {
+            return false;
+        }
+        if (quote == '\0' && strchr("\"'#", *at) != NULL) {
+            quote = *at;
+        } else if (*at == quote && quote != '#') {
+            quote = '\0';
+        }
+        last = *at == ' ' || *at == '\r' ? last : *at;
+    }
+    return true;
+}
+
+/* Finds the lines of the tag in a scalar's value, from `value` on. Returns the position behind the
+ * last one, or NULL. */
+static const char *tag_find(struct tag tag, const char *value, const char *value_end)
+{
+    for (const char *at = tag.begin; at < tag.end && value != NULL; at += strspn(at, "\r\n ")) {
+        const char *line_end = memchr(at, '\n', (size_t)(tag.end - at));
+        size_t n = (size_t)((line_end != NULL ? line_end : tag.end) - at);
+        while (at[n - 1] == ' ' || at[n - 1] == '\r') {
+            n--;
+        }
+        const char *found = memmem(value, (size_t)(value_end - value), at, n);
+        value = found != NULL ? found + n : NULL;
+        at += n;
+    }
+    return value;
+}
+
 /* Checks the scalar of `event`, whose source lies between `begin` and `end`. */
 static bool scalar_check(const struct ruby_code_scan *scan, const yaml_event_t *event,
                          const char *begin, const char *end, struct settings_format_error *error)
@@ -109,7 +147,6 @@ static bool scalar_check(const struct ruby_code_scan *scan, const yaml_event_t *
     const bool has_lines = event->start_mark.line != event->end_mark.line;
 
     for (struct tag tag = {.end = begin}; tag_next(&tag, end);) {
-        const size_t n = (size_t)(tag.end - tag.begin);
         if (tag.end > end) {
             return tag_refuse(scan, tag,
                               "YAML ends this value between <% and %>; simplify the code", error);
@@ -117,18 +154,17 @@ static bool scalar_check(const struct ruby_code_scan *scan, const yaml_event_t *
         if (style == YAML_LITERAL_SCALAR_STYLE) {
             continue;
         }
-        if (memchr(tag.begin, '\n', n) != NULL || (has_lines && is_statement(tag))) {
+        if (!may_join_lines(tag) || (has_lines && is_statement(tag))) {
             return tag_refuse(
                 scan, tag, "YAML joins the lines of this Ruby code; write it on one line", error);
         }
-        value = memmem(value, (size_t)(value_end - value), tag.begin, n);
+        value = tag_find(tag, value, value_end);
         if (value == NULL) {
             return tag_refuse(scan, tag,
                               "YAML takes a part of this Ruby code for an escape or a comment; "
                               "simplify the code",
                               error);
         }
-        value += n;
     }
     return true;
 }

@@ -234,13 +234,15 @@ class RoundTrip(unittest.TestCase):
         deep = "".join(" " * i + "a:\n" for i in range(17)) + " " * 17
         for text in ("a:\n- <%= x = 1\n  x %>", "a: >\n  <%= x\n  y %>", 'a: "<%= \'a\\tb\' %>"',
                      "a: '<%= x || '' %>'", "a: [<%= f(1, 2) %>]", "# <% x = 1 %>\na: <%= x %>",
+                     "a: <%= 'x,\n  y' %>", "a: >\n  <%= x # a,\n  y %>",
                      "a: é\n# <% end %>", "a: 1\n  <% if x %>\nb: 2\n  <% end %>",
                      "<% if x %>\na: 1\n<% end %>", "'${A}':\n  ${B}: 1", deep + "b: '${A}'"):
             self.stage.write("in.yaml", text + "\n")
             self.tierkv("import", "in.yaml", "--into", self.prefix, code=6)
             self.assertIn("tierkv put KEY < FILE", self.said, text)
         for text in ("é: 😀\r\n# url: <%= ENV['URL'] %>\r\nb: <%= b %>", "left: '<%='\nright: '%>'",
-                     "a: <% if x %>1<% else %>2<% end %>", "a: '<%thread> %msg'", deep + 'b: "${A}"'):
+                     "a: <% if x %>1<% else %>2<% end %>", "a: '<%thread> %msg'", deep + 'b: "${A}"',
+                     'a: <%= ENV.fetch("A",\n  "b") %>', "a: >-\r\n  <%=\r\n  x\r\n  %>"):
             self.publish("in.yaml", text + "\n")
             self.assertEqual(meaning(self.export("yaml")), meaning(text))
 
