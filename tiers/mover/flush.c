@@ -21,7 +21,7 @@
 #define FETCH_DISTANCE 256
 /* Flushes leave 1/RESERVE_SHARE of the LMDB map free, up to RESERVE_BYTES_MAX. Demotion needs free
  * pages for the transactions that make room. */
-#define RESERVE_SHARE     16
+#define RESERVE_SHARE     8
 #define RESERVE_BYTES_MAX (64ull << 20)
 
 /* What one flush has written or lost, for the bookkeeping after its commit. */

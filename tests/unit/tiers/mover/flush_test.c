@@ -91,7 +91,12 @@ static void index_fill_and_recover(struct fixture *f, uint64_t map_bytes, size_t
 
 TEST_WITH(a_full_index_pauses_the_flush_until_demotion_has_made_room, set_up, fixture_tear_down)
 {
-    index_fill_and_recover(*test_state, 6u << 20, 1500);
+    /* The length decides how much of the map the last flush leaves. */
+    for (size_t value_len = 1300; value_len <= 1700; value_len += 25) {
+        fixture_free(*test_state);
+        set_up(test_state);
+        index_fill_and_recover(*test_state, 6u << 20, value_len);
+    }
 }
 
 /* Their pointers take new pages, and only a merge frees the old ones. */
