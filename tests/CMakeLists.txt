@@ -28,7 +28,8 @@ set_source_files_properties(lib/random.c PROPERTIES COMPILE_OPTIONS -O2)
 target_compile_definitions(testlib PRIVATE TIERKVD_PATH="${PROJECT_BINARY_DIR}/src/tierkvd")
 target_include_directories(testlib PUBLIC ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(testlib PUBLIC tierkv_client PkgConfig::TIERKV_CMOCKA PkgConfig::TIERKV_CURL
-                      PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_NGHTTP2 PkgConfig::TIERKV_OPENSSL Threads::Threads resolv)
+                      PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_NGHTTP2 PkgConfig::TIERKV_OPENSSL PkgConfig::TIERKV_ZSTD
+                      Threads::Threads resolv)
 
 # It takes the place of the C library's file operations, so that only those link it who ask for it.
 file(GLOB fault_sources CONFIGURE_DEPENDS lib/faults/*.c)

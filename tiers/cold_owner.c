@@ -164,7 +164,7 @@ static int record_compare(struct warm_read *read, const struct cold_item *record
     tally->held += same && item.meta.mod_revision == record->meta.mod_revision;
     if (points_to(&item, record)) {
         tally->placed++;
-        tally->placed_bytes += record->location.bytes;
+        tally->placed_bytes += cold_share(&record->location, record->value_len);
         tally->contradicted |= !same;
     }
     return 0;

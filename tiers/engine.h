@@ -362,7 +362,7 @@ struct engine_current {
      * tier, even if the key is absent. */
     struct record_former former;
     /* The fields of that entry's item that `former` has no room for. */
-    uint64_t cold_offset;
+    struct cold_location location;
     uint8_t dictionary;
     /* The version's record if the hot tier or a preload has it, else NULL. Saves a second look-up.
      */
@@ -382,7 +382,7 @@ static inline struct engine_current engine_current_of(const struct warm_item *it
                                    .digest = item->digest,
                                    .meta = item->meta,
                                    .claims = item->claims,
-                                   .cold_offset = item->location.offset,
+                                   .location = item->location,
                                    .dictionary = item->dictionary};
 }
 

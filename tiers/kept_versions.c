@@ -106,9 +106,7 @@ static bool item_recall(const struct engine_current *version, struct warm_item *
                              .value_len = version->value_len};
     if (former->kind == RECORD_FORMER_COLD) {
         item.cold = true;
-        item.location = (struct cold_location){.segment = former->segment,
-                                               .offset = version->cold_offset,
-                                               .bytes = former->stored_len};
+        item.location = version->location;
     } else if (version->item != NULL) {
         item = *version->item;
     } else if (version->packed != NULL) {

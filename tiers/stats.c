@@ -2,6 +2,7 @@
  * Changes nothing, and may run on any thread. Each part is asked in turn, so the figures of one
  * answer are not all from the same moment.
  */
+#include "base/number.h"
 #include "damage.h"
 #include "engine.h"
 #include "fetcher/fetcher.h"
@@ -33,7 +34,8 @@ void tiers_stats(struct tiers *tiers, struct tiers_stats *ret_stats)
         .warm_stored_bytes = in_warm.sums.stored_bytes,
         .cold_value_bytes = in_warm.sums.cold_value_bytes,
         .cold_keys = in_warm.cold_keys,
-        .cold_live_bytes = in_warm.cold_live_bytes,
+        /* The shares of packs are rounded up. */
+        .cold_live_bytes = number_least(in_warm.cold_live_bytes, cold_bytes(tiers->cold)),
         .cold_bytes = cold_bytes(tiers->cold),
         .cold_segments = cold_segments(tiers->cold),
         .warm_free_bytes = warm_usage_free_bytes(tiers->warm),

@@ -19,8 +19,8 @@ extern "C" {
  *
  * A round makes the applied changes durable, and brings scattered cold values into key order as far
  * as the disk has room. It rewrites each segment file of the cold tier of which a tenth or more is
- * no longer in use. Then it compacts the warm tier. It obeys the bandwidth limits in tiers_options.
- * Later writes do not prolong it.
+ * no longer in use, or which has an older format. Then it compacts the warm tier. It obeys the
+ * bandwidth limits in tiers_options. Later writes do not prolong it.
  */
 uint64_t tiers_defragment(struct tiers *tiers);
 

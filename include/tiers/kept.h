@@ -60,7 +60,8 @@ struct tiers_kept {
     /* The cold-tier file and the offset that held the value at the time of the look-up; segment 0
      * means that the value was on the SSD. */
     uint64_t segment, offset;
-    uint32_t bytes; /* Size on disk */
+    uint32_t
+        bytes; /* Size on disk, or its share of a block that several values are compressed in */
 };
 
 /* tiers_kept_find and tiers_kept_each may wait for the SSD, but never for the cold disk. */
@@ -89,7 +90,7 @@ size_t tiers_kept_read(struct tiers *tiers, const struct tiers_kept *versions, s
                        void *context);
 /* Like tiers_kept_read, for a program that stores the versions compressed (tiers/packed.h). Beside
  * a verified record, `take` borrows the same version as the disk has it. `packed` is NULL if the
- * value is not compressed there, or if a purge is unfinished: a dictionary may then still contain
+ * value is not compressed there by itself, or if a purge is unfinished: a dictionary may then still contain
  * pieces of the erased values. */
 size_t tiers_kept_read_packed(struct tiers *tiers, const struct tiers_kept *versions, size_t n,
                               void (*take)(void *context, size_t i, int status,

@@ -8,7 +8,7 @@
 
 #include "record/record.h"
 
-/* Checks one record. Calls `dead` if no item points to it, and `misfit` if its revision or digest
+/* Checks one record. Marks it if no item points to it, and calls `misfit` if its revision or digest
  * differs from the item's. A record whose value cannot be decoded is left out of `live_bytes`. */
 static int record_audit(void *context, const struct cold_item *record)
 {
@@ -21,7 +21,7 @@ static int record_audit(void *context, const struct cold_item *record)
         verdict = checkpoint_places_judge(audit->places, &audit->stream, record);
     }
     if (verdict == CHECKPOINT_PLACES_SOUND) {
-        audit->live_bytes += place->bytes;
+        audit->live_bytes += cold_share(place, record->value_len);
         return 0;
     }
     int error = TIERS_NOT_FOUND;
@@ -32,17 +32,16 @@ static int record_audit(void *context, const struct cold_item *record)
         return error;
     }
     if (error || !item.cold || item.location.segment != place->segment ||
-        item.location.offset != place->offset || item.location.bytes != place->bytes) {
-        if (audit->dead != NULL) {
-            audit->dead(audit->context, place);
-        }
+        item.location.offset != place->offset || item.location.bytes != place->bytes ||
+        item.location.plain_bytes != place->plain_bytes) {
+        cold_stream_mark(&audit->stream);
         return 0;
     }
     error = cold_stream_value(&audit->stream, &value);
     if (error) {
         return error == TIERS_CORRUPT ? 0 : error;
     }
-    audit->live_bytes += place->bytes;
+    audit->live_bytes += cold_share(place, item.value_len);
     if (record->meta.mod_revision == item.meta.mod_revision &&
         record_digest(record->space, record->key, record->key_len, value, record->value_len,
                       &item.meta, &item.claims) == item.digest) {
@@ -51,9 +50,19 @@ static int record_audit(void *context, const struct cold_item *record)
     return audit->misfit(audit->context, record, &item);
 }
 
+static int dead_tell(void *context, uint64_t offset)
+{
+    const struct checkpoint_audit *audit = context;
+    if (audit->dead == NULL) {
+        return 0;
+    }
+    return audit->dead(audit->context, offset);
+}
+
 void checkpoint_audit_begin(struct checkpoint_audit *audit, uint64_t segment)
 {
     audit->stream.visit = record_audit;
+    audit->stream.marked = dead_tell;
     audit->stream.context = audit;
     cold_stream_begin(&audit->stream, segment);
 }

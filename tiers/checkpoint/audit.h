@@ -11,16 +11,17 @@
 
 struct checkpoint_audit {
     /* Looks up the item that may point to this record, or returns TIERS_NOT_FOUND. Records come in
-     * the order of segment and offset. */
+     * the order of segment, offset and key. */
     int (*find)(void *context, const struct cold_item *record, struct warm_item *ret_item);
     /* Called for a live record that passes its checksum, but does not match its item's digest. */
     int (*misfit)(void *context, const struct cold_item *record, const struct warm_item *item);
-    /* Called for a record that no item points to. May be NULL. */
-    void (*dead)(void *context, const struct cold_location *place);
+    /* Called after a record that no item points to, or a pack with such members. It may call
+     * cold_stream_blank. May be NULL. */
+    int (*dead)(void *context, uint64_t offset);
     void *context;
     /* Spares `find` the records that are sound or dead. May be NULL. */
     struct checkpoint_places *places;
-    /* The total size of the live records so far, including those given to `misfit`. If the final
+    /* The total share of the live records so far, including those given to `misfit`. If the final
      * total is below what the index expects, a record is missing or damaged. */
     uint64_t live_bytes;
     struct cold_stream stream; /* The caller feeds the segment's bytes into this parser */

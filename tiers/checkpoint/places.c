@@ -3,6 +3,9 @@
  * A place does not hold its item, but a *fingerprint*: a hash of all that a record must share with
  * the item. The digest alone would not do, since it would pass an item whose own key or metadata is
  * wrong. A record lacks the key's *claims*, its lease and lock, so the place holds them as well.
+ *
+ * The members of a pack have the same segment and offset. A *tag*, a short hash of the key, tells
+ * their places apart. It stands in the sorter's field `space`.
  */
 #include "checkpoint/places.h"
 
@@ -21,18 +24,27 @@
 /* The disk must have this much to spare, and at least the size of the file. */
 #define SPARE_BYTES_MIN (1ull << 30)
 
-/* The row of a place in the sorter. It ends before `claims` if the key has none. */
-struct expected {
-    uint64_t fingerprint;
-    struct tiers_claims claims;
-};
+static uint16_t tag_of(const struct cold_item *record)
+{
+    if (record->location.plain_bytes == 0) {
+        return 0;
+    }
+    return (uint16_t)record_key_hash(record->space, record->key, record->key_len);
+}
 
 static uint64_t fingerprint_of(const struct cold_item *record, uint64_t digest)
 {
     const struct tiers_meta *meta = &record->meta;
-    const uint64_t numbers[] = {record->space,         record->value_len,  record->location.bytes,
-                                meta->create_revision, meta->mod_revision, meta->version,
-                                meta->flags,           meta->expires_ms,   digest};
+    const uint64_t numbers[] = {record->space,
+                                record->value_len,
+                                record->location.bytes,
+                                meta->create_revision,
+                                meta->mod_revision,
+                                meta->version,
+                                meta->flags,
+                                meta->expires_ms,
+                                digest,
+                                record->location.plain_bytes};
     return XXH3_64bits_withSeed(record->key, record->key_len,
                                 XXH3_64bits(numbers, sizeof(numbers)));
 }
@@ -67,12 +79,16 @@ void checkpoint_places_add(struct checkpoint_places *places, enum tiers_space sp
                                      .value_len = item->value_len,
                                      .meta = item->meta,
                                      .location = item->location};
-    const struct expected expected = {fingerprint_of(&record, item->digest), item->claims};
-    const struct row_sorter_entry head = {.segment = item->location.segment,
-                                          .offset = item->location.offset,
-                                          .row_len = record_claimed(&item->claims)
-                                                         ? sizeof(expected)
-                                                         : offsetof(struct expected, claims)};
+    /* The row in the sorter ends before `claims` if the key has none. */
+    const struct checkpoint_places_expected expected = {fingerprint_of(&record, item->digest),
+                                                        item->claims};
+    const struct row_sorter_entry head = {
+        .segment = item->location.segment,
+        .offset = item->location.offset,
+        .space = tag_of(&record),
+        .row_len = record_claimed(&item->claims)
+                       ? sizeof(expected)
+                       : offsetof(struct checkpoint_places_expected, claims)};
     if (row_sorter_add(places->sorter, &head, "", &expected) != 0) {
         checkpoint_places_free(places);
     }
@@ -145,44 +161,75 @@ static int entry_compare(const struct row_sorter_entry *entry, const struct cold
     return cold_location_compare(&own, place);
 }
 
-static bool is_sound(const struct row_sorter_entry *entry, struct cold_stream *stream,
+/* Moves the places at places->reached out of the sorter, and drops those before. Returns false on
+ * failure. */
+static bool here_load(struct checkpoint_places *places)
+{
+    const struct row_sorter_entry *entry;
+    while ((entry = row_sorter_first(places->sorter)) != NULL) {
+        const int order = entry_compare(entry, &places->reached);
+        if (order > 0) {
+            break;
+        }
+        if (order == 0) {
+            if (places->n_here == COLD_PACK_MEMBERS_MAX) {
+                return false;
+            }
+            struct checkpoint_places_expected *expected = &places->expected[places->n_here];
+            *expected = (struct checkpoint_places_expected){0};
+            memcpy(expected, entry->bytes, number_least(entry->row_len, sizeof(*expected)));
+            places->tags[places->n_here++] = entry->space;
+        }
+        if (row_sorter_drop(places->sorter) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_sound(const struct checkpoint_places_expected *expected, struct cold_stream *stream,
                      const struct cold_item *record)
 {
-    struct expected expected = {0};
     const void *value = NULL;
     if (cold_stream_value(stream, &value) != 0) {
         return false;
     }
-    memcpy(&expected, entry->bytes, number_least(entry->row_len, sizeof(expected)));
     const uint64_t digest = record_digest(record->space, record->key, record->key_len, value,
-                                          record->value_len, &record->meta, &expected.claims);
-    return fingerprint_of(record, digest) == expected.fingerprint;
+                                          record->value_len, &record->meta, &expected->claims);
+    return fingerprint_of(record, digest) == expected->fingerprint;
 }
 
 enum checkpoint_places_verdict checkpoint_places_judge(struct checkpoint_places *places,
                                                        struct cold_stream *stream,
                                                        const struct cold_item *record)
 {
-    const struct cold_location *place = &record->location;
-    if (cold_location_compare(place, &places->reached) < 0) {
+    const int order = cold_location_compare(&record->location, &places->reached);
+    if (order < 0) {
         return CHECKPOINT_PLACES_UNKNOWN;
     }
-    places->reached = *place;
+    if (order > 0) {
+        places->reached = record->location;
+        places->n_here = 0;
+    }
     if (places->read != NULL) {
         gather_some(places);
+    }
+    if (places->is_sorted && !here_load(places)) {
+        checkpoint_places_free(places);
     }
     if (!places->is_sorted) {
         return CHECKPOINT_PLACES_UNKNOWN;
     }
-    const struct row_sorter_entry *entry;
-    while ((entry = row_sorter_first(places->sorter)) != NULL && entry_compare(entry, place) < 0) {
-        if (row_sorter_drop(places->sorter) != 0) {
-            checkpoint_places_free(places);
-            return CHECKPOINT_PLACES_UNKNOWN;
+    const uint16_t tag = tag_of(record);
+    enum checkpoint_places_verdict verdict = CHECKPOINT_PLACES_DEAD;
+    for (size_t i = 0; i < places->n_here; i++) {
+        if (places->tags[i] != tag) {
+            continue;
         }
+        if (is_sound(&places->expected[i], stream, record)) {
+            return CHECKPOINT_PLACES_SOUND;
+        }
+        verdict = CHECKPOINT_PLACES_UNKNOWN;
     }
-    if (entry == NULL || entry_compare(entry, place) != 0) {
-        return CHECKPOINT_PLACES_DEAD;
-    }
-    return is_sound(entry, stream, record) ? CHECKPOINT_PLACES_SOUND : CHECKPOINT_PLACES_UNKNOWN;
+    return verdict;
 }

@@ -16,12 +16,22 @@
 /* The usual bound on memory: half a million places. */
 #define CHECKPOINT_PLACES_MEMORY_BYTES (16u << 20)
 
+/* What the record at a place must match. */
+struct checkpoint_places_expected {
+    uint64_t fingerprint;
+    struct tiers_claims claims;
+};
+
 struct checkpoint_places {
     struct row_sorter *sorter; /* NULL: the list is given up */
     const char *folder;
     size_t memory_bytes;
     bool is_sorted;
     struct cold_location reached; /* The furthest record that was judged */
+    /* The places at `reached`, once they have left the sorter: one for each live member of a pack. */
+    size_t n_here;
+    uint16_t tags[COLD_PACK_MEMBERS_MAX];
+    struct checkpoint_places_expected expected[COLD_PACK_MEMBERS_MAX];
     /* The walk of checkpoint_places_gather: its snapshot or NULL, and the last key that it saw. */
     struct warm_read *read;
     enum tiers_space space;

@@ -136,7 +136,7 @@ static int row_take(struct checkpoint_receiver *receiver, enum warm_copy_table t
         receiver->sums.keys++;
         receiver->sums.markers += warm_item_is_lost(item);
         receiver->sums.digests += item->digest;
-        receiver->sums.cold_bytes += item->location.bytes;
+        receiver->sums.cold_bytes += cold_share(&item->location, item->value_len);
         receiver->n_open_inline += is_open && !item->cold;
         if (!is_open) {
             error = checkpoint_inline_check(receiver, (enum tiers_space)table, row);

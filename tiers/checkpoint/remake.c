@@ -2,7 +2,7 @@
  * checkpoint/remake.h.
  *
  * It lists the segment's live records from the index, sorted by offset. Each later call then
- * produces one piece: the header, a filler up to the next live record, or that record. The result
+ * produces one piece: the header, a filler up to the next live record, or that record or its pack. The result
  * is TIERS_BUSY if a record has no good copy, or cannot be encoded in its old size.
  */
 #include "checkpoint/remake.h"
@@ -19,6 +19,7 @@
 
 #define FILLER_BYTES_MIN (COLD_RECORD_HEADER_BYTES + COLD_RECORD_ALIGN)
 #define FILLER_BYTES     COLD_BLOCK_BYTES
+static_assert(COLD_PACK_BYTES_MIN >= FILLER_BYTES_MIN, "a filler can stand for any pack");
 
 /* Adds to `places` each key of the space whose record lies in the segment, from `offset` on. */
 static int places_list(struct checkpoint_remake *remake, enum tiers_space space, uint64_t offset)
@@ -48,7 +49,10 @@ int checkpoint_remake_begin(struct checkpoint_remake *remake, uint64_t offset)
 {
     remake->places = row_sorter_new(NULL, SIZE_MAX);
     remake->codec = cold_codec_new();
-    if (remake->places == NULL || remake->codec == NULL) {
+    remake->old_pack = cold_pack_new();
+    remake->new_pack = cold_pack_new();
+    if (remake->places == NULL || remake->codec == NULL || remake->old_pack == NULL ||
+        remake->new_pack == NULL) {
         return TIERS_NO_MEMORY;
     }
     int error = places_list(remake, TIERS_SPACE_USER, offset);
@@ -68,6 +72,8 @@ void checkpoint_remake_end(struct checkpoint_remake *remake)
         row_sorter_free(remake->places);
     }
     cold_codec_free(remake->codec);
+    cold_pack_free(remake->old_pack);
+    cold_pack_free(remake->new_pack);
     free(remake->bytes);
 }
 
@@ -109,6 +115,16 @@ static size_t filler_make(struct checkpoint_remake *remake, uint64_t gap_bytes)
     return cold_record_encode(NULL, &filler, NULL, remake->bytes);
 }
 
+/* Whether the stream can use this record, which the file has for the row. */
+static bool is_usable(const struct checkpoint_remake *remake, enum tiers_space space,
+                      const struct warm_copy_row *row, const struct cold_item *record)
+{
+    const struct warm_item *item = &row->item;
+    return checkpoint_replaces(remake->checkpoint, item) ||
+           record_digest(space, row->key, row->key_len, record->value, record->value_len,
+                         &item->meta, &item->claims) == item->digest;
+}
+
 /* Reads the row's record from the file into `bytes`. Returns whether the stream can use it as it
  * is. */
 static bool record_copy(struct checkpoint_remake *remake, const struct cold_stream *stream,
@@ -119,9 +135,7 @@ static bool record_copy(struct checkpoint_remake *remake, const struct cold_stre
     return bytes_read(remake, item->location.offset, item->location.bytes) &&
            cold_record_decode(remake->codec, remake->bytes, item->location.bytes,
                               stream->dictionary, &record) == 0 &&
-           (checkpoint_replaces(remake->checkpoint, item) ||
-            record_digest(space, row->key, row->key_len, record.value, record.value_len,
-                          &item->meta, &item->claims) == item->digest);
+           is_usable(remake, space, row, &record);
 }
 
 /* Encodes the record, and compresses its value with the warm tier's settings. The damaged record
@@ -179,6 +193,25 @@ static bool record_fit(const struct cold_item *record, const struct cold_diction
     return fits || warm_frame_encode(*record, dictionary, to) == n;
 }
 
+/* Gets a repaired copy of the row's value, and describes it as a record. The caller releases
+ * *ret_copy, into which the record points. */
+static int repaired_get(struct checkpoint_remake *remake, enum tiers_space space,
+                        const struct warm_copy_row *row, const struct tiers_record **ret_copy,
+                        struct cold_item *ret_record)
+{
+    const int error = checkpoint_copy_get(remake->checkpoint, space, row, ret_copy);
+    if (error) {
+        return error == TIERS_CORRUPT ? TIERS_BUSY : error;
+    }
+    *ret_record = (struct cold_item){.space = space,
+                                     .key = row->key,
+                                     .key_len = row->key_len,
+                                     .meta = row->item.meta,
+                                     .value = tiers_record_value(*ret_copy),
+                                     .value_len = row->item.value_len};
+    return 0;
+}
+
 /* Gets a repaired copy of the row's value, and encodes it into `bytes` with the size of the damaged
  * record. */
 static int record_make(struct checkpoint_remake *remake, const struct cold_stream *stream,
@@ -190,19 +223,80 @@ static int record_make(struct checkpoint_remake *remake, const struct cold_strea
     if (!array_reserve(&remake->bytes, &remake->capacity, plain_bytes)) {
         return TIERS_NO_MEMORY;
     }
-    const int error = checkpoint_copy_get(remake->checkpoint, space, row, &copy);
+    struct cold_item record;
+    const int error = repaired_get(remake, space, row, &copy, &record);
     if (error) {
-        return error == TIERS_CORRUPT ? TIERS_BUSY : error;
+        return error;
     }
-    const struct cold_item record = {.space = space,
-                                     .key = row->key,
-                                     .key_len = row->key_len,
-                                     .meta = item->meta,
-                                     .value = tiers_record_value(copy),
-                                     .value_len = item->value_len};
     const bool fits = record_fit(&record, stream->dictionary, remake->bytes, item->location.bytes);
     tiers_record_release(copy);
     return fits ? 0 : TIERS_BUSY;
+}
+
+/* Looks up the row of the first remaining place, of which there must be one. */
+static int first_row_get(struct checkpoint_remake *remake, struct warm_copy_row *ret_row)
+{
+    const struct row_sorter_entry *place = row_sorter_first(remake->places);
+    *ret_row = (struct warm_copy_row){.key = place->bytes, .key_len = place->key_len};
+    return warm_get(warm_copy_read(remake->checkpoint->copy), (enum tiers_space)place->space,
+                    ret_row->key, ret_row->key_len, &ret_row->item);
+}
+
+/* Adds the member of the first remaining place to the new pack, and drops the place. Clears
+ * *is_intact if the old pack has no usable value for it. */
+static int member_add(struct checkpoint_remake *remake, bool *is_intact)
+{
+    const struct tiers_record *copy = NULL;
+    struct warm_copy_row row;
+    struct cold_item member;
+    int error = first_row_get(remake, &row);
+    if (error != 0) {
+        return error;
+    }
+    if (!cold_pack_find(remake->old_pack, row.key, row.key_len, &member) ||
+        !is_usable(remake, TIERS_SPACE_USER, &row, &member)) {
+        *is_intact = false;
+        error = repaired_get(remake, TIERS_SPACE_USER, &row, &copy, &member);
+    }
+    if (error != 0) {
+        return error;
+    }
+    const bool is_added = cold_pack_suits(&member) && cold_pack_add(remake->new_pack, &member);
+    if (copy != NULL) {
+        tiers_record_release(copy);
+    }
+    if (!is_added) {
+        return TIERS_BUSY;
+    }
+    return row_sorter_drop(remake->places);
+}
+
+/* Puts the pack at `location` into `bytes`, and drops the places of its members. */
+static int pack_make(struct checkpoint_remake *remake, const struct cold_stream *stream,
+                     const struct cold_location *location)
+{
+    if (!array_reserve(&remake->bytes, &remake->capacity, COLD_PACK_BYTES_MAX)) {
+        return TIERS_NO_MEMORY;
+    }
+    bool is_intact =
+        bytes_read(remake, location->offset, location->bytes) &&
+        cold_pack_decode(remake->old_pack, remake->bytes, location->bytes, stream->dictionary) == 0;
+    if (!is_intact) {
+        cold_pack_clear(remake->old_pack);
+    }
+    cold_pack_clear(remake->new_pack);
+    const struct row_sorter_entry *place;
+    while ((place = row_sorter_first(remake->places)) != NULL &&
+           place->offset == location->offset) {
+        const int error = member_add(remake, &is_intact);
+        if (error != 0) {
+            return error;
+        }
+    }
+    if (is_intact) {
+        return 0;
+    }
+    return cold_pack_encode_for(remake->new_pack, stream->dictionary, location, remake->bytes);
 }
 
 int checkpoint_remake_next(struct checkpoint_remake *remake, const struct cold_stream *stream,
@@ -225,13 +319,18 @@ int checkpoint_remake_next(struct checkpoint_remake *remake, const struct cold_s
         return TIERS_BUSY;
     }
     const enum tiers_space space = (enum tiers_space)place->space;
-    struct warm_copy_row row = {.key = place->bytes, .key_len = place->key_len};
-    int error =
-        warm_get(warm_copy_read(remake->checkpoint->copy), space, row.key, row.key_len, &row.item);
-    if (error == 0 && !record_copy(remake, stream, space, &row)) {
-        error = record_make(remake, stream, space, &row);
+    struct warm_copy_row row;
+    int error = first_row_get(remake, &row);
+    if (error != 0) {
+        return error;
     }
     *ret_n = row.item.location.bytes;
+    if (row.item.location.plain_bytes != 0) {
+        return pack_make(remake, stream, &row.item.location);
+    }
+    if (!record_copy(remake, stream, space, &row)) {
+        error = record_make(remake, stream, space, &row);
+    }
     if (error != 0) {
         return error;
     }

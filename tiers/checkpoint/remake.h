@@ -2,7 +2,7 @@
  * point into it.
  *
  * Each *live* record (one that a row points to) keeps its offset and size. It is copied if it is
- * intact, and otherwise encoded from a repaired value. Dummy records of zeros fill the gaps. Needs
+ * intact, and otherwise encoded from a repaired value. A pack is encoded from its live members. Dummy records of zeros fill the gaps. Needs
  * memory for the keys of one segment and for one record. The functions block.
  */
 #ifndef TIERS_CHECKPOINT_REMAKE_H
@@ -22,6 +22,7 @@ struct checkpoint_remake {
      * checkpoint_remake_begin. */
     struct row_sorter *places;
     struct cold_codec *codec;
+    struct cold_pack *old_pack, *new_pack;
     unsigned char *bytes;
     size_t capacity;
 };
@@ -29,7 +30,7 @@ struct checkpoint_remake {
 /* Lists the segment's live records from `offset` on, by reading the whole index. `offset` must be
  * 0, or the start of a record or of padding. */
 int checkpoint_remake_begin(struct checkpoint_remake *remake, uint64_t offset);
-/* Puts the next piece of the segment into `remake->bytes`: the header, a record or padding. Returns
+/* Puts the next piece of the segment into `remake->bytes`: the header, a record, a pack or padding. Returns
  * TIERS_BUSY if a value has no good copy now, or does not fit its old size. */
 int checkpoint_remake_next(struct checkpoint_remake *remake, const struct cold_stream *stream,
                            size_t *ret_n);

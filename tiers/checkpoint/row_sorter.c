@@ -7,6 +7,7 @@
 
 #include "base/array.h"
 #include "base/file.h"
+#include "base/key.h"
 #include "base/number.h"
 #include "tiers/tiers.h"
 
@@ -75,8 +76,13 @@ static size_t entry_bytes(const struct row_sorter_entry *entry)
 
 static int entries_compare(const struct row_sorter_entry *a, const struct row_sorter_entry *b)
 {
-    return a->segment != b->segment ? (a->segment > b->segment ? 1 : -1)
-                                    : (a->offset > b->offset) - (a->offset < b->offset);
+    if (a->segment != b->segment) {
+        return a->segment > b->segment ? 1 : -1;
+    }
+    if (a->offset != b->offset) {
+        return a->offset > b->offset ? 1 : -1;
+    }
+    return key_compare(a->bytes, a->key_len, b->bytes, b->key_len);
 }
 
 /* ---- Adding ---- */

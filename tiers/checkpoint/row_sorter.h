@@ -1,4 +1,4 @@
-/* Sorts index rows by the segment and offset of their values, in bounded memory. Rows beyond the
+/* Sorts index rows by the segment and offset of their values, and then by key, in bounded memory. Rows beyond the
  * bound go to an unlinked temporary file. One thread. Failures are TIERS_NO_MEMORY, and TIERS_IO
  * with errno. */
 #ifndef TIERS_CHECKPOINT_ROW_SORTER_H

@@ -1,7 +1,9 @@
 /* Writes the cold segments of a checkpoint, up to the sizes that the snapshot names.
  *
- * Dead records, to which no key points, are sent with zeros for their values. A frame is sent only
- * when all records that reach into it are checked.
+ * Dead records, to which no key points, are sent with zeros for their values, and a pack is
+ * compressed again without them. A frame is sent only when all records that reach into it are
+ * checked. Should a pack outgrow its place, the stream fails as at damage, and compaction rewrites
+ * the segment before the next checkpoint.
  *
  * At damage, a backup goes on with a reconstructed segment (remake.h), because its client may be
  * unable to start again. The checkpoint cannot be written again afterwards, since those bytes
@@ -71,9 +73,19 @@ static unsigned char *window_at(const struct sending *sending, uint64_t offset)
     return sending->window + PREFIX_BYTES + (offset - sending->first);
 }
 
-static void dead_blank(void *context, const struct cold_location *place)
+static int dead_blank(void *context, uint64_t offset)
 {
-    cold_record_blank(window_at(context, place->offset), place->bytes);
+    struct sending *sending = context;
+    const int error = cold_stream_blank(&sending->audit.stream, window_at(sending, offset));
+    if (error != TIERS_BUSY) {
+        return error;
+    }
+    struct mover *mover = sending->checkpoint->tiers->mover;
+    damaged_segment_note(mover, sending->segment.id, DAMAGED_SEGMENT_UNTRIED);
+    mover_wake(mover);
+    sending->has_damage = true;
+    sending->may_remake = false;
+    return 0;
 }
 
 static void damage_report(const struct sending *sending)

@@ -5,8 +5,10 @@
  * warm values first, and then the rows of cold values as their records arrive. If the stream passes
  * a row's offset without an intact record, that value is damaged.
  */
+#include "base/key.h"
 #include "checkpoint/receive.h"
 #include "checkpoint/row_sorter.h"
+#include "cold/read_queue.h"
 
 #include <errno.h>
 #include <string.h>
@@ -58,9 +60,20 @@ static int row_of(const struct row_sorter_entry *entry, struct warm_copy_row *re
     return warm_copy_row_decode((enum warm_copy_table)entry->space, ret_row, NULL);
 }
 
-/* Removes all waiting rows before this segment and offset. Checks each warm value among them.
- * Reports each cold value as damaged, unless its record has just arrived intact. */
-static int rows_settle(struct checkpoint_receiver *receiver, uint64_t segment, uint64_t offset)
+/* Compares a row with a record, in the order of the stream. The result is as for memcmp. */
+static int entry_compare(const struct row_sorter_entry *entry, const struct cold_item *record)
+{
+    const struct cold_location place = {.segment = entry->segment, .offset = entry->offset};
+    const int order = cold_location_compare(&place, &record->location);
+    if (order != 0 || record->location.plain_bytes == 0) {
+        return order;
+    }
+    return key_compare(entry->bytes, entry->key_len, record->key, record->key_len);
+}
+
+/* Removes all waiting rows before this record. Checks each warm value among them. Reports each cold
+ * value as damaged, unless its record has just arrived intact. */
+static int rows_settle(struct checkpoint_receiver *receiver, const struct cold_item *record)
 {
     struct verifying *verifying = receiver->context;
     const struct row_sorter_entry *entry;
@@ -70,7 +83,7 @@ static int rows_settle(struct checkpoint_receiver *receiver, uint64_t segment, u
     }
     verifying->has_found = false;
     while (error == 0 && (entry = row_sorter_first(verifying->sorter)) != NULL &&
-           (entry->segment < segment || (entry->segment == segment && entry->offset < offset))) {
+           entry_compare(entry, record) < 0) {
         const enum tiers_space space = (enum tiers_space)entry->space;
         struct warm_copy_row row;
         error = row_of(entry, &row);
@@ -97,7 +110,7 @@ static int rows_end(struct checkpoint_receiver *receiver)
     if (error != 0) {
         return error;
     }
-    return rows_settle(receiver, 1, 0);
+    return rows_settle(receiver, &(struct cold_item){.location.segment = 1});
 }
 
 static int item_find(void *context, const struct cold_item *record, struct warm_item *ret_item)
@@ -105,13 +118,12 @@ static int item_find(void *context, const struct cold_item *record, struct warm_
     struct checkpoint_receiver *receiver = context;
     struct verifying *verifying = receiver->context;
     struct warm_copy_row row;
-    int error = rows_settle(receiver, record->location.segment, record->location.offset);
+    int error = rows_settle(receiver, record);
     if (error != 0) {
         return error;
     }
     const struct row_sorter_entry *entry = row_sorter_first(verifying->sorter);
-    if (entry == NULL || entry->segment != record->location.segment ||
-        entry->offset != record->location.offset) {
+    if (entry == NULL || entry_compare(entry, record) != 0) {
         return TIERS_NOT_FOUND;
     }
     if ((error = row_of(entry, &row)) == 0) {
@@ -124,7 +136,8 @@ static int item_find(void *context, const struct cold_item *record, struct warm_
 
 static int records_end(struct checkpoint_receiver *receiver)
 {
-    return rows_settle(receiver, UINT64_MAX, UINT64_MAX);
+    return rows_settle(
+        receiver, &(struct cold_item){.location = {.segment = UINT64_MAX, .offset = UINT64_MAX}});
 }
 
 int tiers_checkpoint_verify(tiers_checkpoint_source source, void *source_context,

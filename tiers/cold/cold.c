@@ -1,8 +1,8 @@
 /* The write path of the cold tier: see cold.h.
  *
  * 1. A record gets the next offset of the *active* segment, the one file that is open for appends.
- * 2. The record is encoded into one of a few large buffers (cold/write.c). Full buffers are written
- *    while the next one fills.
+ * 2. The record or its pack is encoded (cold/append.c) into one of a few large buffers
+ *    (cold/write.c). Full buffers are written while the next one fills.
  * 3. cold_sync pads the partial buffer to a whole block, waits for the writes and calls fsync. The
  *    next record then begins with the next block, so that synced bytes are never written again.
  *
@@ -31,9 +31,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-/* A larger scratch buffer is freed after the append that needed it. */
-#define SCRATCH_KEPT_MAX ((size_t)2 * COLD_BUFFER_BYTES)
 
 /* A segment's compression dictionary may take up to 1/32 of the segment's size. */
 #define DICTIONARY_SHARE 32
@@ -314,16 +311,16 @@ static int active_create(struct cold *cold)
         cold_dictionary_retain(cold->dictionary);
         cold->active_dictionary = cold->dictionary;
     }
+    cold->active_has_packs = cold->writes_packs;
     cold_write_begin(cold);
     return 0;
 }
 
-/* Makes sure that there is an active segment with room, and that it is in `touched`, the list of
- * segments for the next sync. Returns TIERS_BUSY if that list is full. */
-static int active_prepare(struct cold *cold)
+int cold_active_prepare(struct cold *cold)
 {
     bool full =
         cold->active != NULL && (cold_write_end(cold) >= cold->segment_bytes ||
+                                 cold->active_has_packs != cold->writes_packs ||
                                  (cold->active_dictionary == NULL && dictionary_fits(cold)));
     bool ready = cold->active != NULL && !full;
     if (ready && active_touched(cold)) {
@@ -346,98 +343,14 @@ static int active_prepare(struct cold *cold)
     return active_create(cold);
 }
 
-/* ---- Appending records, and syncing or discarding them ---- */
-
-static int scratch_reserve(struct cold *cold, size_t size)
-{
-    if (cold->scratch_size >= size) {
-        return 0;
-    }
-    free(cold->scratch);
-    cold->scratch_size = 0;
-    cold->scratch = malloc(size);
-    if (cold->scratch == NULL) {
-        return cold_fail(cold, TIERS_NO_MEMORY, "out of memory for a cold record");
-    }
-    cold->scratch_size = size;
-    return 0;
-}
-
-int cold_append(struct cold *cold, enum tiers_space space, const void *key, size_t key_len,
-                const struct tiers_meta *meta, const void *value, size_t value_len,
-                struct cold_location *ret_location)
-{
-    return cold_append_frame(cold, space, key, key_len, meta, value, value_len,
-                             &(struct cold_frame){0}, ret_location);
-}
-
-int cold_append_frame(struct cold *cold, enum tiers_space space, const void *key, size_t key_len,
-                      const struct tiers_meta *meta, const void *value, size_t value_len,
-                      const struct cold_frame *frame, struct cold_location *ret_location)
-{
-    if (cold->stopped) {
-        return TIERS_STOPPED;
-    }
-    if (cold->failure != 0) {
-        return cold->failure;
-    }
-    if (key_len < 1 || key_len > TIERS_LONG_KEY_BYTES_MAX || value_len > TIERS_VALUE_BYTES_MAX) {
-        return TIERS_INVALID;
-    }
-
-    size_t n_bytes_max = cold_record_bytes_max(key_len, value_len);
-    int status = active_prepare(cold);
-    if (cold->stopped) {
-        return TIERS_STOPPED;
-    }
-    if (status != 0) {
-        return status;
-    }
-    unsigned char *room = cold_write_room(cold, n_bytes_max);
-    if (room == NULL) {
-        status = scratch_reserve(cold, n_bytes_max);
-    }
-    if (status != 0) {
-        return status;
-    }
-    struct cold_item item = {
-        .space = space,
-        .key = key,
-        .key_len = key_len,
-        .meta = *meta,
-        .value = value,
-        .value_len = value_len,
-        .frame = *frame,
-    };
-    size_t n_bytes = cold_record_encode(cold->codec, &item, cold->active_dictionary,
-                                        room != NULL ? room : cold->scratch);
-    cold_samples_add(cold->samples, key, key_len, value, value_len);
-    struct cold_location location = {
-        .segment = cold->active->id,
-        .offset = cold_write_end(cold),
-        .bytes = (uint32_t)n_bytes,
-    };
-    if (room != NULL) {
-        status = cold_write_take(cold, n_bytes);
-    } else {
-        status = cold_write_put(cold, cold->scratch, n_bytes);
-    }
-    if (cold->scratch_size > SCRATCH_KEPT_MAX) {
-        free(cold->scratch);
-        cold->scratch = NULL;
-        cold->scratch_size = 0;
-    }
-    if (status != 0) {
-        return status;
-    }
-    cold->appended_bytes += n_bytes;
-    *ret_location = location;
-    return 0;
-}
+/* ---- Syncing or discarding the appended records ---- */
 
 void cold_flush(struct cold *cold)
 {
-    if (!cold->stopped && cold->failure == 0 && active_touched(cold)) {
+    if (cold->stopped || cold->failure != 0 || !active_touched(cold)) {
+        return;
+    }
+    if (cold_pack_append(cold) == 0) {
         (void)cold_write_flush(cold);
     }
 }
@@ -454,7 +367,11 @@ int cold_sync(struct cold *cold, struct cold_known *touched, size_t *n)
         return TIERS_INVALID;
     }
 
-    int status = active_sync(cold);
+    int status = cold_pack_append(cold);
+    if (status != 0) {
+        return status;
+    }
+    status = active_sync(cold);
     if (status == 0 && cold->directory_changed) {
         status = fsync_descriptor(cold, cold->files.directory_fd, "the directory");
     }
@@ -490,6 +407,7 @@ void cold_rest(struct cold *cold)
 
 void cold_abandon(struct cold *cold)
 {
+    cold_packing_cancel(cold);
     (void)cold_write_drain(cold);
     if (cold->active != NULL) {
         active_close(cold, cold->active->bytes);
@@ -526,6 +444,20 @@ void cold_segment_shorten(struct cold *cold, uint64_t id, uint64_t bytes)
 bool cold_segment_active(const struct cold *cold, uint64_t id)
 {
     return cold->active != NULL && cold->active->id == id;
+}
+
+bool cold_segment_predates_packs(struct cold *cold, uint64_t id)
+{
+    alignas(COLD_BLOCK_BYTES) unsigned char block[COLD_BLOCK_BYTES];
+    struct cold_file *file = NULL;
+    struct cold_header header;
+    uint64_t bytes = 0;
+    if (cold_files_acquire(&cold->files, id, &file, &bytes) != 0) {
+        return false;
+    }
+    const int status = cold_files_read(&cold->files, file, block, sizeof(block), 0);
+    cold_files_release(&cold->files, file);
+    return status == 0 && cold_header_read(id, block, &header) == 0 && !header.has_packs;
 }
 
 uint64_t cold_segment_after(struct cold *cold, uint64_t id)

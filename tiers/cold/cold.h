@@ -4,6 +4,9 @@
  * segment id in 16 hex digits, and ".seg". Only the *active* segment takes new records. All others
  * are *sealed*: they never change, except that they may be truncated.
  *
+ * Small records are stored together in *packs* (cold/pack.h), as their *members*. Readers and scans
+ * return a member like any other record.
+ *
  * Appended records gather in large aligned buffers. io_uring writes them, or threads do where
  * io_uring is refused (uring.h). cold_sync makes all appended records durable: first the data, then
  * the directory if a file is new. Only after that may the caller store the records' locations in
@@ -29,9 +32,27 @@ struct cold_location {
     uint64_t segment;
     uint64_t offset; /* File offset of the record's first byte */
     uint32_t bytes;  /* Size of the stored record, with its header */
-    /* 0 if the record has one value. Otherwise it is a pack, and this is its uncompressed size. */
+    /* 0 for a single record. Otherwise the location is that of a pack, with this plain size. */
     uint32_t plain_bytes;
 };
+
+/* What a member adds to the plain size of its pack. The constant stands for key and metadata. */
+static inline uint32_t cold_member_weight(size_t value_len)
+{
+    return (uint32_t)value_len + 16;
+}
+
+/* Returns the bytes of its segment that a record counts for: its size, or a member's *share* of its
+ * pack. The index stores sums of these, so the formula is part of the format. It rounds up, so that
+ * a pack without dead members never seems worth compacting. */
+static inline uint32_t cold_share(const struct cold_location *location, size_t value_len)
+{
+    if (location->plain_bytes == 0) {
+        return location->bytes;
+    }
+    const uint64_t product = (uint64_t)location->bytes * cold_member_weight(value_len);
+    return (uint32_t)((product + location->plain_bytes - 1) / location->plain_bytes);
+}
 
 #define COLD_READ_QUEUE_MAX (1u << 16)
 
@@ -100,6 +121,18 @@ int cold_append_frame(struct cold *cold, enum tiers_space space, const void *key
                       const struct tiers_meta *meta, const void *value, size_t value_len,
                       const struct cold_frame *frame, struct cold_location *ret_location);
 
+/* Like cold_append_frame, but a small record becomes a member of a pack. Ignores item->location.
+ * From the first call on, the cold tier writes segments of the newest format.
+ *
+ * A member's location is known only when its pack is complete. So *ret_location may be set later,
+ * and must stay valid until cold_sync, cold_abandon or cold_packing_cancel.
+ */
+struct cold_item;
+int cold_append_packing(struct cold *cold, const struct cold_item *item,
+                        struct cold_location *ret_location);
+/* Drops the members whose locations are not set yet. */
+void cold_packing_cancel(struct cold *cold);
+
 /* Sets whether writes are deferred. While `holds` is true, appended records are written only at a
  * sync or when all buffers are full. So alternating reads and appends cause no extra seeks. The
  * deferred writes are issued a few at a time, so that readers can use the disk in between. */
@@ -146,6 +179,9 @@ void cold_samples_forget(struct cold *cold);
 /* Gets the checksum of a segment's dictionary. Returns TIERS_NOT_FOUND if the segment has none.
  * Other errors are as for cold_scan_next. */
 int cold_segment_dictionary(struct cold *cold, uint64_t id, uint64_t *ret_checksum);
+
+/* Returns true if the segment's header is intact, and older than packs. Reads the disk. */
+bool cold_segment_predates_packs(struct cold *cold, uint64_t id);
 
 /* Frees the space of deleted segments that have no reader any more. */
 void cold_sweep(struct cold *cold);
@@ -240,7 +276,7 @@ void cold_scan_close(struct cold_scan *scan); /* NULL is ignored */
 int cold_scan_next(struct cold_scan *scan, struct cold_item *ret_item);
 /* cold_scan_next in two steps. cold_scan_peek finds the next record and returns the fields of its
  * header, without the value (NULL). Nothing has verified them; even the end of the record may be
- * wrong. cold_scan_read verifies that record and reads it. */
+ * wrong. cold_scan_read verifies that record and reads it. A member is read by the first step. */
 int cold_scan_peek(struct cold_scan *scan, struct cold_item *ret_item);
 int cold_scan_read(struct cold_scan *scan, struct cold_item *ret_item);
 /* Puts the last record back, so that the next cold_scan_next or cold_scan_peek returns it again. */

@@ -57,6 +57,7 @@ uint32_t cold_dictionary_id(uint64_t checksum)
 static void dictionary_free(struct cold_dictionary *dictionary)
 {
     ZSTD_freeCDict(dictionary->compressor);
+    ZSTD_freeCDict(dictionary->pack_compressor);
     ZSTD_freeDDict(dictionary->decompressor);
     free(dictionary->bytes);
     free(dictionary->sample_keys);
@@ -78,9 +79,11 @@ int cold_dictionary_new(const void *bytes, size_t n_bytes, struct cold_dictionar
     if (dictionary->bytes != NULL) {
         memcpy(dictionary->bytes, bytes, n_bytes);
         dictionary->compressor = ZSTD_createCDict(bytes, n_bytes, COMPRESSION);
+        dictionary->pack_compressor = ZSTD_createCDict(bytes, n_bytes, COLD_DICTIONARY_PACK_LEVEL);
         dictionary->decompressor = ZSTD_createDDict(bytes, n_bytes);
     }
-    if (dictionary->compressor == NULL || dictionary->decompressor == NULL) {
+    if (dictionary->compressor == NULL || dictionary->pack_compressor == NULL ||
+        dictionary->decompressor == NULL) {
         dictionary_free(dictionary);
         return TIERS_NO_MEMORY;
     }

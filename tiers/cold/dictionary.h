@@ -20,6 +20,9 @@
 /* Longer values are compressed without a dictionary: they have enough repetition of their own. */
 #define COLD_DICTIONARY_VALUE_MAX (8u << 10)
 
+/* zstd's level for a pack (cold/pack.h). A higher one takes twice as long, and saves 3 %. */
+#define COLD_DICTIONARY_PACK_LEVEL 1
+
 /* A *sample key* records which key a sample came from: a length byte, followed by the key. Longer
  * keys are truncated to this many bytes. */
 #define COLD_SAMPLE_KEY_BYTES_MAX 127
@@ -31,6 +34,7 @@ struct cold_dictionary {
     uint32_t n_bytes;
     unsigned char *bytes;
     struct ZSTD_CDict_s *compressor;
+    struct ZSTD_CDict_s *pack_compressor;
     struct ZSTD_DDict_s *decompressor;
     /* The keys of the training samples. A purge, which erases old values from disk, uses them to
      * tell whether the dictionary may contain parts of those values (warm/purge.h). NULL if the

@@ -221,8 +221,9 @@ static int known_check_header(struct cold_files *files, const struct cold_file *
     int status = cold_header_read(file->id, block, &header);
     if (status == TIERS_VERSION) {
         snprintf(error_text, error_text_size,
-                 "%s/%s has format version %u, but this program reads version %d", files->directory,
-                 name, cold_header_version(block), COLD_SEGMENT_FORMAT);
+                 "%s/%s has format version %u, but this program reads versions %d to %d",
+                 files->directory, name, cold_header_version(block), COLD_SEGMENT_FORMAT_OLDEST,
+                 COLD_SEGMENT_FORMAT);
     } else if (status != 0) {
         snprintf(error_text, error_text_size, "%s/%s has a damaged segment header",
                  files->directory, name);

@@ -5,12 +5,13 @@
  *    at its start, and the records at its end.
  * 2. cold_gather_read sorts the locations by segment and offset, and reads neighbours together. A
  *    record may span several reads. No block is read twice in a row, because going back one block
- *    costs a hard disk a seek.
+ *    costs a hard disk a seek. A pack is decoded once, and each wanted member is then kept as an
+ *    uncompressed record. Until then, the member's memory says which one it is.
  * 3. After the last read, the locations return to their original order. cold_gather_get then
  *    verifies and decodes each record.
  *
- * If a read fails, the remaining records of that segment stay unread, and cold_gather_get returns
- * TIERS_STALE for them.
+ * If a read fails or a pack is damaged, the remaining records of that segment stay unread, and
+ * cold_gather_get returns TIERS_STALE for them.
  */
 #include "cold/gather.h"
 
@@ -38,7 +39,21 @@ struct cold_gather {
     size_t used;        /* Bytes reserved for the records, which fill the memory from its end */
     uint32_t part_read; /* Bytes already read of the first incomplete record */
     unsigned char *buffer;
+    struct cold_pack *pack;
+    unsigned char pack_bytes[COLD_PACK_BYTES_MAX]; /* The pack that is being read */
 };
+
+/* What a member's memory holds before its pack is read. The key follows. */
+struct wanted_member {
+    size_t key_len, value_len;
+};
+static_assert(sizeof(struct wanted_member) <= COLD_RECORD_HEADER_BYTES);
+
+static int compare_added_order(const void *a, const void *b)
+{
+    const struct gather_place *x = a, *y = b;
+    return (x->at > y->at) - (x->at < y->at);
+}
 
 static int place_compare(const void *a, const void *b)
 {
@@ -46,13 +61,10 @@ static int place_compare(const void *a, const void *b)
     if (x->segment != y->segment) {
         return x->segment < y->segment ? -1 : 1;
     }
-    return (x->offset > y->offset) - (x->offset < y->offset);
-}
-
-static int compare_added_order(const void *a, const void *b)
-{
-    const struct gather_place *x = a, *y = b;
-    return (x->at > y->at) - (x->at < y->at);
+    if (x->offset != y->offset) {
+        return x->offset < y->offset ? -1 : 1;
+    }
+    return compare_added_order(a, b);
 }
 
 void gather_places_sort(struct gather_place *places, size_t n)
@@ -65,15 +77,20 @@ struct cold_gather *cold_gather_new(struct cold *cold, size_t bytes)
     struct cold_gather *gather = malloc(sizeof(*gather));
     struct gather_place *places = malloc(bytes);
     unsigned char *buffer = aligned_alloc(COLD_HUGE_PAGE_BYTES, COLD_HUGE_PAGE_BYTES);
-    if (gather == NULL || places == NULL || buffer == NULL) {
+    struct cold_pack *pack = cold_pack_new();
+    if (gather == NULL || places == NULL || buffer == NULL || pack == NULL) {
+        cold_pack_free(pack);
         free(gather);
         free(places);
         free(buffer);
         return NULL;
     }
     (void)madvise(buffer, COLD_HUGE_PAGE_BYTES, MADV_HUGEPAGE);
-    *gather = (struct cold_gather){
-        .cold = cold, .capacity = cold_align_down(bytes), .places = places, .buffer = buffer};
+    *gather = (struct cold_gather){.cold = cold,
+                                   .capacity = cold_align_down(bytes),
+                                   .places = places,
+                                   .buffer = buffer,
+                                   .pack = pack};
     return gather;
 }
 
@@ -83,6 +100,7 @@ void cold_gather_free(struct cold_gather *gather)
         zero_pages_make(gather->places, gather->capacity);
         free(gather->places);
         free(gather->buffer);
+        cold_pack_free(gather->pack);
         free(gather);
     }
 }
@@ -92,25 +110,37 @@ void cold_gather_clear(struct cold_gather *gather)
     gather->n = gather->n_read = gather->n_taken = gather->used = gather->part_read = 0;
 }
 
-bool cold_gather_add(struct cold_gather *gather, const struct cold_location *location)
-{
-    if (location->bytes < COLD_RECORD_HEADER_BYTES ||
-        location->bytes + PLACE_BYTES > gather->capacity) {
-        return true;
-    }
-    if (gather->n == PLACES_MAX ||
-        gather->used + location->bytes + (gather->n + 1) * PLACE_BYTES > gather->capacity) {
-        return false;
-    }
-    gather->used += location->bytes;
-    gather->places[gather->n++] = (struct gather_place){location->segment, location->offset,
-                                                        location->bytes, (uint32_t)gather->used};
-    return true;
-}
-
 static unsigned char *record_of(const struct cold_gather *gather, const struct gather_place *place)
 {
     return (unsigned char *)gather->places + gather->capacity - place->at;
+}
+
+bool cold_gather_add(struct cold_gather *gather, const struct cold_location *location,
+                     const void *key, size_t key_len, size_t value_len)
+{
+    const bool is_member = location->plain_bytes != 0;
+    const size_t bytes = is_member ? cold_record_bytes_max(key_len, value_len) : location->bytes;
+    if (location->bytes < COLD_RECORD_HEADER_BYTES || bytes + PLACE_BYTES > gather->capacity ||
+        (is_member && location->bytes > COLD_PACK_BYTES_MAX)) {
+        return true;
+    }
+    if (gather->n == PLACES_MAX ||
+        gather->used + bytes + (gather->n + 1) * PLACE_BYTES > gather->capacity) {
+        return false;
+    }
+    gather->used += bytes;
+    struct gather_place *place = &gather->places[gather->n++];
+    *place = (struct gather_place){.segment = location->segment,
+                                   .offset = location->offset,
+                                   .bytes = location->bytes,
+                                   .plain_bytes = location->plain_bytes,
+                                   .at = (uint32_t)gather->used};
+    if (is_member) {
+        const struct wanted_member wanted = {.key_len = key_len, .value_len = value_len};
+        memcpy(record_of(gather, place), &wanted, sizeof(wanted));
+        memcpy(record_of(gather, place) + sizeof(wanted), key, key_len);
+    }
+    return true;
 }
 
 static bool is_in(const struct cold_gather *gather, size_t i, uint64_t segment)
@@ -136,23 +166,88 @@ static int blocks_read(struct cold_gather *gather, uint64_t segment, uint64_t be
     return status;
 }
 
+/* Gets the dictionary that the record or pack needs. Leaves *ret_dictionary if it needs none. */
+static int dictionary_get(struct cold *cold, uint64_t segment, const unsigned char *record,
+                          struct cold_dictionary **ret_dictionary)
+{
+    const uint32_t id = cold_record_dictionary(record);
+    if (id == 0) {
+        return 0;
+    }
+    struct cold_file *file = NULL;
+    uint64_t file_bytes = 0;
+    int status = cold_files_acquire(&cold->files, segment, &file, &file_bytes);
+    if (status == 0) {
+        status = cold_dictionaries_get(&cold->dictionaries, &cold->files, file, id, ret_dictionary);
+        cold_files_release(&cold->files, file);
+    }
+    return status == TIERS_NOT_FOUND ? TIERS_CORRUPT : status;
+}
+
+/* Turns the memory of a wanted member into its record, from the decoded pack. */
+static int member_keep(struct cold_gather *gather, const struct gather_place *place)
+{
+    unsigned char *record = record_of(gather, place);
+    struct wanted_member wanted;
+    struct cold_item member;
+    memcpy(&wanted, record, sizeof(wanted));
+    if (!cold_pack_find(gather->pack, record + sizeof(wanted), wanted.key_len, &member) ||
+        member.value_len != wanted.value_len) {
+        return TIERS_CORRUPT;
+    }
+    (void)cold_record_encode(NULL, &member, NULL, record);
+    return 0;
+}
+
+/* Decodes the pack that was just read, and advances past its wanted members. */
+static int members_keep(struct cold_gather *gather)
+{
+    const struct gather_place *first = &gather->places[gather->n_read];
+    struct cold_dictionary *dictionary = NULL;
+    int status = dictionary_get(gather->cold, first->segment, gather->pack_bytes, &dictionary);
+    if (status != 0) {
+        return status;
+    }
+    status = cold_pack_decode(gather->pack, gather->pack_bytes, first->bytes, dictionary);
+    cold_dictionary_release(dictionary);
+    while (status == 0 && is_in(gather, gather->n_read, first->segment)) {
+        const struct gather_place *place = &gather->places[gather->n_read];
+        if (place->offset != first->offset || place->plain_bytes == 0) {
+            break;
+        }
+        status = member_keep(gather, place);
+        gather->n_read += status == 0;
+    }
+    return status;
+}
+
 /* Copies the next unread records, or parts of them, from the buffer to their reserved memory. The
  * buffer holds bytes `begin` to `end` of the segment. */
-static void records_fill(struct cold_gather *gather, uint64_t segment, uint64_t begin, uint64_t end)
+static int records_fill(struct cold_gather *gather, uint64_t segment, uint64_t begin, uint64_t end)
 {
-    for (; is_in(gather, gather->n_read, segment); gather->n_read++, gather->part_read = 0) {
+    int status = 0;
+    while (status == 0 && is_in(gather, gather->n_read, segment)) {
         const struct gather_place *place = &gather->places[gather->n_read];
         const uint64_t from = place->offset + gather->part_read;
         if (from < begin || from >= end) {
-            return;
+            return 0;
         }
+        const bool is_member = place->plain_bytes != 0;
+        unsigned char *to = is_member ? gather->pack_bytes : record_of(gather, place);
         const uint64_t n = number_least(place->bytes - gather->part_read, end - from);
-        memcpy(record_of(gather, place) + gather->part_read, gather->buffer + (from - begin), n);
+        memcpy(to + gather->part_read, gather->buffer + (from - begin), n);
         gather->part_read += (uint32_t)n;
         if (gather->part_read < place->bytes) {
-            return;
+            return 0;
+        }
+        gather->part_read = 0;
+        if (is_member) {
+            status = members_keep(gather);
+        } else {
+            gather->n_read++;
         }
     }
+    return status;
 }
 
 int cold_gather_read(struct cold_gather *gather, uint64_t *bytes, uint64_t *ret_segment)
@@ -176,9 +271,11 @@ int cold_gather_read(struct cold_gather *gather, uint64_t *bytes, uint64_t *ret_
     }
     end = number_least(end, limit);
     *bytes += end - begin;
-    const int status = blocks_read(gather, segment, begin, end);
+    int status = blocks_read(gather, segment, begin, end);
     if (status == 0) {
-        records_fill(gather, segment, begin, end);
+        status = records_fill(gather, segment, begin, end);
+    }
+    if (status == 0) {
         return 0;
     }
     while (is_in(gather, gather->n_read, segment)) {
@@ -188,41 +285,28 @@ int cold_gather_read(struct cold_gather *gather, uint64_t *bytes, uint64_t *ret_
     return status == TIERS_NOT_FOUND ? TIERS_CORRUPT : status;
 }
 
-static int dictionary_get(struct cold *cold, uint64_t segment, uint32_t id,
-                          struct cold_dictionary **ret_dictionary)
-{
-    struct cold_file *file = NULL;
-    uint64_t file_bytes = 0;
-    int status = cold_files_acquire(&cold->files, segment, &file, &file_bytes);
-    if (status == 0) {
-        status = cold_dictionaries_get(&cold->dictionaries, &cold->files, file, id, ret_dictionary);
-        cold_files_release(&cold->files, file);
-    }
-    return status == TIERS_NOT_FOUND ? TIERS_CORRUPT : status;
-}
-
 int cold_gather_get(struct cold_gather *gather, struct cold_item *ret_item)
 {
     if (gather->n_taken == gather->n) {
         return TIERS_NOT_FOUND;
     }
     const struct gather_place *place = &gather->places[gather->n_taken];
-    ret_item->location = (struct cold_location){
-        .segment = place->segment, .offset = place->offset, .bytes = place->bytes};
+    ret_item->location =
+        (struct cold_location){place->segment, place->offset, place->bytes, place->plain_bytes};
     if (place->bytes == 0) {
         return TIERS_STALE;
     }
     const unsigned char *record = record_of(gather, place);
-    const uint32_t id = cold_record_dictionary(record);
-    struct cold_dictionary *dictionary = NULL;
-    int status;
-    if (id != 0) {
-        status = dictionary_get(gather->cold, place->segment, id, &dictionary);
-        if (status != 0) {
-            return status;
-        }
+    size_t bytes = place->bytes;
+    if (place->plain_bytes != 0 && cold_record_size(record, &bytes) != 0) {
+        return TIERS_CORRUPT;
     }
-    status = cold_record_decode(gather->cold->codec, record, place->bytes, dictionary, ret_item);
+    struct cold_dictionary *dictionary = NULL;
+    int status = dictionary_get(gather->cold, place->segment, record, &dictionary);
+    if (status != 0) {
+        return status;
+    }
+    status = cold_record_decode(gather->cold->codec, record, bytes, dictionary, ret_item);
     cold_dictionary_release(dictionary);
     if (status != 0) {
         return status;

@@ -15,10 +15,10 @@ struct cold_gather;
 /* A record's location. `at` grows with each added record, so sorting by it restores their order. */
 struct gather_place {
     uint64_t segment, offset;
-    uint32_t bytes, at;
+    uint32_t bytes, plain_bytes, at;
 };
 
-/* Sorts locations into disk order: by segment, and then by offset. */
+/* Sorts locations into disk order: by segment, by offset, and then by `at`. */
 void gather_places_sort(struct gather_place *places, size_t n);
 
 /* Allocates a cold_gather with `bytes` of memory (below 4 GiB) for records, plus a read buffer of 2
@@ -30,7 +30,8 @@ void cold_gather_clear(struct cold_gather *gather);
 
 /* Adds a record to be read. Returns false if the memory is full. A record that could never fit is
  * skipped, and the result is true. */
-bool cold_gather_add(struct cold_gather *gather, const struct cold_location *location);
+bool cold_gather_add(struct cold_gather *gather, const struct cold_location *location,
+                     const void *key, size_t key_len, size_t value_len);
 
 /* Performs the next disk read, of at most a megabyte, and adds its size to *bytes. Returns
  * TIERS_NOT_FOUND once all records are read.

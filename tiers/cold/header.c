@@ -37,7 +37,9 @@ void cold_header_write(uint64_t id, const struct cold_header *header, unsigned c
 {
     memset(block, 0, COLD_BLOCK_BYTES);
     memcpy(block, magic, sizeof(magic));
-    bytes_little_endian_put(block + VERSION_OFFSET, COLD_SEGMENT_FORMAT, 4);
+    bytes_little_endian_put(block + VERSION_OFFSET,
+                            header->has_packs ? COLD_SEGMENT_FORMAT : COLD_SEGMENT_FORMAT_OLDEST,
+                            4);
     bytes_little_endian_put(block + ID_OFFSET, id, 8);
     bytes_little_endian_put(block + CHECKSUM_OFFSET, XXH3_64bits(block, CHECKSUM_OFFSET), 8);
 
@@ -62,7 +64,8 @@ int cold_header_read(uint64_t id, const unsigned char *block, struct cold_header
         XXH3_64bits(block, CHECKSUM_OFFSET)) {
         return TIERS_CORRUPT;
     }
-    if (cold_header_version(block) != COLD_SEGMENT_FORMAT) {
+    const uint32_t version = cold_header_version(block);
+    if (version < COLD_SEGMENT_FORMAT_OLDEST || version > COLD_SEGMENT_FORMAT) {
         return TIERS_VERSION;
     }
     if (bytes_little_endian_get(block + ID_OFFSET, 8) != id) {
@@ -70,7 +73,8 @@ int cold_header_read(uint64_t id, const unsigned char *block, struct cold_header
     }
 
     const unsigned char *fields = block + DICTIONARY_OFFSET;
-    struct cold_header header = {.dictionary_bytes = (uint32_t)bytes_little_endian_get(fields, 4),
+    struct cold_header header = {.has_packs = version == COLD_SEGMENT_FORMAT,
+                                 .dictionary_bytes = (uint32_t)bytes_little_endian_get(fields, 4),
                                  .dictionary_checksum = bytes_little_endian_get(fields + 8, 8)};
     if (bytes_little_endian_get(fields + DICTIONARY_FIELDS_BYTES, 8) !=
             XXH3_64bits(fields, DICTIONARY_FIELDS_BYTES) ||

@@ -4,7 +4,7 @@
  *
  *   offset  bytes
  *        0      8  magic, "TKVcold" and a zero
- *        8      4  format version, COLD_SEGMENT_FORMAT
+ *        8      4  format version: 2, or 3 for a segment that was begun to hold packs
  *       12      4  0
  *       16      8  segment id
  *       24      8  XXH3-64 of the 24 bytes before
@@ -15,26 +15,27 @@
  *       56         zeros
  *
  * The dictionary, if there is one, follows in its own blocks; zeros fill up the last one. Then
- * records follow back to back (cold/record.h), each at a multiple of COLD_RECORD_ALIGN. If a sync
- * ends within a block, zeros fill the rest of that block, and the next record begins with the next
- * block. So the size of a segment is a multiple of COLD_BLOCK_BYTES.
+ * records (cold/record.h) and packs (cold/pack.h) follow back to back, each at a multiple of
+ * COLD_RECORD_ALIGN. If a sync ends within a block, zeros fill the rest of that block, and the next
+ * record begins with the next block. So the size of a segment is a multiple of COLD_BLOCK_BYTES.
  */
 #ifndef TIERS_COLD_HEADER_H
 #define TIERS_COLD_HEADER_H
 
 #include <stdint.h>
 
-#define COLD_BLOCK_BYTES    4096u
-#define COLD_SEGMENT_FORMAT 2
-#define COLD_NAME_BYTES     24 /* Size of a segment's file name, terminator included */
+#define COLD_BLOCK_BYTES           4096u
+#define COLD_SEGMENT_FORMAT        3
+#define COLD_SEGMENT_FORMAT_OLDEST 2
+#define COLD_NAME_BYTES            24 /* Size of a segment's file name, terminator included */
 
 /* Writes the file name of segment `id`: 16 hex digits and ".seg". */
 void cold_name_print(uint64_t id, char name[COLD_NAME_BYTES]);
 /* Parses the id from a segment's file name. Returns false for any other name. */
 bool cold_name_parse(const char *name, uint64_t *ret_id);
 
-/* The dictionary's fields in a header. */
 struct cold_header {
+    bool has_packs;            /* The format is 3 */
     uint32_t dictionary_bytes; /* At most COLD_DICTIONARY_BYTES_MAX; 0: none */
     uint64_t dictionary_checksum;
 };

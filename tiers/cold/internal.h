@@ -10,6 +10,7 @@
 #include "cold/dictionaries.h"
 #include "cold/files.h"
 #include "cold/header.h"
+#include "cold/pack.h"
 #include "cold/record.h"
 #include "uring/uring.h"
 
@@ -96,6 +97,11 @@ struct cold {
     struct cold_file *active; /* The segment that takes new records, or NULL */
     int active_fd;
     struct cold_dictionary *active_dictionary; /* The active segment's dictionary, or NULL */
+    bool writes_packs;                         /* cold_append_packing was called */
+    bool active_has_packs;                     /* The active segment was begun after that */
+    /* The members that wait for the active segment's next pack, and where their location goes. */
+    struct cold_pack *pack;
+    struct cold_location *pack_locations[COLD_PACK_MEMBERS_MAX];
     uint64_t preallocated; /* Offset up to which the active segment's blocks are allocated */
     unsigned char *memory; /* One allocation for the bytes of all buffers */
     struct cold_buffer buffers[COLD_BUFFERS];
@@ -117,6 +123,15 @@ struct cold {
     bool stopped; /* The cold tier has stopped for good, because an fsync or io_uring failed */
     char error_text[256];
 };
+
+/* ---- cold/cold.c and cold/append.c ---- */
+
+/* Makes sure that there is an active segment with room, and that it is in `touched`, the list of
+ * segments for the next sync. Returns TIERS_BUSY if that list is full. */
+int cold_active_prepare(struct cold *cold);
+/* Appends the waiting members as a pack, if there are any, and sets their locations. Returns 0 or
+ * cold->failure. */
+int cold_pack_append(struct cold *cold);
 
 /* ---- cold/write.c: the buffers between appends and the file ---- */
 

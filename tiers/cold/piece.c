@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "cold/internal.h"
+#include "record/record.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -19,6 +20,10 @@ struct cold_piece {
     unsigned char *bytes; /* The file's bytes from `begin` to `end`, in whole blocks */
     uint64_t begin, end;
     uint64_t offset; /* File offset of the next record, or of the padding before it */
+    /* The pack that was decoded last, its place (offset 0: none), and its next member. */
+    struct cold_pack *pack;
+    struct cold_location pack_place;
+    size_t member;
     const struct tiers_dictionary *dictionary; /* The last result of cold_piece_dictionary */
 };
 
@@ -134,12 +139,10 @@ int cold_piece_read(struct cold *cold, uint64_t segment, uint64_t offset,
     return cold_piece_read_to(cold, segment, offset, offset + PIECE_BYTES, ret_piece);
 }
 
-bool cold_piece_seek(struct cold_piece *piece, const struct cold_location *place)
+bool cold_piece_has(const struct cold_piece *piece, const struct cold_location *place)
 {
-    const bool has = place->segment == piece->file->id && place->offset >= piece->begin &&
-                     place->offset + place->bytes <= piece->end;
-    piece->offset = has ? place->offset : piece->offset;
-    return has;
+    return place->segment == piece->file->id && place->offset >= piece->begin &&
+           place->offset + place->bytes <= piece->end;
 }
 
 static int piece_open(struct cold *cold, uint64_t segment, uint64_t offset, uint64_t end,
@@ -149,10 +152,13 @@ static int piece_open(struct cold *cold, uint64_t segment, uint64_t offset, uint
     if (piece == NULL) {
         return TIERS_NO_MEMORY;
     }
-    *piece = (struct cold_piece){
-        .cold = cold, .offset = offset, .is_for_client = is_for_client, .codec = cold_codec_new()};
+    *piece = (struct cold_piece){.cold = cold,
+                                 .offset = offset,
+                                 .is_for_client = is_for_client,
+                                 .codec = cold_codec_new(),
+                                 .pack = cold_pack_new()};
     int status = TIERS_NO_MEMORY;
-    if (piece->codec == NULL) {
+    if (piece->codec == NULL || piece->pack == NULL) {
         goto fail;
     }
     /* Load the segment's dictionary now, so that decoding the records needs no disk read. */
@@ -195,23 +201,23 @@ void cold_piece_close(struct cold_piece *piece)
     }
     tiers_dictionary_release(piece->dictionary);
     cold_codec_free(piece->codec);
+    cold_pack_free(piece->pack);
     free(piece->bytes);
     free(piece);
 }
 
-int cold_piece_next(struct cold_piece *piece, struct cold_item *ret_item)
+/* Verifies and decodes what lies at `place`: a pack into piece->pack, or a record into `ret_item`.
+ */
+static int place_decode(struct cold_piece *piece, const struct cold_location *place, bool is_pack,
+                        struct cold_item *ret_item)
 {
-    uint64_t end = 0;
-    int status = record_find(piece, &end);
-    if (status != 0) {
-        return status;
+    if (is_pack && piece->pack_place.offset == place->offset) {
+        return 0;
     }
-    if (end > piece->end) {
-        return TIERS_NOT_FOUND;
-    }
-    const uint32_t n_bytes = (uint32_t)(end - piece->offset);
-    const uint32_t id = cold_record_dictionary(next_bytes(piece));
+    const unsigned char *bytes = piece->bytes + (place->offset - piece->begin);
+    const uint32_t id = cold_record_dictionary(bytes);
     struct cold_dictionary *dictionary = NULL;
+    int status = 0;
     if (id != 0) {
         status = cold_dictionaries_get(&piece->cold->dictionaries, &piece->cold->files, piece->file,
                                        id, &dictionary);
@@ -219,15 +225,80 @@ int cold_piece_next(struct cold_piece *piece, struct cold_item *ret_item)
     if (status != 0) {
         return status == TIERS_NOT_FOUND ? TIERS_CORRUPT : status;
     }
-    status = cold_record_decode(piece->codec, next_bytes(piece), n_bytes, dictionary, ret_item);
-    cold_dictionary_release(dictionary);
-    if (status == 0) {
-        ret_item->location = (struct cold_location){
-            .segment = piece->file->id, .offset = piece->offset, .bytes = n_bytes};
-        ret_item->frame = cold_record_frame(next_bytes(piece));
-        piece->offset = end;
+    if (is_pack) {
+        status = cold_pack_decode(piece->pack, bytes, place->bytes, dictionary);
+        piece->pack_place = status == 0 ? *place : (struct cold_location){0};
+        piece->member = 0;
+    } else {
+        status = cold_record_decode(piece->codec, bytes, place->bytes, dictionary, ret_item);
+        ret_item->location = *place;
+        ret_item->frame = cold_record_frame(bytes);
     }
+    cold_dictionary_release(dictionary);
     return status;
+}
+
+static void member_get(struct cold_piece *piece, struct cold_item *ret_item)
+{
+    ret_item->location = piece->pack_place;
+    cold_pack_get(piece->pack, piece->member++, ret_item);
+}
+
+int cold_piece_next(struct cold_piece *piece, struct cold_item *ret_item)
+{
+    for (;;) {
+        uint64_t end = 0;
+        int status = record_find(piece, &end);
+        if (status != 0) {
+            return status;
+        }
+        if (end > piece->end) {
+            return TIERS_NOT_FOUND;
+        }
+        const struct cold_location place = {.segment = piece->file->id,
+                                            .offset = piece->offset,
+                                            .bytes = (uint32_t)(end - piece->offset)};
+        const bool is_pack = cold_pack_begins(next_bytes(piece));
+        status = place_decode(piece, &place, is_pack, ret_item);
+        if (status != 0) {
+            return status;
+        }
+        if (!is_pack) {
+            piece->offset = end;
+            return 0;
+        }
+        const size_t n_left = cold_pack_count(piece->pack) - piece->member;
+        if (n_left <= 1) {
+            piece->offset = end;
+        }
+        if (n_left > 0) {
+            member_get(piece, ret_item);
+            return 0;
+        }
+    }
+}
+
+int cold_piece_get(struct cold_piece *piece, const struct cold_location *place, uint64_t key_hash,
+                   struct cold_item *ret_item)
+{
+    if (!cold_piece_has(piece, place) || place->bytes < COLD_RECORD_HEADER_BYTES) {
+        return TIERS_NOT_FOUND;
+    }
+    const bool is_pack = place->plain_bytes != 0;
+    const int status = place_decode(piece, place, is_pack, ret_item);
+    if (status != 0 || !is_pack) {
+        return status;
+    }
+    /* Search from the last result on, because callers mostly ask in key order. */
+    const size_t n = cold_pack_count(piece->pack);
+    for (size_t tries = 0; tries < n; tries++) {
+        piece->member %= n;
+        member_get(piece, ret_item);
+        if (record_key_hash(ret_item->space, ret_item->key, ret_item->key_len) == key_hash) {
+            return 0;
+        }
+    }
+    return TIERS_NOT_FOUND;
 }
 
 const struct tiers_dictionary *cold_piece_dictionary(struct cold_piece *piece, uint32_t id)

@@ -27,9 +27,12 @@ int cold_piece_read_to(struct cold *cold, uint64_t segment, uint64_t offset, uin
  * against the disk's health, so the caller should then read the client's record alone. */
 int cold_piece_read_for_client(struct cold *cold, uint64_t segment, uint64_t offset, uint64_t end,
                                struct cold_piece **ret_piece);
-/* Makes cold_piece_next return the record at `place`. Returns false if the piece does not contain
- * that record. */
-bool cold_piece_seek(struct cold_piece *piece, const struct cold_location *place);
+bool cold_piece_has(const struct cold_piece *piece, const struct cold_location *place);
+/* Gets the record at `place`, like cold_piece_next. `key_hash`, the record_key_hash of its key,
+ * selects among the members of a pack. Consecutive calls for one pack decode it once. Returns
+ * TIERS_NOT_FOUND if the piece does not contain that record. */
+int cold_piece_get(struct cold_piece *piece, const struct cold_location *place, uint64_t key_hash,
+                   struct cold_item *ret_item);
 /* Frees the piece. Call it soon: an open piece keeps a deleted segment's disk space from being
  * freed. */
 void cold_piece_close(struct cold_piece *piece);
@@ -41,7 +44,8 @@ int cold_piece_next(struct cold_piece *piece, struct cold_item *ret_item);
 /* Returns the dictionary that a record's frame names, or NULL on failure. The piece holds the
  * reference. */
 const struct tiers_dictionary *cold_piece_dictionary(struct cold_piece *piece, uint32_t id);
-/* Returns the offset at which to read the next piece: just after the records returned so far. */
+/* Returns the offset at which to read the next piece: just after the records returned so far. A
+ * pack counts as returned with its last member. */
 uint64_t cold_piece_offset(const struct cold_piece *piece);
 
 /* Returns true if the record's file is missing, ends before the record does, or cannot be opened. A

@@ -5,7 +5,8 @@
  * from the queue, and reads the blocks that cover them into one buffer. There are as many fetches
  * as reads may be under way. A short read continues where it ended. The completion checks each
  * record against its request and calls `done`. All of this happens in cold_reader_reap or
- * cold_reader_wait, on the reader's own thread.
+ * cold_reader_wait, on the reader's own thread. Requests for members of one pack follow each other,
+ * so the pack is decoded once.
  *
  * While the disk has little to do, a request starts at once. On a busy disk it waits for the next
  * cold_reader_reap (the *reap*), or until BATCH_REQUESTS requests are queued. One system call then
@@ -53,12 +54,15 @@ struct fetch {
     uint32_t length;   /* Bytes to read */
     uint32_t progress; /* Bytes already read */
     unsigned tries;    /* Consecutive attempts without progress */
+    /* File offset of the pack that reader->pack has decoded from this read; 0: none. */
+    uint64_t pack_offset;
 };
 
 struct cold_reader {
     struct cold *cold;
     struct uring *ring;
     struct cold_codec *codec;
+    struct cold_pack *pack; /* The pack that was decoded last */
     size_t n_requests_max;
     size_t n_requests; /* Requests that are queued or under way */
     unsigned finished; /* Requests ever finished; may wrap */
@@ -86,6 +90,7 @@ static void cold_reader_free(struct cold_reader *reader)
 {
     cold_read_queue_close(&reader->queue);
     cold_codec_free(reader->codec);
+    cold_pack_free(reader->pack);
     free(reader->memory);
     free(reader->fetches);
     free(reader);
@@ -117,8 +122,9 @@ int cold_reader_open(struct cold *cold, int event_fd, struct cold_reader **ret_r
     }
     *reader = (struct cold_reader){.cold = cold, .n_requests_max = n};
     reader->codec = cold_codec_new();
+    reader->pack = cold_pack_new();
     int status = TIERS_NO_MEMORY;
-    if (reader->codec == NULL) {
+    if (reader->codec == NULL || reader->pack == NULL) {
         goto fail;
     }
     status = fetches_make(reader, cold->read_depth);
@@ -179,31 +185,54 @@ void cold_reader_close(struct cold_reader *reader)
 
 /* ---- Handling completed disk reads ---- */
 
-/* Verifies and decodes the request's record from the fetch's buffer, and checks that it has the
- * requested key and revision. */
-static int request_check(const struct cold_request *request, const struct fetch *fetch,
-                         struct cold_item *ret_item)
+/* Verifies and decodes what the request's location names: a pack into reader->pack, or a record
+ * into `ret_item`. */
+static int request_decode(const struct cold_request *request, struct fetch *fetch,
+                          struct cold_item *ret_item)
 {
-    struct cold *cold = request->reader->cold;
-    struct cold_item item = {.location = request->location};
-    const unsigned char *bytes = fetch->bytes + (request->location.offset - fetch->offset);
+    const struct cold_reader *reader = request->reader;
+    const struct cold_location *location = &request->location;
+    const bool is_pack = location->plain_bytes != 0;
+    if (is_pack && location->offset == fetch->pack_offset) {
+        return 0;
+    }
+    const unsigned char *bytes = fetch->bytes + (location->offset - fetch->offset);
     struct cold_dictionary *dictionary = NULL;
-    uint32_t id = cold_record_dictionary(bytes);
+    const uint32_t id = cold_record_dictionary(bytes);
     int status = 0;
     if (id != 0) {
-        status = cold_dictionaries_get(&cold->dictionaries, &cold->files, request->file, id,
-                                       &dictionary);
+        status = cold_dictionaries_get(&reader->cold->dictionaries, &reader->cold->files,
+                                       request->file, id, &dictionary);
     }
-    if (status == 0) {
-        status = cold_record_decode(request->reader->codec, bytes, request->location.bytes,
-                                    dictionary, &item);
+    if (status != 0) {
+        return status;
+    }
+    if (is_pack) {
+        status = cold_pack_decode(reader->pack, bytes, location->bytes, dictionary);
+        fetch->pack_offset = status == 0 ? location->offset : 0;
+    } else {
+        status = cold_record_decode(reader->codec, bytes, location->bytes, dictionary, ret_item);
     }
     cold_dictionary_release(dictionary);
+    return status;
+}
+
+/* Gets the request's record from the fetch's buffer, and checks that it has the requested key and
+ * revision. */
+static int request_check(const struct cold_request *request, struct fetch *fetch,
+                         struct cold_item *ret_item)
+{
+    struct cold_item item = {.location = request->location};
+    const int status = request_decode(request, fetch, &item);
     if (status == TIERS_NOT_FOUND || status == TIERS_VERSION) {
         return TIERS_CORRUPT;
     }
     if (status != 0) {
         return status;
+    }
+    if (request->location.plain_bytes != 0 &&
+        !cold_pack_find(request->reader->pack, request->key, request->key_len, &item)) {
+        return TIERS_CORRUPT;
     }
     if (item.space != request->space || item.key_len != request->key_len ||
         item.meta.mod_revision != request->mod_revision ||
@@ -356,6 +385,7 @@ static void fetch_take(struct fetch *fetch, struct cold_request *requests)
     fetch->length = (uint32_t)(end - fetch->offset);
     fetch->progress = 0;
     fetch->tries = 0;
+    fetch->pack_offset = 0;
 
     fetch->bytes = requests->bytes != NULL ? requests->bytes : fetch->kept;
     if (requests->bytes != NULL || fetch->length <= FETCH_BYTES) {

@@ -8,6 +8,7 @@
 #include "cold/record.h"
 
 #include "base/bytes.h"
+#include "cold/pack.h"
 #include "record/long_hash.h"
 
 #include <assert.h>
@@ -258,6 +259,9 @@ static inline int header_read(const unsigned char *bytes, struct header *ret_hea
 
 int cold_record_size(const unsigned char *bytes, size_t *ret_bytes)
 {
+    if (cold_pack_begins(bytes)) {
+        return cold_pack_size(bytes, ret_bytes);
+    }
     struct header header;
     int status = header_read(bytes, &header);
     if (status != 0) {
@@ -269,6 +273,9 @@ int cold_record_size(const unsigned char *bytes, size_t *ret_bytes)
 
 uint32_t cold_record_dictionary(const unsigned char *bytes)
 {
+    if (cold_pack_begins(bytes)) {
+        return cold_pack_dictionary(bytes);
+    }
     struct header header;
     return header_read(bytes, &header) == 0 ? header.dictionary : 0;
 }
@@ -347,9 +354,14 @@ void cold_record_peek(const unsigned char *bytes, struct cold_item *ret_item)
 
 bool cold_record_is_intact(const unsigned char *bytes, size_t n_bytes)
 {
+    if (n_bytes < COLD_RECORD_HEADER_BYTES) {
+        return false;
+    }
+    if (cold_pack_begins(bytes)) {
+        return cold_pack_is_intact(bytes, n_bytes);
+    }
     size_t size = 0;
-    return n_bytes >= COLD_RECORD_HEADER_BYTES && cold_record_size(bytes, &size) == 0 &&
-           size == n_bytes &&
+    return cold_record_size(bytes, &size) == 0 && size == n_bytes &&
            bytes_little_endian_get(bytes + CHECKSUM_OFFSET, 8) == record_checksum(bytes, n_bytes);
 }
 

@@ -19,6 +19,9 @@
  *
  * The checksum is the XXH3-64 of everything behind it, seeded with the XXH3-64 of the 64 bytes
  * before it. So it covers every bit of the record.
+ *
+ * A pack (cold/pack.h) may stand in a record's place. cold_record_size, cold_record_dictionary and
+ * cold_record_is_intact accept both.
  */
 #ifndef TIERS_COLD_RECORD_H
 #define TIERS_COLD_RECORD_H
@@ -71,7 +74,7 @@ int cold_record_size(const unsigned char *bytes, size_t *ret_bytes);
 uint32_t cold_record_dictionary(const unsigned char *bytes);
 
 /* Fills in `ret_item` from the header, without location and with value NULL. Nothing is verified,
- * but cold_record_size must have accepted the header. `ret_item` points into `bytes`. */
+ * but cold_record_size must have accepted the header of a record. `ret_item` points into `bytes`. */
 void cold_record_peek(const unsigned char *bytes, struct cold_item *ret_item);
 
 /* The compressed value of an intact record, if it has one. It points into `bytes`. */

@@ -9,6 +9,8 @@
  * COLD_RECORD_ALIGN, where the checksum tells a record from other bytes. It ignores a damaged
  * record's length, which might lead past intact records.
  *
+ * A pack is verified and decoded as a whole, and its members are then returned one by one.
+ *
  * The caller may append to the cold tier meanwhile: its writes overlap with the scan. Runs on the
  * engine's background thread, the mover.
  */
@@ -30,6 +32,10 @@ struct cold_scan {
     /* After damage: the offset from which to search for an intact record. Otherwise 0. */
     uint64_t resume;
     bool lacks_dictionary; /* The disk could not read the segment's dictionary */
+    /* If the current record is a pack: its members, and how many of them were returned. */
+    struct cold_pack *pack;
+    bool is_in_pack;
+    size_t n_returned;
 };
 
 static struct cold *cold_of(const struct cold_scan *scan)
@@ -87,7 +93,8 @@ static int record_hold(struct cold_scan *scan, uint64_t position, const unsigned
     return scan_window_hold(&scan->window, position, n_bytes, ret_bytes);
 }
 
-/* Verifies and decodes the record from `position` to `end`, which is in the window. */
+/* Verifies and decodes the record from `position` to `end`, which is in the window. A pack goes to
+ * scan->pack instead of `ret_item`. */
 static int record_decode(struct cold_scan *scan, uint64_t position, uint64_t end,
                          struct cold_item *ret_item)
 {
@@ -108,7 +115,11 @@ static int record_decode(struct cold_scan *scan, uint64_t position, uint64_t end
         return scan_window_corrupt(&scan->window, position,
                                    "the dictionary of a record is missing or damaged");
     }
-    status = cold_record_decode(cold_of(scan)->codec, bytes, n_bytes, dictionary, ret_item);
+    if (cold_pack_begins(bytes)) {
+        status = cold_pack_decode(scan->pack, bytes, n_bytes, dictionary);
+    } else {
+        status = cold_record_decode(cold_of(scan)->codec, bytes, n_bytes, dictionary, ret_item);
+    }
     cold_dictionary_release(dictionary);
     if (status == TIERS_CORRUPT) {
         return scan_window_corrupt(&scan->window, position, "the record's checksum is wrong");
@@ -212,21 +223,30 @@ int cold_scan_open(struct cold *cold, uint64_t id, struct cold_scan **ret_scan)
         return TIERS_STOPPED;
     }
     struct cold_scan *scan = calloc(1, sizeof(*scan));
-    if (scan == NULL) {
+    struct cold_pack *pack = cold_pack_new();
+    if (scan == NULL || pack == NULL) {
+        free(scan);
+        cold_pack_free(pack);
         return cold_fail(cold, TIERS_NO_MEMORY, "out of memory to scan a cold segment");
     }
     int status = scan_window_open(&scan->window, cold, id);
     if (status != 0) {
         free(scan);
+        cold_pack_free(pack);
         return status;
     }
+    scan->pack = pack;
     *ret_scan = scan;
     return 0;
 }
 
 void cold_scan_close(struct cold_scan *scan)
 {
-    if (scan != NULL && scan_window_close(&scan->window)) {
+    if (scan == NULL) {
+        return;
+    }
+    cold_pack_free(scan->pack);
+    if (scan_window_close(&scan->window)) {
         free(scan);
     }
 }
@@ -304,29 +324,16 @@ fail:
     return status;
 }
 
-int cold_scan_peek(struct cold_scan *scan, struct cold_item *ret_item)
+static struct cold_location current_location(const struct cold_scan *scan)
 {
-    if (cold_of(scan)->stopped || scan->window.bytes == NULL) {
-        return TIERS_STOPPED;
-    }
-    if (cold_files_deleted(&cold_of(scan)->files, scan->window.file)) {
-        return TIERS_STALE;
-    }
-    const unsigned char *bytes = NULL;
-    int status = next_find(scan, &bytes);
-    if (status != 0) {
-        return status;
-    }
-    cold_record_peek(bytes, ret_item);
-    ret_item->location = (struct cold_location){.segment = scan->window.file->id,
-                                                .offset = scan->position,
-                                                .bytes = (uint32_t)(scan->end - scan->position)};
-    return 0;
+    return (struct cold_location){.segment = scan->window.file->id,
+                                  .offset = scan->position,
+                                  .bytes = (uint32_t)(scan->end - scan->position)};
 }
 
-int cold_scan_read(struct cold_scan *scan, struct cold_item *ret_item)
+/* Verifies and decodes the current record or pack. After damage, the scan goes on behind it. */
+static int current_decode(struct cold_scan *scan, struct cold_item *ret_item)
 {
-    assert(scan->end != 0);
     int status = record_decode(scan, scan->position, scan->end, ret_item);
     if (status != 0) {
         scan->end = 0;
@@ -337,9 +344,55 @@ int cold_scan_read(struct cold_scan *scan, struct cold_item *ret_item)
     return status;
 }
 
+int cold_scan_peek(struct cold_scan *scan, struct cold_item *ret_item)
+{
+    if (cold_of(scan)->stopped || scan->window.bytes == NULL) {
+        return TIERS_STOPPED;
+    }
+    if (cold_files_deleted(&cold_of(scan)->files, scan->window.file)) {
+        return TIERS_STALE;
+    }
+    while (!scan->is_in_pack || scan->n_returned == cold_pack_count(scan->pack)) {
+        const unsigned char *bytes = NULL;
+        scan->is_in_pack = false;
+        int status = next_find(scan, &bytes);
+        if (status != 0) {
+            return status;
+        }
+        if (!cold_pack_begins(bytes)) {
+            cold_record_peek(bytes, ret_item);
+            ret_item->location = current_location(scan);
+            return 0;
+        }
+        status = current_decode(scan, ret_item);
+        if (status != 0) {
+            return status;
+        }
+        scan->is_in_pack = true;
+        scan->n_returned = 0;
+    }
+    scan->n_returned++;
+    return cold_scan_read(scan, ret_item);
+}
+
+int cold_scan_read(struct cold_scan *scan, struct cold_item *ret_item)
+{
+    assert(scan->end != 0);
+    if (!scan->is_in_pack) {
+        return current_decode(scan, ret_item);
+    }
+    ret_item->location = current_location(scan);
+    cold_pack_get(scan->pack, scan->n_returned - 1, ret_item);
+    return 0;
+}
+
 void cold_scan_return(struct cold_scan *scan)
 {
-    scan->end = 0;
+    if (scan->is_in_pack) {
+        scan->n_returned--;
+    } else {
+        scan->end = 0;
+    }
 }
 
 int cold_scan_next(struct cold_scan *scan, struct cold_item *ret_item)

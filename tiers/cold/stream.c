@@ -19,14 +19,19 @@
 void cold_stream_begin(struct cold_stream *stream, uint64_t id)
 {
     cold_dictionary_release(stream->dictionary);
-    *stream = (struct cold_stream){
-        .visit = stream->visit, .context = stream->context, .id = id, .codec = stream->codec};
+    *stream = (struct cold_stream){.visit = stream->visit,
+                                   .marked = stream->marked,
+                                   .context = stream->context,
+                                   .id = id,
+                                   .codec = stream->codec,
+                                   .pack = stream->pack};
 }
 
 void cold_stream_free(struct cold_stream *stream)
 {
     cold_dictionary_release(stream->dictionary);
     cold_codec_free(stream->codec);
+    cold_pack_free(stream->pack);
 }
 
 static int header_take(struct cold_stream *stream, const unsigned char *bytes, size_t n,
@@ -66,7 +71,19 @@ static int padding_take(const struct cold_stream *stream, const unsigned char *b
     return *ret_taken > 0 && memcmp(bytes, zeros, *ret_taken) == 0 ? 0 : TIERS_CORRUPT;
 }
 
-static int record_take(const unsigned char *bytes, size_t n, size_t *ret_taken)
+static int pack_take(struct cold_stream *stream, const unsigned char *bytes, size_t n)
+{
+    if (stream->pack == NULL) {
+        stream->pack = cold_pack_new();
+    }
+    if (stream->pack == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    return cold_pack_decode(stream->pack, bytes, n, stream->dictionary);
+}
+
+static int record_take(struct cold_stream *stream, const unsigned char *bytes, size_t n,
+                       size_t *ret_taken)
 {
     if (n < COLD_RECORD_HEADER_BYTES) {
         return NEEDS_MORE;
@@ -78,17 +95,34 @@ static int record_take(const unsigned char *bytes, size_t n, size_t *ret_taken)
     if (n < *ret_taken) {
         return NEEDS_MORE;
     }
+    if (cold_pack_begins(bytes)) {
+        return pack_take(stream, bytes, *ret_taken);
+    }
     return cold_record_is_intact(bytes, *ret_taken) ? 0 : TIERS_CORRUPT;
 }
 
 static int record_visit(struct cold_stream *stream, const unsigned char *bytes, size_t n)
 {
-    struct cold_item record;
-    cold_record_peek(bytes, &record);
-    record.location = (struct cold_location){
-        .segment = stream->id, .offset = stream->offset, .bytes = (uint32_t)n};
+    struct cold_item record = {
+        .location = {.segment = stream->id, .offset = stream->offset, .bytes = (uint32_t)n}};
     stream->record = bytes;
-    return stream->visit(stream->context, &record);
+    stream->record_bytes = n;
+    stream->is_marked = false;
+    int status = 0;
+    if (cold_pack_begins(bytes)) {
+        for (size_t i = 0; i < cold_pack_count(stream->pack) && status == 0; i++) {
+            stream->member = i;
+            cold_pack_get(stream->pack, i, &record);
+            status = stream->visit(stream->context, &record);
+        }
+    } else {
+        cold_record_peek(bytes, &record);
+        status = stream->visit(stream->context, &record);
+    }
+    if (status != 0 || !stream->is_marked || stream->marked == NULL) {
+        return status;
+    }
+    return stream->marked(stream->context, stream->offset);
 }
 
 int cold_stream_take(struct cold_stream *stream, const unsigned char *bytes, size_t n, bool is_end)
@@ -101,7 +135,7 @@ int cold_stream_take(struct cold_stream *stream, const unsigned char *bytes, siz
         if (is_header) {
             status = header_take(stream, bytes, n, &taken);
         } else if (is_record) {
-            status = record_take(bytes, n, &taken);
+            status = record_take(stream, bytes, n, &taken);
         } else {
             status = padding_take(stream, bytes, n, &taken);
         }
@@ -134,6 +168,11 @@ int cold_stream_take(struct cold_stream *stream, const unsigned char *bytes, siz
 int cold_stream_value(struct cold_stream *stream, const void **ret_value)
 {
     struct cold_item decoded;
+    if (cold_pack_begins(stream->record)) {
+        cold_pack_get(stream->pack, stream->member, &decoded);
+        *ret_value = decoded.value;
+        return 0;
+    }
     if (stream->codec == NULL && (stream->codec = cold_codec_new()) == NULL) {
         return TIERS_NO_MEMORY;
     }
@@ -142,4 +181,21 @@ int cold_stream_value(struct cold_stream *stream, const void **ret_value)
         *ret_value = decoded.value;
     }
     return error;
+}
+
+void cold_stream_mark(struct cold_stream *stream)
+{
+    stream->is_marked = true;
+    if (cold_pack_begins(stream->record)) {
+        cold_pack_mark(stream->pack, stream->member);
+    }
+}
+
+int cold_stream_blank(struct cold_stream *stream, unsigned char *bytes)
+{
+    if (cold_pack_begins(bytes)) {
+        return cold_pack_blank(stream->pack, stream->dictionary, bytes);
+    }
+    cold_record_blank(bytes, stream->record_bytes);
+    return 0;
 }

@@ -49,8 +49,10 @@ int cold_write_open(struct cold *cold, char *error_text, size_t error_text_size)
     size_t n_bytes = (size_t)COLD_BUFFERS * COLD_BUFFER_BYTES;
     cold->memory = aligned_alloc(COLD_HUGE_PAGE_BYTES, n_bytes);
     cold->codec = cold_codec_new();
+    cold->pack = cold_pack_new();
     cold->samples = cold_samples_new();
-    if (cold->memory == NULL || cold->codec == NULL || cold->samples == NULL) {
+    if (cold->memory == NULL || cold->codec == NULL || cold->pack == NULL ||
+        cold->samples == NULL) {
         snprintf(error_text, error_text_size, "out of memory for the cold tier's buffers");
         return TIERS_NO_MEMORY;
     }
@@ -70,6 +72,7 @@ void cold_write_close(struct cold *cold)
         free(cold->memory);
     }
     cold_codec_free(cold->codec);
+    cold_pack_free(cold->pack);
     cold_samples_free(cold->samples);
     free(cold->scratch);
 }
@@ -96,7 +99,7 @@ void cold_write_begin(struct cold *cold)
     struct cold_buffer *buffer = &cold->buffers[0];
     buffer_reset(buffer, 0);
     const struct cold_dictionary *dictionary = cold->active_dictionary;
-    struct cold_header header = {0};
+    struct cold_header header = {.has_packs = cold->active_has_packs};
     buffer->length = COLD_BLOCK_BYTES;
     if (dictionary != NULL) {
         header.dictionary_bytes = dictionary->n_bytes;

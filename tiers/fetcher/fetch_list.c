@@ -3,6 +3,7 @@
 #include "fetcher/fetch_list.h"
 
 #include "base/array.h"
+#include "base/key.h"
 #include "cold/read_queue.h"
 
 #include <stdlib.h>
@@ -48,8 +49,10 @@ bool fetch_list_add(struct fetch_list *list, const void *key, size_t key_len,
 
 static int fetch_keys_compare(const void *a, const void *b)
 {
-    return cold_location_compare(&(*(struct fetch_key *const *)a)->location,
-                                 &(*(struct fetch_key *const *)b)->location);
+    const struct fetch_key *left = *(struct fetch_key *const *)a;
+    const struct fetch_key *right = *(struct fetch_key *const *)b;
+    const int order = cold_location_compare(&left->location, &right->location);
+    return order != 0 ? order : key_compare(left->key, left->key_len, right->key, right->key_len);
 }
 
 /* Sorts the keys by disk location, and frees duplicates. */
@@ -59,7 +62,7 @@ static void list_sort(struct fetch_list *list)
     size_t n = 0;
     for (size_t i = 0; i < list->n; i++) {
         struct fetch_key *key = list->keys[i];
-        if (n > 0 && cold_location_compare(&list->keys[n - 1]->location, &key->location) == 0) {
+        if (n > 0 && fetch_keys_compare(&list->keys[n - 1], &key) == 0) {
             list->bytes -= key_charge(key->key_len);
             free(key);
         } else {
@@ -70,14 +73,14 @@ static void list_sort(struct fetch_list *list)
     list->sorted = true;
 }
 
-/* Returns the index of the first key that lies after the last batch on the disk. If there is no
- * such key, returns 0, which starts a new sweep. */
+/* Returns the index of the first key that does not lie before the end of the last batch, which
+ * may be within a pack. If there is no such key, returns 0, which starts a new sweep. */
 static size_t list_next(const struct fetch_list *list)
 {
     size_t low = 0;
     for (size_t high = list->n; low < high;) {
         const size_t middle = low + (high - low) / 2;
-        if (cold_location_compare(&list->keys[middle]->location, &list->head) <= 0) {
+        if (cold_location_compare(&list->keys[middle]->location, &list->head) < 0) {
             low = middle + 1;
         } else {
             high = middle;

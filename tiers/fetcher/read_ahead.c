@@ -38,6 +38,7 @@
 
 struct neighbour {
     struct warm_item item; /* Its pointers are not valid */
+    uint64_t key_hash;
     bool is_wanted;
 };
 
@@ -215,7 +216,8 @@ static void neighbours_collect(struct read_ahead *ahead, struct widening *wideni
         widening->n_visited++;
         if (item.cold && is_near(&item.location, &widening->wish->item->location) &&
             !is_in_memory(ahead, key, item.digest)) {
-            widening->neighbours[widening->n_neighbours++] = (struct neighbour){.item = item};
+            widening->neighbours[widening->n_neighbours++] = (struct neighbour){
+                .item = item, .key_hash = record_key_hash(TIERS_SPACE_USER, key.bytes, key.len)};
         }
         memcpy(last, key.bytes, key.len);
         after = (struct tiers_key){last, key.len};
@@ -234,7 +236,10 @@ static void neighbours_find(struct read_ahead *ahead, struct widening *widening,
                             struct warm_read *snapshot)
 {
     const struct read_ahead_wish *wish = widening->wish;
-    widening->neighbours[0] = (struct neighbour){.item = *wish->item, .is_wanted = true};
+    widening->neighbours[0] = (struct neighbour){
+        .item = *wish->item,
+        .key_hash = record_key_hash(TIERS_SPACE_USER, wish->key.bytes, wish->key.len),
+        .is_wanted = true};
     widening->n_neighbours = 1;
     if (warm_read_begin(snapshot) != 0) {
         return;
@@ -263,6 +268,12 @@ static uint64_t end_of(const struct neighbour *neighbour)
     return neighbour->item.location.offset + neighbour->item.location.bytes;
 }
 
+/* Members of one pack have no gap. */
+static uint64_t gap_between(const struct neighbour *before, const struct neighbour *after)
+{
+    return number_most(after->item.location.offset, end_of(before)) - end_of(before);
+}
+
 /* Adds the neighbour just before or after the span, if the limits allow. Returns whether it did. */
 static bool span_extend(struct span *span, const struct neighbour *added, uint64_t value_bytes_max)
 {
@@ -270,10 +281,10 @@ static bool span_extend(struct span *span, const struct neighbour *added, uint64
     uint64_t gap_bytes = 0;
     if (added > span->last) {
         wider.last = added;
-        gap_bytes = added->item.location.offset - end_of(span->last);
+        gap_bytes = gap_between(span->last, added);
     } else {
         wider.first = added;
-        gap_bytes = span->first->item.location.offset - end_of(added);
+        gap_bytes = gap_between(added, span->first);
     }
     wider.value_bytes += added->item.value_len;
     if (gap_bytes > GAP_BYTES_MAX || wider.value_bytes > value_bytes_max ||
@@ -301,11 +312,13 @@ static struct span span_choose(const struct widening *widening, uint64_t value_b
     return span;
 }
 
-/* Returns the record of an item from the piece, or NULL if it is missing or damaged. */
-static struct tiers_record *record_extract(struct cold_piece *piece, const struct warm_item *item)
+/* Returns the record of a neighbour from the piece, or NULL if it is missing or damaged. */
+static struct tiers_record *record_extract(struct cold_piece *piece,
+                                           const struct neighbour *neighbour)
 {
+    const struct warm_item *item = &neighbour->item;
     struct cold_item found;
-    if (!cold_piece_seek(piece, &item->location) || cold_piece_next(piece, &found) != 0) {
+    if (cold_piece_get(piece, &item->location, neighbour->key_hash, &found) != 0) {
         return NULL;
     }
     const struct reader_query query = {
@@ -330,7 +343,7 @@ static struct tiers_record *span_read(struct read_ahead *ahead, struct widening 
     }
     struct tiers_record *wanted = NULL;
     for (const struct neighbour *neighbour = span->first; neighbour <= span->last; neighbour++) {
-        struct tiers_record *record = record_extract(piece, &neighbour->item);
+        struct tiers_record *record = record_extract(piece, neighbour);
         if (neighbour->is_wanted) {
             wanted = record;
         } else if (record != NULL) {

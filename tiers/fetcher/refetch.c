@@ -37,6 +37,11 @@
 
 #define SWEEPS_MAX 3
 
+struct place {
+    struct cold_location location;
+    uint64_t key_hash;
+};
+
 struct refetch {
     struct tiers *tiers;
     struct in_use_reader *list; /* NULL if there is nothing more to do */
@@ -45,7 +50,7 @@ struct refetch {
     /* The current portion. */
     uint64_t position; /* Where it begins in the list */
     bool is_last;
-    struct cold_location *places;
+    struct place *places;
     size_t n_places, capacity;
     bool is_sweeping; /* The look-ups are done, and `places` is sorted */
     size_t n_swept;
@@ -150,13 +155,15 @@ static void key_look_up(struct refetch *refetch, struct warm_read *read, struct 
         return;
     }
     if (warm_get(read, TIERS_SPACE_USER, key.bytes, key.len, &item) == 0 && item.cold) {
-        refetch->places[refetch->n_places++] = item.location;
+        refetch->places[refetch->n_places++] =
+            (struct place){item.location, record_key_hash(TIERS_SPACE_USER, key.bytes, key.len)};
     }
 }
 
 static int places_compare(const void *a, const void *b)
 {
-    return cold_location_compare(a, b);
+    const struct place *left = a, *right = b;
+    return cold_location_compare(&left->location, &right->location);
 }
 
 bool refetch_look_up_step(struct refetch *refetch, struct warm_read *read)
@@ -222,7 +229,7 @@ static bool value_return(struct refetch *refetch, struct warm_read *read,
         return false;
     }
     if (!passing_readmit(tiers->mover, query.hash, query.ticket, record, &item.location)) {
-        (void)mover_offer(tiers->mover, record, item.location.bytes);
+        (void)mover_offer(tiers->mover, record, cold_share(&item.location, item.value_len));
     }
     refetch->returned_bytes += record->charge;
     tiers_record_release(record);
@@ -230,24 +237,29 @@ static bool value_return(struct refetch *refetch, struct warm_read *read,
 }
 
 /* Returns how many of the `n` places one read covers: at least the first. */
-static size_t places_of_a_read(const struct cold_location *places, size_t n)
+static size_t places_of_a_read(const struct place *places, size_t n)
 {
+    const struct cold_location *first = &places[0].location;
     size_t i = 1;
-    while (i < n && i < STEP_KEYS && places[i].segment == places[0].segment &&
-           places[i].offset + places[i].bytes - places[0].offset <= COLD_READ_MERGED_BYTES_MAX) {
-        i++;
+    for (; i < n && i < STEP_KEYS; i++) {
+        const struct cold_location *next = &places[i].location;
+        if (next->segment != first->segment ||
+            next->offset + next->bytes - first->offset > COLD_READ_MERGED_BYTES_MAX) {
+            break;
+        }
     }
     return i;
 }
 
 /* Reads `n` neighbouring places at once, and brings their values back. */
 static struct refetch_outcome places_read(struct refetch *refetch, struct warm_read *read,
-                                          const struct cold_location *places, size_t n)
+                                          const struct place *places, size_t n)
 {
+    const struct cold_location *first = &places[0].location, *last = &places[n - 1].location;
     struct cold_piece *piece = NULL;
     const uint64_t begin_ms = engine_now_ms(refetch->tiers);
-    const int error = cold_piece_read_to(refetch->tiers->cold, places[0].segment, places[0].offset,
-                                         places[n - 1].offset + places[n - 1].bytes, &piece);
+    const int error = cold_piece_read_to(refetch->tiers->cold, first->segment, first->offset,
+                                         last->offset + last->bytes, &piece);
     struct refetch_outcome outcome = {.disk_ms = engine_now_ms(refetch->tiers) - begin_ms};
     if (error) {
         refetch->has_missed = true;
@@ -255,7 +267,7 @@ static struct refetch_outcome places_read(struct refetch *refetch, struct warm_r
     }
     for (size_t i = 0; i < n; i++) {
         struct cold_item found;
-        if (cold_piece_seek(piece, &places[i]) && cold_piece_next(piece, &found) == 0) {
+        if (cold_piece_get(piece, &places[i].location, places[i].key_hash, &found) == 0) {
             outcome.keys += value_return(refetch, read, &found);
         }
     }
@@ -272,7 +284,7 @@ bool refetch_read_is_due(const struct refetch *refetch)
 struct refetch_outcome refetch_read_step(struct refetch *refetch, struct warm_read *read)
 {
     const struct engine_budgets *budgets = &refetch->tiers->budgets;
-    const struct cold_location *places = refetch->places + refetch->n_swept;
+    const struct place *places = refetch->places + refetch->n_swept;
     const size_t n = places_of_a_read(places, refetch->n_places - refetch->n_swept);
     const struct refetch_outcome outcome = places_read(refetch, read, places, n);
     refetch->n_swept += n;

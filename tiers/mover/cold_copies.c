@@ -36,7 +36,18 @@ uint64_t mover_copies_wait_ms(struct mover *mover, uint64_t now_ms)
     return rate_wait_ms(&mover->copies.rate, now_ms);
 }
 
-/* ---- Syncing and accounting for the copies ---- */
+/* ---- Appending, syncing and accounting for the copies ---- */
+
+int cold_copies_append(struct tiers *tiers, const struct cold_item *record,
+                       struct cold_location *ret_location)
+{
+    if (warm_is_dense(tiers->warm)) {
+        return cold_append_packing(tiers->cold, record, ret_location);
+    }
+    return cold_append_frame(tiers->cold, record->space, record->key, record->key_len,
+                             &record->meta, record->value, record->value_len, &record->frame,
+                             ret_location);
+}
 
 void cold_copies_sync(struct cold_copies *copies, struct cold *cold, bool any)
 {
@@ -46,6 +57,9 @@ void cold_copies_sync(struct cold_copies *copies, struct cold *cold, bool any)
         copies->step = COLD_COPIES_SYNC;
         copies->error = cold_sync(cold, copies->touched, &n);
         copies->n_touched = copies->error ? 0 : n;
+    }
+    if (copies->error != 0) {
+        cold_packing_cancel(cold);
     }
     copies->appended_bytes = cold_appended_bytes(cold);
 }

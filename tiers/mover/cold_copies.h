@@ -1,7 +1,7 @@
 /* Code shared by demotion (moving values from the warm to the cold tier) and compaction (rewriting
  * cold segments). Both first *prepare* a batch: they append copies of values to the cold tier, and
  * sync them. Then they move the pointers in the index to the copies. Mover thread only, except for
- * cold_copies_sync and cold_copies_owner_find. */
+ * the functions whose names begin with cold_copies. */
 #ifndef TIERS_MOVER_COLD_COPIES_H
 #define TIERS_MOVER_COLD_COPIES_H
 
@@ -50,6 +50,11 @@ struct cold_copies {
     int error;
     enum cold_copies_step step;
 };
+
+/* Appends a copy to the cold tier, in a pack if the engine may write the newest formats.
+ * *ret_location is set by cold_copies_sync at the latest. Returns the codes of cold_append. */
+int cold_copies_append(struct tiers *tiers, const struct cold_item *record,
+                       struct cold_location *ret_location);
 
 /* Finishes preparing a batch. Syncs its copies, unless there are none (`any` is false) or an
  * earlier step has failed. */

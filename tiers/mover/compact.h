@@ -17,7 +17,8 @@ struct warm_segment;
 struct compact_thorough {
     /* Only segments with a lower id are rewritten. 0 if no thorough compaction is running. */
     uint64_t id_end;
-    int failure; /* The last error, or 0 */
+    uint64_t id_converted; /* No segment up to this id is still to be converted to packs */
+    int failure;           /* The last error, or 0 */
     unsigned n_failures;
 };
 
@@ -78,7 +79,7 @@ bool mover_compact_is_unlimited(const struct mover *mover);
 void mover_compact_want(struct mover *mover, uint64_t id);
 
 /* Thorough compaction. After `begin`, mover_compact_step also rewrites each existing segment of
- * which at least a tenth is dead. `status` returns TIERS_PENDING until that work has finished or
+ * which at least a tenth is dead, or which is older than packs. `status` returns TIERS_PENDING until that work has finished or
  * was given up, and then 0 or the error. */
 void mover_compact_thorough_begin(struct mover *mover);
 int mover_compact_thorough_status(const struct mover *mover);

@@ -11,6 +11,7 @@
 #include "mover/compact_batch.h"
 
 #include "base/key.h"
+#include "base/number.h"
 #include "cold/gather.h"
 #include "cold/header.h"
 #include "damage.h"
@@ -21,6 +22,8 @@
 #include <string.h>
 
 #define KEY_ARENA_BYTES (2u << 20)
+/* A batch looks up at most this many records, however few bytes their packs take. */
+#define SCANNED_MAX (4 * MOVER_BATCH_ITEMS_MAX)
 
 /* Sizes of the batches that compact_batch_gather copies in key order. Each batch ends with a sync,
  * which costs about three disk seeks, so large batches are cheaper. While no other work waits, a
@@ -91,15 +94,13 @@ static int item_append(struct compact_batch *batch, const struct cold_item *item
                                     .space = (uint8_t)item->space,
                                     .mod_revision = item->meta.mod_revision,
                                     .from = item->location};
-    int error =
-        cold_append_frame(batch->mover->tiers->cold, item->space, item->key, item->key_len,
-                          &item->meta, item->value, item->value_len, &item->frame, &moved->to);
+    int error = cold_copies_append(batch->mover->tiers, item, &moved->to);
     if (error) {
         return error;
     }
     memcpy(batch->keys + batch->keys_used, item->key, item->key_len);
     batch->keys_used += item->key_len;
-    batch->bytes += item->location.bytes;
+    batch->bytes += cold_share(&item->location, item->value_len);
     batch->n++;
     return 0;
 }
@@ -108,7 +109,7 @@ static bool batch_full(const struct compact_batch *batch, uint64_t bytes_max)
 {
     return batch->n == MOVER_BATCH_ITEMS_MAX || batch->bytes >= bytes_max ||
            batch->keys_used + TIERS_LONG_KEY_BYTES_MAX > KEY_ARENA_BYTES ||
-           batch->scanned >= bytes_max;
+           batch->scanned >= bytes_max || batch->n_scanned == SCANNED_MAX;
 }
 
 static void damage_text_keep(struct compact_batch *batch)
@@ -149,15 +150,18 @@ static int record_next(struct compact_batch *batch, struct cold_scan *scan, bool
 /* If the disk lacks room for all live records of a segment, only the *tail* of the file is copied
  * and then cut off. Returns whether this record belongs to that tail. Call it for each record in
  * order. The tail begins once enough live bytes were skipped, and at a block boundary, so that the
- * truncated file is a valid segment. */
-static bool tail_has(struct compact_tail *tail, const struct cold_location *location, bool is_live)
+ * truncated file is a valid segment. It never begins within a pack. */
+static bool tail_has(struct compact_tail *tail, const struct cold_item *item, bool is_live)
 {
-    if (tail->offset == 0 && tail->excess_bytes == 0 && location->offset % COLD_BLOCK_BYTES == 0) {
-        tail->offset = location->offset;
+    const uint64_t offset = item->location.offset;
+    if (tail->offset == 0 && tail->excess_bytes == 0 && offset % COLD_BLOCK_BYTES == 0 &&
+        offset != tail->last_offset) {
+        tail->offset = offset;
     }
+    tail->last_offset = offset;
     if (is_live) {
         tail->excess_bytes -=
-            location->bytes < tail->excess_bytes ? location->bytes : tail->excess_bytes;
+            number_least(cold_share(&item->location, item->value_len), tail->excess_bytes);
     }
     return tail->offset != 0;
 }
@@ -172,11 +176,12 @@ static int batch_fill(struct compact_batch *batch, struct cold_scan *scan, bool 
         struct cold_item item = {0};
         int live = record_next(batch, scan, verify, &item);
         batch->scanned = cold_scan_bytes_read(scan) - begin;
+        batch->n_scanned++;
         if (live < 0) {
             return live;
         }
-        if (tail != NULL && (batch->scan_status != 0 || batch->damages > 0 ||
-                             !tail_has(tail, &item.location, live > 0))) {
+        if (tail != NULL &&
+            (batch->scan_status != 0 || batch->damages > 0 || !tail_has(tail, &item, live > 0))) {
             continue;
         }
         if (live == 0) {
@@ -261,6 +266,7 @@ static bool batch_begin(struct compact_batch *batch)
     batch->bytes = 0;
     batch->keys_used = 0;
     batch->scanned = 0;
+    batch->n_scanned = 0;
     batch->damages = 0;
     batch->scan_status = 0;
     batch->copies.step = COLD_COPIES_LOOK_UP;
@@ -271,12 +277,12 @@ static bool batch_begin(struct compact_batch *batch)
 
 static void batch_end(struct compact_batch *batch)
 {
-    /* Sort, because a write transaction needs its keys in ascending order. A key may occur twice:
-     * with its current version, and with a replaced version that is kept for the history. */
-    qsort(batch->moved, batch->n, sizeof(*batch->moved), moved_compare);
     /* Sync the copies made so far, even if an error of the scan has ended the batch. */
     cold_copies_sync(&batch->copies, batch->mover->tiers->cold, batch->n > 0);
     cold_hold(batch->mover->tiers->cold, false);
+    /* Sort only now that all locations are set. A write transaction needs its keys in ascending
+     * order. A key may occur twice: with its current version, and with a kept one. */
+    qsort(batch->moved, batch->n, sizeof(*batch->moved), moved_compare);
 }
 
 void compact_batch_prepare(struct compact_batch *batch, struct cold_scan *scan, bool verify,

@@ -31,6 +31,7 @@ struct compact_moved {
  * fit. */
 struct compact_tail {
     uint64_t excess_bytes; /* Live bytes that the scan must still skip before the tail may begin */
+    uint64_t last_offset;  /* Of the record that was seen last */
     uint64_t offset;       /* Where the tail begins; 0: not found yet */
 };
 
@@ -39,10 +40,11 @@ struct compact_batch {
     struct warm_read *read;
     struct compact_moved *moved;
     size_t n;
-    uint64_t bytes; /* Total size of the copied records, in their old segments */
+    uint64_t bytes; /* Total share of the copied records in their old segments */
     unsigned char *keys;
     size_t keys_used;
     uint64_t scanned; /* Bytes read for this batch */
+    size_t n_scanned; /* Records that the scan has returned for this batch */
     unsigned damages; /* Damaged places that the scan has skipped */
     char damage[256]; /* Error text for the first damage that the scan has met */
     /* Why the scan stopped. 0: the batch is full. TIERS_NOT_FOUND: the segment has ended.

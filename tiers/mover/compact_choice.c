@@ -18,6 +18,9 @@
  * compaction was requested. */
 #define ACTIVE_DEAD_BYTES_MIN (1u << 20)
 
+/* One choice reads at most this many headers of segments, because each costs a seek. */
+#define HEADERS_MAX 16
+
 static double live_share(const struct warm_segment *segment)
 {
     return segment->bytes > 0 ? (double)segment->live_bytes / (double)segment->bytes : 0;
@@ -142,6 +145,38 @@ static size_t small_gain_choose(const struct warm_segment *segments, size_t n, u
     return best;
 }
 
+/* Returns the index of the next segment that a thorough compaction must convert to packs, and seals
+ * it if it is active. Returns `n` if none was found. Ends that compaction once none is left. */
+static size_t unpacked_choose(struct mover *mover, const struct warm_segment *segments, size_t n,
+                              const struct choice *choice)
+{
+    struct compact_thorough *thorough = &mover->compaction.thorough;
+    struct cold *cold = mover->tiers->cold;
+    const uint64_t id_end = warm_is_dense(mover->tiers->warm) ? thorough->id_end : 0;
+    unsigned n_headers = 0;
+    for (size_t i = 0; i < n && segments[i].id < id_end; i++) {
+        const uint64_t id = segments[i].id;
+        if (id <= thorough->id_converted) {
+            continue;
+        }
+        if (n_headers++ == HEADERS_MAX) {
+            return n;
+        }
+        mover_cold_enter(mover);
+        const bool is_old = cold_segment_predates_packs(cold, id);
+        mover_cold_leave(mover);
+        if (is_old && cold_segment_active(cold, id)) {
+            active_end(mover);
+        }
+        if (is_old && !segment_excluded(choice, id)) {
+            return i;
+        }
+        thorough->id_converted = id;
+    }
+    thorough->id_end = 0;
+    return n;
+}
+
 static size_t wanted_choose(const struct warm_segment *segments, size_t n,
                             const struct choice *choice)
 {
@@ -168,7 +203,10 @@ size_t mover_compact_next(struct mover *mover, const struct warm_segment *segmen
     if (asked < n) {
         return asked;
     }
-    thorough->id_end = 0;
+    const size_t unpacked = unpacked_choose(mover, segments, n, &choice);
+    if (unpacked < n) {
+        return unpacked;
+    }
     /* `wanted` is a segment whose rewrite was requested by id (mover_compact_want). On a full disk
      * it is chosen last, because the other candidates free more space. */
     const size_t wanted = wanted_choose(segments, n, &choice);

@@ -194,9 +194,9 @@ static int keys_walk(struct compact_pass *pass, struct warm_read *read)
             return error;
         }
         if (item.cold && pass->stage == STAGE_SURVEY) {
-            compact_plan_see(pass->plan, &item.location);
+            compact_plan_see(pass->plan, &item.location, item.value_len);
         } else if (item.cold && compact_plan_has(pass->plan, item.location.segment, false) &&
-                   !cold_gather_add(pass->gather, &item.location)) {
+                   !cold_gather_add(pass->gather, &item.location, key, key_len, item.value_len)) {
             pass->stage = STAGE_READ;
             return 0;
         }

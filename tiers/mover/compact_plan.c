@@ -131,14 +131,17 @@ static void stretch_end(struct compact_plan *plan)
     plan->stretch_bytes = 0;
 }
 
-void compact_plan_see(struct compact_plan *plan, const struct cold_location *location)
+void compact_plan_see(struct compact_plan *plan, const struct cold_location *location,
+                      size_t value_len)
 {
     if (segment_find(plan, location->segment) == plan->n) {
         return;
     }
-    plan->stretch[plan->n_places] =
-        (struct gather_place){location->segment, location->offset, location->bytes, plan->n_places};
-    plan->stretch_bytes += location->bytes;
+    plan->stretch[plan->n_places] = (struct gather_place){.segment = location->segment,
+                                                          .offset = location->offset,
+                                                          .bytes = location->bytes,
+                                                          .at = plan->n_places};
+    plan->stretch_bytes += cold_share(location, value_len);
     if (++plan->n_places == STRETCH_KEYS_MAX || plan->stretch_bytes >= STRETCH_BYTES) {
         stretch_end(plan);
     }

@@ -20,7 +20,8 @@ void compact_plan_free(struct compact_plan *plan); /* `plan` may be NULL */
 
 /* Adds the location of the next cold value in key order. Ignores a location outside the plan's
  * segments. */
-void compact_plan_see(struct compact_plan *plan, const struct cold_location *location);
+void compact_plan_see(struct compact_plan *plan, const struct cold_location *location,
+                      size_t value_len);
 /* Chooses the next group, for a merge that may use `memory_bytes` of memory and `room_bytes` of
  * disk space. Returns the group's live bytes, or 0 if no group is left. Call it only after the last
  * compact_plan_see. */

@@ -3,7 +3,7 @@
  *
  * - FLUSH waits until the changes before the request are flushed.
  * - ORDER has compaction merge the scattered cold segments by key.
- * - COLD has compaction rewrite the other segments that are partly dead.
+ * - COLD has compaction rewrite the other segments that are partly dead or older than packs.
  * - WARM merges the runs of the warm tier, and frees its unused pages.
  *
  * A round gets one step in each step of the mover, so neither the round nor other work can starve.

@@ -278,9 +278,14 @@ static int candidate_append(struct demote_batch *batch, struct demote_candidate 
         return error;
     }
     struct warm_frame_room room;
-    const struct cold_frame frame = warm_cold_frame(tiers->warm, item, &room);
-    return cold_append_frame(tiers->cold, TIERS_SPACE_USER, candidate->key, candidate->key_len,
-                             &item->meta, value, item->value_len, &frame, &candidate->location);
+    const struct cold_item record = {.space = TIERS_SPACE_USER,
+                                     .key = candidate->key,
+                                     .key_len = candidate->key_len,
+                                     .meta = item->meta,
+                                     .value = value,
+                                     .value_len = item->value_len,
+                                     .frame = warm_cold_frame(tiers->warm, item, &room)};
+    return cold_copies_append(tiers, &record, &candidate->location);
 }
 
 /* Ends the batch after its first `n` candidates, of which there is at least one. */

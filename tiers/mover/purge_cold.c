@@ -16,7 +16,8 @@
 
 #include <stdlib.h>
 
-#define STEP_BYTES (4u << 20)
+#define STEP_BYTES   (4u << 20)
+#define STEP_RECORDS 32768
 
 static bool disk_is_suspended(const struct mover *mover)
 {
@@ -138,8 +139,12 @@ static int search_continue(struct mover *mover, enum verdict *ret_verdict)
         return error;
     }
     mover_cold_enter(mover);
-    while (error == 0 && cold_scan_bytes_read(scan) - before < STEP_BYTES &&
-           (status = cold_scan_peek(scan, &item)) == 0) {
+    for (unsigned i = 0;
+         i < STEP_RECORDS && error == 0 && cold_scan_bytes_read(scan) - before < STEP_BYTES; i++) {
+        status = cold_scan_peek(scan, &item);
+        if (status != 0) {
+            break;
+        }
         if (record_ranges_have(&mover->purge.pass.keys, item.key, item.key_len, false)) {
             error = record_find(read, &item);
         }

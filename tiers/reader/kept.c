@@ -5,6 +5,8 @@
  * version in one of the two. No snapshot stays open while the cold disk is read. If compaction has
  * moved the record meanwhile, it is looked up again.
  */
+#include "base/number.h"
+#include "cold/pack.h"
 #include "cold/piece.h"
 #include "engine.h"
 #include "kept_versions.h"
@@ -25,7 +27,8 @@ static struct tiers_kept kept_of(const void *key, size_t key_len, const struct w
                                .until = item->until,
                                .segment = item->cold ? item->location.segment : 0,
                                .offset = item->cold ? item->location.offset : 0,
-                               .bytes = item->cold ? item->location.bytes : warm_stored_len(item)};
+                               .bytes = item->cold ? cold_share(&item->location, item->value_len)
+                                                   : warm_stored_len(item)};
 }
 
 int tiers_kept_compare(const struct tiers_kept *a, const struct tiers_kept *b)
@@ -184,10 +187,14 @@ static int piece_open(struct reading *reading, const struct cold_location *place
 {
     uint64_t end = place->offset + place->bytes;
     for (size_t i = 1;
-         i < n && versions[i].segment == place->segment && versions[i].offset >= end &&
+         i < n && versions[i].segment == place->segment && versions[i].offset >= place->offset &&
          versions[i].offset + versions[i].bytes - place->offset <= READ_BYTES_MAX;
          i++) {
-        end = versions[i].offset + versions[i].bytes;
+        /* A version tells only its share of a pack, so allow for the largest pack. */
+        const bool may_be_member =
+            versions[i].offset > place->offset && versions[i].bytes < COLD_PACK_BYTES_MAX;
+        end = number_most(end, versions[i].offset +
+                                   (may_be_member ? COLD_PACK_BYTES_MAX : versions[i].bytes));
     }
     if (reading->piece != NULL) {
         cold_piece_close(reading->piece);
@@ -222,7 +229,8 @@ static int cold_take(struct reading *reading, const struct tiers_kept *version,
                      const struct warm_item *item, const struct tiers_record **ret_record)
 {
     struct cold_item record;
-    int error = cold_piece_next(reading->piece, &record);
+    const uint64_t key_hash = record_key_hash(TIERS_SPACE_USER, version->key, version->key_len);
+    int error = cold_piece_get(reading->piece, &item->location, key_hash, &record);
     if (error) {
         return error;
     }
@@ -258,7 +266,7 @@ static int version_read(struct reading *reading, const struct tiers_kept *versio
             warm_read_rest(reading->read);
             return cold_place_is_away(reading->tiers->cold, place) ? TIERS_IO : TIERS_CORRUPT;
         }
-        if (reading->piece == NULL || !cold_piece_seek(reading->piece, place)) {
+        if (reading->piece == NULL || !cold_piece_has(reading->piece, place)) {
             if (reading->has_sought && failed.segment == 0) {
                 return TIERS_PENDING;
             }

@@ -165,7 +165,7 @@ static void cold_done(void *owner, int status, const struct cold_item *item)
 }
 
 /* Returns the index after the run that begins at page->cold[first]. The values of a run lie close
- * enough together for one disk read. */
+ * enough together for one disk read. A run does not end within a pack. */
 static size_t run_end(const struct page *page, size_t first)
 {
     const struct cold_location *begin = &page->cold[first].location;
@@ -180,7 +180,13 @@ static size_t run_end(const struct page *page, size_t first)
             break;
         }
     }
-    return end;
+    size_t whole = end;
+    while (whole > first && whole < page->n_cold &&
+           cold_location_compare(&page->cold[whole - 1].location, &page->cold[whole].location) ==
+               0) {
+        whole--;
+    }
+    return whole > first ? whole : end;
 }
 
 /* Submits the reads of the page's cold values up to, but not including, index `end`. Returns false

@@ -63,7 +63,7 @@ struct record_former {
     uint32_t segment : 29;
     uint64_t item_len : 14;
     uint64_t value_len : 25;
-    /* Bytes on disk: of the value if it is inline, else of the cold record. */
+    /* Bytes on disk: of the value if it is inline, else the cold record's share (cold_share). */
     uint64_t stored_len : 25;
 };
 

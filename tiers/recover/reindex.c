@@ -363,14 +363,15 @@ static int on_damaged_segment_page(void *context, const MDB_val *low, const MDB_
 }
 
 /* Adds a live cold record to the counts of its segment. */
-static int count_record(struct attempt *attempt, const struct cold_location *place)
+static int count_record(struct attempt *attempt, const struct warm_item *item)
 {
+    const struct cold_location *place = &item->location;
     struct segment *segment = find_or_add_segment(attempt, place->segment);
     if (segment == NULL) {
         return TIERS_NO_MEMORY;
     }
     segment->counted.bytes = number_most(segment->counted.bytes, place->offset + place->bytes);
-    segment->counted.live_bytes += place->bytes;
+    segment->counted.live_bytes += cold_share(place, item->value_len);
     segment->counted.live_records++;
     return 0;
 }
@@ -457,7 +458,7 @@ static int sum_key_space(struct attempt *attempt, struct warm_read *read, enum t
         sums->digests += item.digest;
         sums->short_keys += !warm_key_is_long(key_len);
         if (item.cold) {
-            error = count_record(attempt, &item.location);
+            error = count_record(attempt, &item);
         }
     }
     attempt->is_whole &= error == TIERS_NOT_FOUND;

@@ -172,8 +172,9 @@ static size_t share_find(const struct warm_copy *copy, uint64_t id)
     return low;
 }
 
-static int share_add(struct warm_copy *copy, const struct cold_location *place)
+static int share_add(struct warm_copy *copy, const struct warm_item *item)
 {
+    const struct cold_location *place = &item->location;
     const size_t i = share_find(copy, place->segment);
     if (i == copy->n_shares || copy->shares[i].id != place->segment) {
         if (!array_reserve(&copy->shares, &copy->shares_capacity, copy->n_shares + 1)) {
@@ -184,7 +185,7 @@ static int share_add(struct warm_copy *copy, const struct cold_location *place)
         copy->shares[i] = (struct kept_share){.id = place->segment};
     }
     assert(i == 0 || copy->shares[i - 1].id < copy->shares[i].id);
-    copy->shares[i].bytes += place->bytes;
+    copy->shares[i].bytes += cold_share(place, item->value_len);
     copy->shares[i].records++;
     return 0;
 }
@@ -201,7 +202,7 @@ static int shares_count(struct warm_copy *copy)
     while (error == 0 && (error = warm_next(copy->read, WARM_SPACE_KEPT, key, key_len, &key,
                                             &key_len, &item)) == 0) {
         if (item.cold) {
-            error = share_add(copy, &item.location);
+            error = share_add(copy, &item);
         }
     }
     copy->has_shares = error == TIERS_NOT_FOUND ||

@@ -32,7 +32,8 @@ void warm_kept_count(struct warm_write *write, size_t key_len, const struct warm
     struct warm_kept *kept = &write->kept;
     kept->n += (uint64_t)sign;
     kept->n_cold += item->cold ? (uint64_t)sign : 0;
-    kept->bytes += (uint64_t)sign * (item->cold ? item->location.bytes : warm_stored_len(item));
+    kept->bytes += (uint64_t)sign * (item->cold ? cold_share(&item->location, item->value_len)
+                                                : warm_stored_len(item));
     kept->index_bytes += (uint64_t)sign * (key_len + warm_item_size(item));
     kept->until_max = number_most(kept->until_max, item->until);
 }

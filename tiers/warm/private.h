@@ -251,10 +251,10 @@ int warm_kept_load(struct warm *warm, MDB_txn *txn);
 
 /* Counts a cold record as live in its segment, because an item now points to it. If the segment has
  * no row yet, one is made; the caller may set the segment's size later in the transaction. */
-int warm_segment_live_add(struct warm_write *write, const struct cold_location *location);
+int warm_segment_live_add(struct warm_write *write, const struct warm_item *item);
 /* Subtracts a live record, because the item that pointed to it is gone. If the segment's row did
  * not count the record, this call or the commit fails with TIERS_CORRUPT. */
-int warm_segment_live_remove(struct warm_write *write, const struct cold_location *location);
+int warm_segment_live_remove(struct warm_write *write, const struct warm_item *item);
 /* Writes the buffered `changes` into the rows of their segments. Call it before the commit. */
 int warm_segment_changes_put(struct warm_write *write);
 

@@ -198,7 +198,8 @@ int warm_get_former(struct warm_read *read, enum tiers_space space, const void *
         former.kind = ret_item->cold ? RECORD_FORMER_COLD : RECORD_FORMER_INLINE;
         former.item_len = (uint16_t)entry.item.mv_size;
         former.value_len = ret_item->value_len;
-        former.stored_len = ret_item->cold ? ret_item->location.bytes : warm_stored_len(ret_item);
+        former.stored_len = ret_item->cold ? cold_share(&ret_item->location, ret_item->value_len)
+                                           : warm_stored_len(ret_item);
         former.segment = ret_item->location.segment;
     }
     if (view->runs->n == 0 || (error ? error != TIERS_NOT_FOUND

@@ -102,27 +102,29 @@ static int change_find(struct warm_write *write, uint64_t id,
     return 0;
 }
 
-int warm_segment_live_add(struct warm_write *write, const struct cold_location *location)
+int warm_segment_live_add(struct warm_write *write, const struct warm_item *item)
 {
+    const uint32_t share = cold_share(&item->location, item->value_len);
     struct warm_segment_change *change = NULL;
-    int error = change_find(write, location->segment, &change);
+    int error = change_find(write, item->location.segment, &change);
     if (error == 0) {
-        change->bytes += location->bytes;
+        change->bytes += share;
         change->records++;
-        write->usage.cold_live_bytes += location->bytes;
+        write->usage.cold_live_bytes += share;
         write->usage.cold_keys++;
     }
     return error;
 }
 
-int warm_segment_live_remove(struct warm_write *write, const struct cold_location *location)
+int warm_segment_live_remove(struct warm_write *write, const struct warm_item *item)
 {
+    const uint32_t share = cold_share(&item->location, item->value_len);
     struct warm_segment_change *change = NULL;
-    int error = change_find(write, location->segment, &change);
+    int error = change_find(write, item->location.segment, &change);
     if (error == 0) {
-        change->bytes -= location->bytes;
+        change->bytes -= share;
         change->records--;
-        write->usage.cold_live_bytes -= location->bytes;
+        write->usage.cold_live_bytes -= share;
         write->usage.cold_keys--;
     }
     return error;

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #define VALUE_BYTES 800
+#define ALONE_BYTES 2100 /* Too long for a pack, whose members are damaged together */
 #define LARGE_BYTES (3u << 20)
 #define N_WARM      400  /* Keys w/N, which stay on the SSD */
 #define N_KEYS      4400 /* The others are c/N. They push these out of memory */
@@ -28,11 +29,12 @@ static const char *const flags[] = {"--hot-bytes=1MiB",      "--warm-bytes=1MiB"
 static struct cluster *cluster;
 static uint64_t seed;
 static bool is_used[N_KEYS];
+static size_t cold_value_bytes = VALUE_BYTES;
 
 struct victim {
     char key[16], key_base64[32];
-    unsigned char value[VALUE_BYTES];
-    char value_base64[BASE64_BYTES(VALUE_BYTES) + 1];
+    unsigned char value[ALONE_BYTES];
+    char value_base64[BASE64_BYTES(ALONE_BYTES) + 1];
     enum damage_kind kind;
 };
 
@@ -41,11 +43,12 @@ static struct victim victim_of(unsigned i)
     struct victim victim = {.kind = i < N_WARM ? DAMAGE_WARM : DAMAGE_SEGMENTS};
     struct random random;
     random_init(&random, seed + i);
-    random_fill(&random, victim.value, VALUE_BYTES);
+    const size_t value_bytes = i < N_WARM ? VALUE_BYTES : cold_value_bytes;
+    random_fill(&random, victim.value, value_bytes);
     /* Each cold key has its own folder. Otherwise a node could read it ahead, before its damage. */
     snprintf(victim.key, sizeof(victim.key), i < N_WARM ? "w/%05u" : "c/%05u/v", i);
     base64_encode(victim.key_base64, victim.key, strlen(victim.key));
-    base64_encode(victim.value_base64, victim.value, VALUE_BYTES);
+    base64_encode(victim.value_base64, victim.value, value_bytes);
     return victim;
 }
 
@@ -326,10 +329,12 @@ TEST_WITH(on_a_single_node_only_those_keys_fail, NULL, cluster_teardown)
 {
     static struct rights rights;
     cluster = cluster_start(1, flags);
+    cold_value_bytes = ALONE_BYTES;
     keys_write(1);
     const struct victim lost[] = {victim_choose(1, DAMAGE_WARM), victim_choose(1, DAMAGE_SEGMENTS)},
                         sound[] = {victim_choose(1, DAMAGE_WARM),
                                    victim_choose(1, DAMAGE_SEGMENTS)};
+    cold_value_bytes = VALUE_BYTES;
     for (size_t i = 0; i < 2; i++) {
         damage(0, &lost[i]);
         for (enum way way = 0; way < WAYS; way++) {

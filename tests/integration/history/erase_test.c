@@ -1,6 +1,7 @@
 /* Real processes: erased versions leave all APIs at once, and then all files. */
 #include "base/bytes.h"
 #include "lib/expect.h"
+#include "lib/packs.h"
 #include "lib/process.h"
 #include "lib/random.h"
 #include "lib/rights.h"
@@ -253,10 +254,10 @@ TEST_WITH(an_erasure_needs_admin_and_is_audited, temp_folder_set_up, tear_down)
 static const unsigned char *sought;    /* MARK_BYTES */
 static char searched[PATH_BYTES + 64]; /* The last file */
 
-/* Reads only the parts of a sparse file that have data. A file may vanish meanwhile. */
+/* Reads only the parts of a sparse file that have data. A file may vanish meanwhile. A block holds any segment here. */
 static int file_search(const char *path, const struct stat *status, int type, struct FTW *place)
 {
-    static unsigned char block[1 << 20];
+    static unsigned char block[16 << 20];
     const int fd = type == FTW_F ? open(path, O_RDONLY | O_CLOEXEC) : -1;
     bool is_found = false;
     ssize_t n;
@@ -264,7 +265,7 @@ static int file_search(const char *path, const struct stat *status, int type, st
     for (off_t at = 0; fd >= 0 && !is_found && (at = lseek(fd, at, SEEK_DATA)) >= 0 &&
                        (n = pread(fd, block, sizeof(block), at)) > MARK_BYTES;
          at += n - MARK_BYTES) {
-        is_found = memmem(block, (size_t)n, sought, MARK_BYTES) != NULL;
+        is_found = packs_or_bytes_have(block, (size_t)n, sought, MARK_BYTES);
     }
     if (fd >= 0) {
         close(fd);

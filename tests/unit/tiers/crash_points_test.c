@@ -1,5 +1,5 @@
 /* The process ends, or the power fails, at every single point of a flush, a demotion, a promotion,
- * a compaction, compression, a merge, the migration from rows, the punching of holes, a purge,
+ * a compaction, compression, a merge, the migration from rows, the conversion to packs, the punching of holes, a purge,
  * filling, the scrubber's finding of damage and the making of a new state: what was durable
  * is there, kept versions included, nothing deleted comes back, and work goes on.
  *
@@ -195,6 +195,26 @@ TEST(no_crash_harms_a_major_merge)
 TEST(no_crash_harms_the_punching_of_holes)
 {
     every_point(*test_state, SCENARIO_HOLES);
+}
+
+SCENARIO_IN_PACKS(no_crash_harms_the_demotion_into_packs)
+{
+    assert_true(stats_of(*test_state, SCENARIO_DEMOTION).demoted_keys > 0);
+    every_point(*test_state, SCENARIO_DEMOTION);
+}
+
+SCENARIO_IN_PACKS(no_crash_harms_the_compaction_of_packs)
+{
+    assert_true(stats_of(*test_state, SCENARIO_COMPACTION).compacted_bytes > 0);
+    every_point(*test_state, SCENARIO_COMPACTION);
+}
+
+SCENARIO_IN_PACKS(no_crash_harms_a_purge);
+
+TEST_WITH(no_crash_harms_the_conversion_to_packs, scenario_old_segments_use, scenario_short_end)
+{
+    assert_true(stats_of(*test_state, SCENARIO_CONVERSION).compacted_segments > 1);
+    every_point(*test_state, SCENARIO_CONVERSION);
 }
 
 SCENARIO_IN_ROWS(no_crash_harms_a_flush);

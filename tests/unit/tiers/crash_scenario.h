@@ -23,6 +23,7 @@
 #include "fetcher/fill.h"
 #include "mover/compact.h"
 #include "mover/private.h"
+#include "tiers/defragment.h"
 #include "tiers/kept.h"
 #include "tiers/purge.h"
 #include "unit/tiers/warm/rows_index.h"
@@ -60,6 +61,7 @@ enum scenario_kind {
     SCENARIO_COMPRESSION, /* Text: the first frames, a dictionary, the sweep, demotion */
     SCENARIO_PURGE,       /* The same, and then a purge of all keys */
     SCENARIO_ORDER,       /* Scattered values and kept versions are merged by key */
+    SCENARIO_CONVERSION,  /* The formats are raised, and a defragmentation converts the segments */
     SCENARIO_MINOR,       /* New runs are merged in short steps, and more come meanwhile */
     SCENARIO_MAJOR,       /* The same into the base, with large values */
     SCENARIO_MIGRATION,   /* The same for rows, without being asked to */
@@ -121,6 +123,9 @@ static inline size_t scenario_key(size_t number, char *ret_key)
     return number % 10 != 3 ? n : n + (size_t)sprintf(ret_key + n, "%0*zu", rest, number);
 }
 
+/* All values are short enough for packs. */
+static bool scenario_is_packed;
+
 /* One mutation of a group. */
 struct scenario_change {
     size_t number;
@@ -142,11 +147,11 @@ static inline struct scenario_change scenario_change(enum scenario_kind kind, ui
     struct scenario_change change = {
         .number = random % SCENARIO_KEYS,
         .deletes = (random >> 32) % 5 == 0,
-        .value_len = (uint32_t)((random >> 40) % 11000),
+        .value_len = (uint32_t)((random >> 40) % (scenario_is_packed ? 2000 : 11000)),
     };
     /* Small values: the warm tier stays in its budget, so that nothing but dying happens. */
     if (kind == SCENARIO_COMPACTION || kind == SCENARIO_FLUSH || kind == SCENARIO_SCRUB ||
-        kind == SCENARIO_ORDER) {
+        kind == SCENARIO_ORDER || kind == SCENARIO_CONVERSION) {
         change.value_len %= 100;
     }
     if (kind == SCENARIO_MINOR) {
@@ -213,6 +218,7 @@ static inline uint64_t scenario_end(enum scenario_kind kind)
     return kind == SCENARIO_OPENING                           ? 4
            : kind == SCENARIO_PREPARE                         ? SCENARIO_BASE
            : kind == SCENARIO_SCRUB || kind == SCENARIO_ORDER ? SCENARIO_BASE + 4
+           : kind == SCENARIO_CONVERSION                      ? SCENARIO_BASE + 4
            : kind == SCENARIO_MINOR                           ? SCENARIO_BASE + 10
            : kind > SCENARIO_MINOR                            ? SCENARIO_BASE + 8
                                                               : SCENARIO_BASE + 12;
@@ -459,6 +465,9 @@ static inline int scenario_open(struct scenario *scenario)
     if (error == 0 && scenario->layout == SCENARIO_RUNS) {
         tiers_keep_begin(f->tiers);
     }
+    if (error == 0 && scenario_is_packed) {
+        f->tiers->budgets.warm_bytes = 64u << 10;
+    }
     return error;
 }
 
@@ -599,6 +608,25 @@ static inline void scenario_purge(struct scenario *scenario)
     }
 }
 
+static inline void scenario_convert(struct scenario *scenario)
+{
+    struct tiers *tiers = scenario->f->tiers;
+    tiers_formats_raise(tiers);
+    const uint64_t ticket = tiers_defragment(tiers);
+    for (int i = 0; tiers_defragment_status(tiers, ticket) == TIERS_PENDING; i++) {
+        if (i == SCENARIO_STEPS_MAX) {
+            scenario_defect(scenario, "the conversion does not end");
+        }
+        scenario_work(scenario);
+    }
+    (void)scenario_went_well(scenario, tiers_defragment_status(tiers, ticket), "defragment");
+    for (uint64_t id = 0; (id = cold_segment_durable_after(tiers->cold, id)) != 0;) {
+        if (cold_segment_predates_packs(tiers->cold, id)) {
+            scenario_defect(scenario, "segment %llu is not converted", (unsigned long long)id);
+        }
+    }
+}
+
 /* A few steps after a flush, so that the next one meets a merge under way. After the last one it ends. */
 static inline void scenario_merge(struct scenario *scenario, enum scenario_kind kind)
 {
@@ -675,6 +703,8 @@ static inline bool scenario_run(struct scenario *scenario, enum scenario_kind ki
     } else if (kind == SCENARIO_ORDER) {
         mover_order_ask(f->tiers->mover);
         scenario_work(scenario);
+    } else if (kind == SCENARIO_CONVERSION) {
+        scenario_convert(scenario);
     }
     return true;
 }
@@ -1012,6 +1042,54 @@ static inline int scenario_scatter(void **state)
     return 0;
 }
 
+static inline void scenario_packing_set(struct scenario *scenario, bool is_packed)
+{
+    scenario_is_packed = is_packed;
+    model_free(scenario->prepared);
+    scenario->prepared = scenario_model_at(SCENARIO_PREPARE, SCENARIO_BASE);
+}
+
+/* Makes and chooses a prepared state in runs whose values are short. scenario_short_end ends it. */
+static inline void scenario_short_use(struct scenario *scenario, bool keeps_previous_formats)
+{
+    scenario_packing_set(scenario, true);
+    scenario->f->options.keeps_previous_formats = keeps_previous_formats;
+    snprintf(scenario->base, sizeof(scenario->base), "%s/short", scenario->f->folder);
+    scenario_place(scenario, scenario->base);
+    scenario_model_set(scenario, SCENARIO_PREPARE, 0);
+    assert_int_equal(scenario_open(scenario), 0);
+    assert_true(scenario_run(scenario, SCENARIO_PREPARE));
+    const struct tiers_stats stats = fixture_stats(scenario->f);
+    assert_true(stats.cold_keys > 20 && stats.cold_segments > 1);
+    struct cold *cold = scenario->f->tiers->cold;
+    assert_int_equal(cold_segment_predates_packs(cold, cold_segment_after(cold, 0)),
+                     keeps_previous_formats);
+    fixture_close(scenario->f);
+    scenario_place(scenario, scenario->work);
+}
+
+static inline int scenario_packs_use(void **state)
+{
+    scenario_short_use(*state, false);
+    return 0;
+}
+
+static inline int scenario_old_segments_use(void **state)
+{
+    scenario_short_use(*state, true);
+    return 0;
+}
+
+static inline int scenario_short_end(void **state)
+{
+    struct scenario *scenario = *state;
+    temp_folder_remove(scenario->base);
+    scenario->f->options.keeps_previous_formats = false;
+    scenario_packing_set(scenario, false);
+    scenario_prepare(scenario, SCENARIO_RUNS);
+    return 0;
+}
+
 static inline int scenario_set_up(void **state)
 {
     struct scenario *scenario = scenario_new();
@@ -1041,6 +1119,8 @@ static inline int scenario_mixed_use(void **state)
 }
 
 #define SCENARIO_IN_ROWS(name) TEST_VARIANT(name, " (rows)", scenario_rows_use, scenario_runs_use)
+#define SCENARIO_IN_PACKS(name)                                                                    \
+    TEST_VARIANT(name, " (packs)", scenario_packs_use, scenario_short_end)
 #define SCENARIO_IN_MIXED(name)                                                                    \
     TEST_VARIANT(name, " (mixed)", scenario_mixed_use, scenario_runs_use)
 

@@ -5,6 +5,7 @@
 
 #include "cold_owner.h"
 #include "lib/damage.h"
+#include "lib/packs.h"
 #include "lib/whole_file.h"
 #include "mover/private.h"
 #include "tiers/checkpoint.h"
@@ -209,7 +210,7 @@ static bool files_have(const char *folder, const void *piece, size_t piece_len)
         if (entry->d_type != DT_DIR && strcmp(entry->d_name, "lock.mdb") != 0) {
             snprintf(path, sizeof(path), "%s/%s", folder, entry->d_name);
             char *bytes = whole_file_read(path, &n);
-            have = memmem(bytes, n, piece, piece_len) != NULL;
+            have = packs_or_bytes_have(bytes, n, piece, piece_len);
             free(bytes);
         }
     }

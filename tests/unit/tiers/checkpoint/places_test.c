@@ -94,10 +94,11 @@ static int misfit_count(void *context, const struct cold_item *record, const str
     return 0;
 }
 
-static void dead_count(void *context, const struct cold_location *place)
+static int dead_count(void *context, uint64_t offset)
 {
-    (void)context, (void)place;
+    (void)context, (void)offset;
     scene.n_dead++;
+    return 0;
 }
 
 static void segment_audit(uint64_t id, const unsigned char *bytes, size_t n)

@@ -163,8 +163,8 @@ TEST_WITH(another_format_version_is_named, fixture_set_up, fixture_tear_down)
     struct fixture *f = *test_state;
     uint64_t id = leave_a_segment(f);
     header_replace(f, id, COLD_SEGMENT_FORMAT + 1);
-    assert_open_refused(f, TIERS_VERSION, id, "version 3");
-    header_replace(f, id, COLD_SEGMENT_FORMAT - 1);
+    assert_open_refused(f, TIERS_VERSION, id, "version 4");
+    header_replace(f, id, COLD_SEGMENT_FORMAT_OLDEST - 1);
     assert_open_refused(f, TIERS_VERSION, id, "version 1");
 }
 

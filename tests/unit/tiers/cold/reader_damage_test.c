@@ -65,14 +65,15 @@ TEST_WITH(an_impossible_location_is_damage, fixture_set_up, fixture_tear_down)
     struct cold_reader *reader = reader_open(f);
     const struct cold_location right = samples[0].location;
     const struct cold_location wrong[] = {
-        {right.segment, 0, right.bytes},
-        {right.segment, right.offset, 0},
-        {right.segment, right.offset, UINT32_MAX},
-        {right.segment, right.offset, right.bytes + 8},
-        {right.segment, right.offset + 8, right.bytes},
-        {right.segment, UINT64_MAX, right.bytes},
-        {right.segment, UINT64_MAX - right.bytes + 1, right.bytes},
-        {right.segment, right.offset + (1u << 30), right.bytes},
+        {right.segment, 0, right.bytes, 0},
+        {right.segment, right.offset, 0, 0},
+        {right.segment, right.offset, UINT32_MAX, 0},
+        {right.segment, right.offset, right.bytes + 8, 0},
+        {right.segment, right.offset + 8, right.bytes, 0},
+        {right.segment, UINT64_MAX, right.bytes, 0},
+        {right.segment, UINT64_MAX - right.bytes + 1, right.bytes, 0},
+        {right.segment, right.offset + (1u << 30), right.bytes, 0},
+        {right.segment, right.offset, right.bytes, 100},
     };
     for (size_t i = 0; i < sizeof(wrong) / sizeof(*wrong); i++) {
         struct sample sample = samples[0];

@@ -185,7 +185,7 @@ TEST_WITH(filling_is_slow_while_readers_use_the_cold_disk, set_up, tear_down)
     assert_in_range(pieces.n, 1, 5);
 }
 
-TEST_WITH(damage_keeps_only_its_own_value_cold_and_the_disk_comes_to_rest, set_up, tear_down)
+TEST_WITH(damage_keeps_only_its_own_pack_cold_and_the_disk_comes_to_rest, set_up, tear_down)
 {
     struct fixture *f = *test_state;
     char path[sizeof(f->cold_dir) + 32];
@@ -196,7 +196,7 @@ TEST_WITH(damage_keeps_only_its_own_value_cold_and_the_disk_comes_to_rest, set_u
     close(fd);
     budget_set(f, 64 * MIB);
     store_pass(f, 10000);
-    assert_int_equal(fixture_stats(f).cold_keys, 1);
+    assert_int_equal(fixture_stats(f).cold_keys, 9); /* A pack's members */
     pieces.n = 0;
     store_pass(f, 30000);
     assert_int_equal(pieces.n, 0);

@@ -277,11 +277,15 @@ TEST_WITH(a_value_that_changes_on_the_shelf_is_not_returned, NULL, tear_down)
     (void)folder_read(f, 0, FOLDER_KEYS, 1);
 }
 
-TEST_WITH(a_damaged_value_fails_only_its_own_read, NULL, tear_down)
+TEST_WITH(a_damaged_pack_fails_only_its_own_reads, NULL, tear_down)
 {
     struct fixture *f = *test_state = folders_new(KEYS, FOLDER_KEYS, VALUE_BYTES);
-    const size_t damaged = FOLDER_KEYS - ROUNDS;
-    const struct cold_location location = location_of(f, damaged);
+    const struct cold_location location = location_of(f, FOLDER_KEYS - ROUNDS);
+    size_t damaged = 0; /* The pack's first member in this folder */
+    while (location_of(f, damaged).segment != location.segment ||
+           location_of(f, damaged).offset != location.offset) {
+        damaged++;
+    }
     char text[MODEL_KEY_BYTES];
     snprintf(text, sizeof(text), "%s/%016llx.seg", f->cold_dir,
              (unsigned long long)location.segment);
@@ -301,10 +305,10 @@ TEST_WITH(a_damaged_value_fails_only_its_own_read, NULL, tear_down)
     assert_int_equal(fixture_stats(f).checksum_errors, 1);
 }
 
-/* Counts the reads that cover more than one value, and fails them. */
+/* Counts the reads that cover more than one pack, and fails them. */
 static bool wide_read_fail(void *context, const struct uring_op *op, uint32_t *length, int *result)
 {
-    if (op->kind != URING_READ || *length <= 8192) {
+    if (op->kind != URING_READ || *length <= 16384) {
         return false;
     }
     ++*(unsigned *)context;

@@ -109,6 +109,7 @@ TEST_WITH(similar_small_values_get_a_dictionary, set_up, tear_down)
     struct story *story = *test_state;
     struct fixture *f = story->f;
     f->options.cold_segment_bytes = 1u << 20;
+    f->options.keeps_previous_formats = true; /* In a pack, such values hardly need one */
     fixture_open(f, false);
     /* Else the warm tier trains one before any demotion. */
     f->tiers->warm->encoder.failed_trainings = 10;

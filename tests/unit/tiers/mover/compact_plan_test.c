@@ -22,7 +22,7 @@ static struct compact_plan *plan_of(unsigned runs, unsigned more)
                 segments[run].live_bytes += RECORD_BYTES;
             } else {
                 compact_plan_see(
-                    plan, &(struct cold_location){run + 1, MIB + ends[run], RECORD_BYTES, 0});
+                    plan, &(struct cold_location){run + 1, MIB + ends[run], RECORD_BYTES, 0}, 0);
                 ends[run] += RECORD_BYTES;
             }
         }

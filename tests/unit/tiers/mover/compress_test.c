@@ -351,6 +351,7 @@ TEST_WITH(scans_and_pages_show_plain_values, set_up, fixture_tear_down)
 TEST_WITH(the_first_segment_has_the_dictionary_and_takes_the_frames, set_up, fixture_tear_down)
 {
     struct fixture *f = *test_state;
+    f->options.keeps_previous_formats = true; /* Even these short values get records of their own */
     open_filled(f);
     fill(f, KEYS, VALUE_BYTES);
     uint64_t stored_bytes = fixture_stats(f).warm_stored_bytes;

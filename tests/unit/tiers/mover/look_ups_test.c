@@ -136,7 +136,7 @@ static void store_check(struct fixture *f)
         if (warm_get(read, TIERS_SPACE_USER, key, key_len, &item) == 0) {
             counted.keys++;
             counted.cold_keys += item.cold;
-            counted.cold_live_bytes += item.location.bytes;
+            counted.cold_live_bytes += cold_share(&item.location, item.value_len);
             counted.sums.stored_bytes += item.cold ? 0 : warm_stored_len(&item);
         }
     }

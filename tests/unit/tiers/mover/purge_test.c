@@ -5,6 +5,7 @@
 
 #include "base/file.h"
 #include "lib/folder_copy.h"
+#include "lib/packs.h"
 #include "lib/wait.h"
 #include "lib/whole_file.h"
 #include "mover/private.h"
@@ -60,6 +61,15 @@ pieces_count(const unsigned char *bytes, size_t n)
     return found;
 }
 
+static size_t pieces_count_with_packs(const void *bytes, size_t n)
+{
+    size_t n_values = 0;
+    unsigned char *values = packs_unfold(bytes, n, &n_values);
+    const size_t found = pieces_count(bytes, n) + pieces_count(values, n_values);
+    free(values);
+    return found;
+}
+
 static size_t pieces_in(const char *folder)
 {
     size_t found = 0;
@@ -74,7 +84,7 @@ static size_t pieces_in(const char *folder)
         }
         snprintf(path, sizeof(path), "%s/%s", folder, entry->d_name);
         char *bytes = whole_file_read(path, &n);
-        found += pieces_count((const unsigned char *)bytes, n);
+        found += pieces_count_with_packs(bytes, n);
         free(bytes);
     }
     closedir(files);
@@ -357,7 +367,7 @@ static size_t pieces_in_checkpoint(struct fixture *f)
     assert_int_equal(tiers_checkpoint_open_purged(f->tiers, &checkpoint), 0);
     assert_int_equal(tiers_checkpoint_write(checkpoint, tape_write, &tape), 0);
     tiers_checkpoint_close(checkpoint);
-    const size_t n = pieces_count(tape.bytes, tape.n);
+    const size_t n = pieces_count_with_packs(tape.bytes, tape.n);
     free(tape.bytes);
     return n;
 }
