@@ -401,6 +401,7 @@ if(TIERKV_FUZZ)
   set(libs_dns_fuzz tierkv_dns)
   set(libs_form_fuzz tierkv_form)
   set(libs_formats_fuzz tierkv_formats)
+  set(libs_warm_block_fuzz tierkv_tiers)
   # This one is compiled from its two files of the module security.
   set(libs_id_token_fuzz tierkv_grants PkgConfig::TIERKV_CJOSE PkgConfig::TIERKV_OPENSSL)
   file(GLOB fuzz_sources CONFIGURE_DEPENDS fuzz/*_fuzz.c)

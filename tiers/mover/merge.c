@@ -254,6 +254,12 @@ void mover_merge_follow(struct mover *mover, const void *key, size_t key_len)
 static bool major_step(struct mover *mover, const struct warm_usage *usage)
 {
     struct mover_merges *merges = &mover->merges;
+    if (merges->converts && merges->rounds_asked == 1) {
+        const int error = warm_convert_step(mover->tiers->warm, step_bytes(mover, usage));
+        merges->converts = warm_convert_due(mover->tiers->warm);
+        merges->rounds_asked = merges->converts;
+        return step_end(mover, error);
+    }
     const bool follows = merges->is_calm && merges->rounds_asked == 0;
     bool is_last = false;
     const int error =
@@ -441,10 +447,11 @@ bool mover_merge_span(struct mover *mover, struct warm_span *span, bool *ret_is_
 }
 
 /* Requests a complete merge. That takes two rounds through the keys, because the first round starts
- * wherever the cursor is now. */
+ * wherever the cursor is now. A third converts the blocks of an earlier format that remain. */
 void mover_merge_all(struct mover *mover)
 {
-    mover->merges.rounds_asked = 2;
+    mover->merges.converts = warm_convert_due(mover->tiers->warm);
+    mover->merges.rounds_asked = 2 + mover->merges.converts;
     mover->merges.are_holes_asked = true;
     mover->merges.is_punching_asked = false;
     mover->merges.asked_error = 0;

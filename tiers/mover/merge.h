@@ -41,6 +41,7 @@ struct mover_merges {
     /* The fields below track a request by mover_merge_all. rounds_asked is the number of rounds
      * through all keys that the major merge must still finish. */
     unsigned rounds_asked;
+    bool converts; /* The last of these rounds is one of warm_convert_step */
     bool are_holes_asked;
     /* The running hole punching began after the merge that mover_merge_all requested had ended. */
     bool is_punching_asked;

@@ -32,16 +32,17 @@ int warm_row_delete(struct warm_write *write, enum warm_tree tree, const MDB_val
     return warm_write_error(write, rc);
 }
 
-void warm_appender_begin(struct warm_appender *appender, struct warm_run *run)
+void warm_appender_begin(const struct warm *warm, struct warm_appender *appender,
+                         struct warm_run *run)
 {
     appender->run = run;
-    warm_builder_begin(&appender->builder, run->id);
+    warm_builder_begin(&appender->builder, run->id, warm_is_dense(warm));
 }
 
 int warm_append_end(struct warm_write *write, struct warm_appender *appender)
 {
     struct warm_builder *builder = &appender->builder;
-    if (builder->directory_bytes == 0) {
+    if (warm_builder_is_empty(builder)) {
         return 0;
     }
     assert(builder->name.bytes[0] == appender->run->id);
@@ -83,6 +84,7 @@ int warm_append_value(struct warm_write *write, struct warm_entry *entry, unsign
     warm_segment_key(id, room);
     entry->item = warm_val(room, WARM_VALUE_KEY_BYTES);
     entry->is_elsewhere = true;
+    entry->is_decoded = false;
     const int rc = warm_table_reserve(&write->view, WARM_TREE_VALUES, &entry->item, &row);
     if (rc != 0) {
         return warm_write_error(write, rc);

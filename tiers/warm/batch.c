@@ -142,7 +142,8 @@ static void block_search(struct lane *lane)
     if (error == 0) {
         lane->found.entry = entry;
         lane->found.is_resident = !entry.is_elsewhere && block.mv_size <= WARM_BLOCK_BYTES_MAX;
-        prefetch_bytes(entry.item.mv_data, entry.item.mv_size + PREFETCH_LINE_BYTES - 1);
+        const MDB_val bytes = warm_entry_bytes(&entry);
+        prefetch_bytes(bytes.mv_data, bytes.mv_size + PREFETCH_LINE_BYTES - 1);
     } else if (error == TIERS_NOT_FOUND && !is_in_gap) {
         lane->found.selected ^= UINT64_C(1) << newest_of(lane->found.selected);
     }

@@ -1,24 +1,9 @@
-/* Encodes and decodes the blocks of which runs consist (warm/runs.h). Does no I/O.
+/* Reads, searches and builds the blocks of which runs consist (warm/runs.h). Does no I/O.
  *
  * A block has entries in key order. Here a key begins with the byte of its space. The *name* of a
- * block is the id of its run, followed by its last key.
- *
- *   u64     check: XXH3-64 of the next two fields and the directory. Its seed is the XXH3-64 of
- *           the name plus the size of the block
- *   u32     sum of bytes 1 to 4 of each item, which hold the item's own checksum
- *   u16     bytes of the directory
- *   the directory, for each entry:
- *     varint  bytes that the key shares with the previous key
- *     varint  bytes of the rest of the key
- *             the rest of the key
- *     varint  4 * bytes of the item, up to 8191, + 2 * is_first + is_elsewhere
- *     varint  only after 8191: further bytes of the item
- *             if is_elsewhere: the key of the item's row, which has no checksum of its own
- *   the other items (warm/item.h), in the same order
- *   zeros, if the block is *padded*
- *
- * So a look-up reads and checks a few hundred bytes, and then one item. A varint has one or two
- * bytes.
+ * block is the id of its run, followed by its last key. A dense index (warm_is_dense) writes column
+ * blocks (warm/column_block.h), and any other item blocks (warm/item_block.h). A run may have both,
+ * and callers see no difference.
  *
  * A block takes one page, unless it has a *large* item, which alone would leave much of its pages
  * empty. Such a *wide* block grows until its last page is nearly full. Its directory still ends
@@ -29,96 +14,26 @@
 #ifndef TIERS_WARM_BLOCK_H
 #define TIERS_WARM_BLOCK_H
 
-#include "warm/long_keys.h"
+#include "warm/column_builder.h"
+#include "warm/item_block.h"
 
-#include <string.h>
-
-/* The most data that LMDB stores on one page of 4 KiB. For a block of this size, LMDB never has to
- * search for adjacent free pages. */
-#define WARM_BLOCK_BYTES_MAX  4080
-#define WARM_BLOCK_PAGE_BYTES 4096
-#define WARM_WIDE_BYTES_MAX   (WARM_BLOCK_BYTES_MAX + 7 * WARM_BLOCK_PAGE_BYTES)
-/* LMDB gives a row of this size a page of its own. So a block that is padded to this size survives
- * damage to its leaf page. */
-#define WARM_BLOCK_PADDED_BYTES 2048
-/* The largest item that fits on one page beside the longest key. A larger item goes into a wide
- * block, or into the tree "values". */
-#define WARM_BLOCK_ITEM_BYTES_MAX 2000
-/* The largest item in a wide block: enough for a value of 8 KiB. */
-#define WARM_WIDE_ITEM_BYTES_MAX 8400
-
-/* The name of a block, or a position to search for: one byte with the id of a run, one byte with
- * the key space (enum tiers_space), and then a key. */
-struct warm_name {
-    size_t len;
-    unsigned char bytes[WARM_NAME_BYTES_MAX];
+/* How far a block has been read. */
+union warm_block_cursor {
+    struct warm_item_block items;
+    struct warm_column_cursor columns;
 };
 
-/* Sets the space and the key of a name. The run id stays unchanged. */
-static inline void warm_name_set(struct warm_name *name, enum tiers_space space, const void *key,
-                                 size_t key_len)
-{
-    name->len = 2 + key_len;
-    name->bytes[1] = (unsigned char)space;
-    if (key_len > 0) {
-        memmove(name->bytes + 2, key, key_len);
-    }
-}
-
-static inline void warm_name_key_set(struct warm_name *name, const MDB_val *key)
-{
-    name->len = 1 + key->mv_size;
-    memmove(name->bytes + 1, key->mv_data, key->mv_size);
-}
-
-/* Returns the name without its run id: the space byte and the key. */
-static inline MDB_val warm_name_key(const struct warm_name *name)
-{
-    return warm_val(name->bytes + 1, name->len - 1);
-}
-
-static inline enum tiers_space warm_key_space(const MDB_val *key)
-{
-    const unsigned char *bytes = key->mv_data;
-    return (enum tiers_space)bytes[0];
-}
-
-/* Returns the key without its first byte, the space. */
-static inline MDB_val warm_key_plain(const MDB_val *key)
-{
-    return warm_val((const unsigned char *)key->mv_data + 1, key->mv_size - 1);
-}
-
-struct warm_entry {
-    MDB_val key;
-    MDB_val item; /* The encoded item. Empty: the key is deleted */
-    /* The item is stored outside the block, in a row of the LMDB tree "values". `item` holds only
-     * the key of that row. */
-    bool is_elsewhere;
-    /* True if this is the key's oldest entry: no older run has the key, and neither has the earlier
-     * index format with one LMDB row for each key. */
-    bool is_first;
-    /* True if the entry is not part of a block. It comes from an index format before runs, which
-     * had one LMDB row for each key. */
-    bool is_row;
-};
-
-/* Estimates the bytes that an entry takes. The result does not depend on the entry's block, so sums
- * of weights stay exact when entries move. */
-static inline uint64_t warm_entry_weight(const struct warm_entry *entry)
-{
-    return 4 + entry->key.mv_size / 4 + entry->item.mv_size;
-}
-
-/* A block that is being read. */
+/* A block that is being read. A zeroed one is at its end. */
 struct warm_block {
     uint64_t check;
-    const unsigned char *at, *directory_end;
-    const unsigned char *item, *end;
+    MDB_val body; /* The bytes that `check` does not cover, with any padding */
+    bool has_columns;
+    union warm_block_cursor cursor;
+    struct warm_column_block columns;
 };
 
 /* Verifies the checksum of the directory, and positions *ret_block at the first entry. Returns 0 or
- * TIERS_CORRUPT. */
+ * TIERS_CORRUPT, after which *ret_block is at its end. */
 int warm_block_open(const MDB_val *name, const MDB_val *data, struct warm_block *ret_block);
 
 /* Recognizes a block of unknown name and size at the start of `data`. Sets the size of `data`, and
@@ -131,8 +46,19 @@ bool warm_block_is_misnamed(const MDB_val *data);
 
 static inline bool warm_block_is_at_end(const struct warm_block *block)
 {
-    return block->at == block->directory_end;
+    if (block->has_columns) {
+        return block->cursor.columns.n_keys == block->columns.n_entries;
+    }
+    return block->cursor.items.at == block->cursor.items.directory_end;
 }
+
+/* Returns the first byte of the body that belongs to no entry that was read. */
+static inline const unsigned char *warm_block_body_next(const struct warm_block *block)
+{
+    return block->has_columns ? block->cursor.columns.body : block->cursor.items.item;
+}
+
+/* The following functions may change *ret_entry even if they fail. */
 
 /* Reads the next entry. The block must not be at its end. `name` must hold the key of the previous
  * entry, and receives the new key. Returns 0 or TIERS_CORRUPT. */
@@ -149,23 +75,28 @@ bool warm_block_spans(const struct warm_block *block, const MDB_val *name, const
 int warm_block_find(const struct warm_block *block, const MDB_val *key,
                     struct warm_entry *ret_entry);
 /* Reads forward to the entry of `key`. `last` is the key that was read last, or empty if the block
- * is at its first entry. Returns false, and changes nothing, if the rest of the block lacks the
- * key. */
+ * is at its first entry. Returns false, and leaves the block as it is, if its rest lacks the key. */
 bool warm_block_advance(struct warm_block *block, const MDB_val *last, const MDB_val *key,
                         struct warm_entry *ret_entry);
 
 /* A block that is being built. */
 struct warm_builder {
     struct warm_name name;
-    uint32_t item_checks;
-    size_t directory_bytes; /* 0: the block is empty */
-    size_t item_bytes;
+    bool has_columns;
     bool has_large;
-    unsigned char directory[WARM_BLOCK_BYTES_MAX];
-    unsigned char items[WARM_WIDE_BYTES_MAX];
+    union {
+        struct warm_item_builder items;
+        struct warm_column_builder columns;
+    };
 };
 
-void warm_builder_begin(struct warm_builder *builder, uint8_t run);
+void warm_builder_begin(struct warm_builder *builder, uint8_t run, bool has_columns);
+
+static inline bool warm_builder_is_empty(const struct warm_builder *builder)
+{
+    return builder->name.len == 1;
+}
+
 /* Adds an entry, whose key must be above the previous key. Returns false if the block is full. An
  * empty block accepts any entry. */
 bool warm_builder_add(struct warm_builder *builder, const struct warm_entry *entry);

@@ -384,7 +384,7 @@ static int fill_begin(struct warm_fill *fill)
     const int error = warm_transaction_begin(fill->warm, &fill->write);
     if (error == 0) {
         fill->write->last = fill->last;
-        warm_appender_begin(&fill->write->appender, &fill->write->view.runs->runs[0]);
+        warm_appender_begin(fill->warm, &fill->write->appender, &fill->write->view.runs->runs[0]);
     }
     return error;
 }

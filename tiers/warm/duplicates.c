@@ -12,9 +12,7 @@
 
 #include "base/damage_site.h"
 #include "base/number.h"
-#include "record/record.h"
 #include "warm/find.h"
-#include "warm/item.h"
 #include "warm/private.h"
 
 #include <assert.h>
@@ -43,12 +41,10 @@ static MDB_val value_key(uint64_t id, unsigned char room[WARM_VALUE_KEY_BYTES])
  * of system keys are never compressed. */
 static bool entry_is_sound(const struct warm_entry *entry)
 {
-    const MDB_val key = warm_key_plain(&entry->key);
     struct warm_item item;
-    return warm_item_decode(&key, &entry->item, &item) == 0 &&
+    return warm_entry_item(entry, &item) == 0 &&
            (warm_key_space(&entry->key) != TIERS_SPACE_SYSTEM || item.value == NULL ||
-            record_digest(TIERS_SPACE_SYSTEM, key.mv_data, key.mv_size, item.value, item.value_len,
-                          &item.meta, &item.claims) == item.digest);
+            warm_entry_digest(entry, &item) == item.digest);
 }
 
 static size_t faults_count(struct warm_block block)
@@ -66,8 +62,8 @@ static size_t faults_count(struct warm_block block)
  * may be padded. */
 static bool items_equal(const struct warm_block *a, const struct warm_block *b)
 {
-    return memcmp(a->item, b->item,
-                  number_least((size_t)(a->end - a->item), (size_t)(b->end - b->item))) == 0;
+    return memcmp(a->body.mv_data, b->body.mv_data,
+                  number_least(a->body.mv_size, b->body.mv_size)) == 0;
 }
 
 void warm_duplicate_choose(struct warm_view *view, bool needs_items, MDB_val *name, MDB_val *data)

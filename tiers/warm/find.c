@@ -174,22 +174,17 @@ bool warm_value_row_is_sound(const MDB_val *row)
 {
     struct warm_entry entry;
     struct warm_item item;
-    if (warm_value_row_decode(row, &entry) != 0) {
-        return false;
-    }
-    const MDB_val key = warm_key_plain(&entry.key);
-    return warm_item_decode(&key, &entry.item, &item) == 0;
+    return warm_value_row_decode(row, &entry) == 0 && warm_entry_item(&entry, &item) == 0;
 }
 
 int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
                    struct warm_item *ret_item)
 {
-    const MDB_val key = warm_key_plain(&entry->key);
     if (!entry->is_elsewhere) {
         if (entry->item.mv_size == 0 && !entry->is_row) {
             return TIERS_NOT_FOUND;
         }
-        return warm_item_decode(&key, &entry->item, ret_item);
+        return warm_entry_item(entry, ret_item);
     }
     MDB_val row;
     struct warm_entry large;
@@ -207,5 +202,6 @@ int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
     if (error) {
         return error;
     }
+    const MDB_val key = warm_key_plain(&entry->key);
     return warm_item_decode(&key, &large.item, ret_item);
 }

@@ -15,7 +15,6 @@
 #include "warm/table.h"
 #include "warm/warm.h"
 
-#define WARM_VALUE_KEY_BYTES  8
 #define WARM_VALUE_HEAD_BYTES 2
 
 /* The position where the last look-up of a user key ended. With it, ascending keys of one block are

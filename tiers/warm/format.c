@@ -10,6 +10,7 @@
 
 #define FORMAT_MAGIC     "TKVWARM"
 #define FORMAT_ROW_BYTES 16
+#define CONVERTED_KEY    "columns"
 
 bool warm_is_dense(const struct warm *warm)
 {
@@ -51,4 +52,16 @@ int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format)
     }
     *ret_format = format;
     return 0;
+}
+
+int warm_converted_put(const struct warm *warm, MDB_txn *txn)
+{
+    MDB_val key = warm_val(CONVERTED_KEY, strlen(CONVERTED_KEY)), row = warm_val("", 0);
+    return mdb_put(txn, warm->meta, &key, &row, 0);
+}
+
+bool warm_converted_get(const struct warm *warm, MDB_txn *txn)
+{
+    MDB_val key = warm_val(CONVERTED_KEY, strlen(CONVERTED_KEY)), row;
+    return mdb_get(txn, warm->meta, &key, &row) == 0;
 }

@@ -9,6 +9,7 @@
 #include "warm/frame.h"
 
 #include "base/bytes.h"
+#include "record/packed.h"
 #include "warm/row.h"
 
 #include <assert.h>
@@ -53,9 +54,13 @@ static void head_put(unsigned char *out, uint32_t id, uint32_t value_len, size_t
                             BLOCK_HEADER_BYTES);
 }
 
-uint32_t warm_frame_dictionary(const struct warm_dictionaries *set, const struct warm_item *item)
+/* Returns the id by which zstd knows the frame's dictionary, or 0 if the set has no such dictionary. */
+static uint32_t dictionary_id(const struct warm_dictionaries *set, const struct warm_item *item)
 {
-    return item->dictionary != 0 && item->dictionary <= set->n ? set->ids[item->dictionary - 1] : 0;
+    if (item->dictionary == 0 || item->dictionary > set->n) {
+        return 0;
+    }
+    return ZSTD_getDictID_fromDDict(packed_decompressor(set->readable[item->dictionary - 1]));
 }
 
 bool warm_frame_strip(const struct warm_dictionaries *set, struct warm_item *item)
@@ -63,7 +68,7 @@ bool warm_frame_strip(const struct warm_dictionaries *set, struct warm_item *ite
     if (item->cold || item->frame == NULL || item->is_headless) {
         return false;
     }
-    const uint32_t id = warm_frame_dictionary(set, item);
+    const uint32_t id = dictionary_id(set, item);
     const size_t n = head_len(id, item->value_len);
     if (item->frame_len <= n || item->frame_len - n > WARM_HEADLESS_BYTES_MAX) {
         return false;
@@ -84,7 +89,7 @@ size_t warm_frame_whole_len(const struct warm_dictionaries *set, const struct wa
     if (!item->is_headless) {
         return item->frame_len;
     }
-    return head_len(warm_frame_dictionary(set, item), item->value_len) + item->frame_len;
+    return head_len(dictionary_id(set, item), item->value_len) + item->frame_len;
 }
 
 MDB_val warm_frame_whole(const struct warm_dictionaries *set, const struct warm_item *item,
@@ -94,7 +99,7 @@ MDB_val warm_frame_whole(const struct warm_dictionaries *set, const struct warm_
         return warm_val(item->frame, item->frame_len);
     }
     assert(item->frame_len <= WARM_HEADLESS_BYTES_MAX);
-    const uint32_t id = warm_frame_dictionary(set, item);
+    const uint32_t id = dictionary_id(set, item);
     const size_t n = head_len(id, item->value_len);
     head_put(room->bytes, id, item->value_len, item->frame_len);
     memcpy(room->bytes + n, item->frame, item->frame_len);

@@ -31,8 +31,5 @@ bool warm_frame_strip(const struct warm_dictionaries *set, struct warm_item *ite
 MDB_val warm_frame_whole(const struct warm_dictionaries *set, const struct warm_item *item,
                          struct warm_frame_room *room);
 size_t warm_frame_whole_len(const struct warm_dictionaries *set, const struct warm_item *item);
-/* Returns the id (cold_dictionary_id) of the frame's dictionary, or 0 if the set has none of its
- * number. */
-uint32_t warm_frame_dictionary(const struct warm_dictionaries *set, const struct warm_item *item);
 
 #endif

@@ -291,6 +291,43 @@ uint64_t warm_lists_take(struct warm *warm)
     return atomic_exchange_explicit(&warm->lists, 0, memory_order_relaxed);
 }
 
+/* ---- Converting the blocks that no merge has changed ---- */
+
+bool warm_convert_due(const struct warm *warm)
+{
+    return warm_is_dense(warm) && !warm->is_converted;
+}
+
+int warm_convert_step(struct warm *warm, uint64_t bytes)
+{
+    assert(warm_convert_due(warm));
+    struct warm_write *write = NULL;
+    int error = warm_transaction_begin(warm, &write);
+    if (error) {
+        return error;
+    }
+    struct warm_name progress = warm->last_converted;
+    if (progress.len == 0) {
+        warm_name_set(&progress, TIERS_SPACE_USER, NULL, 0);
+    }
+    struct warm_range range = {.end = 1, .bytes = bytes, .progress = &progress};
+    write->cause = WARM_CAUSE_MAJOR_MERGE;
+    error = warm_merge_range_convert(write, &range);
+    if (error == 0 && range.is_done) {
+        error = warm_write_error(write, warm_converted_put(warm, write->view.txn));
+    }
+    if (error || (!range.is_done && write->changed_bytes == 0)) {
+        warm_write_abort(write);
+    } else {
+        error = warm_write_commit(write);
+    }
+    if (error == 0) {
+        warm->last_converted = progress;
+        warm->is_converted = range.is_done;
+    }
+    return error;
+}
+
 /* ---- Recomputing the Bloom filters of the runs ---- */
 
 /* Returns the index of the newest run whose filter is incomplete, or 0 if there is none. */

@@ -16,8 +16,7 @@
  * spans few keys. A merge whose target is not the index's oldest run passes the fences of its runs
  * on to the target.
  *
- * Items are copied unchanged, so a damaged item stays damaged. Only items of an earlier format are
- * decoded. A damaged block fails the merge, and its run is noted in `unreadable_run`. After any
+ * Items keep their content in either format of blocks, so a damaged item stays damaged. A damaged block fails the merge, and its run is noted in `unreadable_run`. After any
  * failure the caller must abort the transaction.
  *
  * warm/warm.h defines the terms.
@@ -108,7 +107,10 @@ static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool 
                           merge->sides[i].appender.run->entries > 1 &&
                           source->entry.item.mv_size <= WARM_BLOCK_ITEM_BYTES_MAX;
     merge->at_fence = (merge->at_fence & ~(UINT64_C(1) << i)) | (uint64_t)is_fence << i;
-    merge->bytes += number_most((uint64_t)(source->block.end - source->copy), WARM_BLOCK_BYTES_MAX);
+    const MDB_val *body = &source->block.body;
+    const size_t block_bytes =
+        (size_t)((unsigned char *)body->mv_data - source->copy) + body->mv_size;
+    merge->bytes += number_most(block_bytes, WARM_BLOCK_BYTES_MAX);
     if (warm_duplicate_is_possible(&source->block_name)) {
         return warm_duplicates_delete(merge->write, &source->block_name);
     }
@@ -244,21 +246,21 @@ static int row_take(struct merge *merge, struct warm_entry entry)
 static int key_move(struct merge *merge, uint64_t sources)
 {
     struct warm_appender *target = &merge->sides[TARGET].appender;
-    struct warm_entry entry = merge->sources[63 - __builtin_clzll(sources)].entry;
+    struct warm_entry *entry = &merge->sources[63 - __builtin_clzll(sources)].entry;
     int error = 0;
-    entry.is_first = merge->is_major || merge->sources[__builtin_ctzll(sources)].entry.is_first;
+    entry->is_first = merge->is_major || merge->sources[__builtin_ctzll(sources)].entry.is_first;
     merge->wants_fence |= !merge->is_major && (sources & merge->at_fence) != 0;
-    if (entry.is_row) {
-        error = row_take(merge, entry);
-    } else if (entry.item.mv_size > 0 || !entry.is_first) {
+    if (entry->is_row) {
+        error = row_take(merge, *entry);
+    } else if (entry->item.mv_size > 0 || !entry->is_first) {
         if (merge->wants_fence) {
-            error = fence_append(merge, TARGET, &entry);
+            error = fence_append(merge, TARGET, entry);
         } else {
-            error = warm_append(merge->write, target, &entry);
+            error = warm_append(merge->write, target, entry);
         }
         merge->wants_fence = false;
         if (!merge->is_major) {
-            filter_queue(merge, &entry.key);
+            filter_queue(merge, &entry->key);
         }
     }
     sources &= ~(UINT64_C(1) << TARGET);
@@ -352,6 +354,46 @@ static int keys_move(struct merge *merge, struct warm_range *range)
     return 0;
 }
 
+/* Prepares the source and the appender of run `i`. */
+static void side_begin(struct merge *merge, size_t i, struct warm_run *run)
+{
+    warm_appender_begin(merge->write->view.warm, &merge->sides[i].appender, run);
+    warm_source_begin(&merge->sources[i], run->id);
+    merge->sources[i].copy = merge->sides[i].block;
+}
+
+/* Rewrites the target's item blocks after range->progress, and passes its column blocks. */
+static int target_convert(struct merge *merge, struct warm_range *range)
+{
+    struct warm_run *run = &merge->write->view.runs->runs[range->target];
+    struct warm_source *ahead = &merge->sources[ROWS]; /* Looks at a block without deleting it */
+    side_begin(merge, TARGET, run);
+    warm_source_begin(ahead, run->id);
+    while (merge->bytes < range->bytes) {
+        const MDB_val after = warm_name_key(range->progress);
+        int error = warm_source_enter(ahead, &merge->write->view, &after, true);
+        if (error) {
+            return error;
+        }
+        range->is_done = ahead->is_done;
+        if (range->is_done) {
+            break;
+        }
+        const MDB_val last = warm_key_plain(&ahead->block_name);
+        warm_name_key_set(range->progress, &last);
+        if (ahead->block.has_columns) {
+            merge->bytes += WARM_BLOCK_BYTES_MAX;
+            error = warm_append_end(merge->write, &merge->sides[TARGET].appender);
+        } else if ((error = source_enter(merge, TARGET, &ahead->entry.key, false)) == 0) {
+            error = entries_keep(merge, TARGET, NULL);
+        }
+        if (error) {
+            return error;
+        }
+    }
+    return warm_append_end(merge->write, &merge->sides[TARGET].appender);
+}
+
 /* Runs steps 1 to 4 of the list at the top of this file. */
 static int sources_merge(struct merge *merge, struct warm_range *range)
 {
@@ -367,10 +409,7 @@ static int sources_merge(struct merge *merge, struct warm_range *range)
         }
     }
     for (size_t i = TARGET; i < merge->n; i++) {
-        struct warm_run *run = &runs->runs[range->target + i - TARGET];
-        warm_appender_begin(&merge->sides[i].appender, run);
-        warm_source_begin(&merge->sources[i], run->id);
-        merge->sources[i].copy = merge->sides[i].block;
+        side_begin(merge, i, &runs->runs[range->target + i - TARGET]);
         if (i >= NEWER) {
             error = source_enter(merge, i, &first, false);
             if (error) {
@@ -408,7 +447,9 @@ static int sources_merge(struct merge *merge, struct warm_range *range)
     return 0;
 }
 
-int warm_merge_range(struct warm_write *write, struct warm_range *range)
+/* Runs `work` with the buffers of a merge. */
+static int range_run(struct warm_write *write, struct warm_range *range,
+                     int (*work)(struct merge *merge, struct warm_range *range))
 {
     assert(range->target < range->end && range->end <= WARM_RUNS_MAX);
     assert(write->view.checked_pages == NULL);
@@ -420,11 +461,22 @@ int warm_merge_range(struct warm_write *write, struct warm_range *range)
     write->view.checked_pages = calloc(WARM_CHECKED_PAGES, write->view.warm->page_bytes);
     int error = TIERS_NO_MEMORY;
     if (merge.sources != NULL && merge.sides != NULL) {
-        error = sources_merge(&merge, range);
+        error = work(&merge, range);
     }
     free(write->view.checked_pages);
     write->view.checked_pages = NULL;
     free(merge.sources);
     free(merge.sides);
     return error;
+}
+
+int warm_merge_range(struct warm_write *write, struct warm_range *range)
+{
+    return range_run(write, range, sources_merge);
+}
+
+int warm_merge_range_convert(struct warm_write *write, struct warm_range *range)
+{
+    assert(range->end == range->target + 1);
+    return range_run(write, range, target_convert);
 }

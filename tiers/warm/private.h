@@ -109,6 +109,10 @@ struct warm {
     /* Progress of the pass that adds second copies of important blocks (warm/duplicates.h): the
      * name of the last block handled. With a length of 0, only the run id is valid. */
     struct warm_name last_duplicated;
+    /* No item block is left (warm_convert_due). Until then, the name of the last block that
+     * warm_convert_step has handled, or an empty name. */
+    bool is_converted;
+    struct warm_name last_converted;
     /* The mutex guards the following fields, which describe the last committed transaction. Only
      * the writing thread changes them, except that readers report a range of tombstones. */
     pthread_mutex_t mutex;
@@ -212,6 +216,11 @@ int warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format);
  * the format is unknown. */
 int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format);
 
+/* Write and look for the empty row which says that no item block is left. The first returns an error
+ * of LMDB. A lost row only costs another search for such blocks. */
+int warm_converted_put(const struct warm *warm, MDB_txn *txn);
+bool warm_converted_get(const struct warm *warm, MDB_txn *txn);
+
 /* Opens the trees "blocks" and "values". Returns an error of LMDB. */
 int warm_run_trees_open(struct warm *warm, MDB_txn *txn, unsigned flags);
 
@@ -232,6 +241,8 @@ void warm_unmap(struct warm_view *view, const void *value, size_t value_len);
 int warm_write_error_at(const struct warm_write *write, int lmdb_error, const char *file, int line);
 /* Begins a write transaction like warm_write_begin, for a caller that puts and deletes no items. */
 int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write);
+/* Takes the head off the item's frame, if a put into this index would. Returns whether it has. */
+bool warm_put_strips(const struct warm *warm, struct warm_item *item);
 /* Completes the new run, and adds it to the list. Call it before the commit. */
 int warm_run_end(struct warm_write *write);
 /* Updates two totals when an entry becomes (`sign` 1) or ceases to be (-1) the newest of its key:

@@ -20,6 +20,7 @@
 #include "warm/duplicates.h"
 #include "warm/filter.h"
 #include "warm/find.h"
+#include "warm/frame.h"
 #include "warm/item.h"
 #include "warm/moves.h"
 #include "warm/page_cache.h"
@@ -72,10 +73,13 @@ static uint64_t entry_bytes(const struct warm_entry *entry)
 uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct warm_item *item)
 {
     const size_t size = warm_item_size(item);
-    return goes_elsewhere(warm, key_len, size)
-               ? row_bytes(warm, key_len, size)
-               : entry_bytes(
-                     &(struct warm_entry){.key.mv_size = 1 + key_len, .item.mv_size = size});
+    if (goes_elsewhere(warm, key_len, size)) {
+        return row_bytes(warm, key_len, size);
+    }
+    struct warm_entry entry;
+    warm_entry_set(&entry, warm_val(NULL, 1 + key_len),
+                   warm_val(NULL, warm_is_dense(warm) ? warm_column_item_size(item) : size));
+    return entry_bytes(&entry);
 }
 
 void warm_live_count(struct warm_write *write, const struct warm_entry *entry,
@@ -136,15 +140,15 @@ static bool former_is_valid(const struct warm *warm, const MDB_val *key,
 /* Fills `old` from a summary. Sets only the fields that the counts need. */
 static void old_from_former(const MDB_val *key, const struct record_former *former, struct old *old)
 {
-    *old = (struct old){
-        .has_entry = former->kind != RECORD_FORMER_NONE,
-        .has_item = former->kind >= RECORD_FORMER_INLINE,
-        .entry = {.key = *key, .item.mv_size = former->item_len},
-        .item = {.cold = former->kind == RECORD_FORMER_COLD,
-                 .value_len = former->value_len,
-                 .frame = former,
-                 .frame_len = former->stored_len,
-                 .location = {.segment = former->segment, .bytes = former->stored_len}}};
+    old->has_entry = former->kind != RECORD_FORMER_NONE;
+    old->has_item = former->kind >= RECORD_FORMER_INLINE;
+    warm_entry_set(&old->entry, *key, warm_val(NULL, former->item_len));
+    old->item =
+        (struct warm_item){.cold = former->kind == RECORD_FORMER_COLD,
+                           .value_len = former->value_len,
+                           .frame = former,
+                           .frame_len = former->stored_len,
+                           .location = {.segment = former->segment, .bytes = former->stored_len}};
 }
 
 void warm_flush_fetch(struct warm_write *write, const struct tiers_record *record)
@@ -214,32 +218,49 @@ static int old_remove(struct warm_write *write, const struct old *old)
     return warm_row_delete(write, WARM_TREE_VALUES, &key, warm_segment_id(&key));
 }
 
+/* Gives an entry its item, whose encoded size it has already. A large item gets a row in the tree
+ * "values", whose key is stored in `row_key`. */
+static int entry_fill(struct warm_write *write, struct warm_entry *entry,
+                      const struct warm_item *item, unsigned char row_key[WARM_VALUE_KEY_BYTES])
+{
+    const MDB_val key = warm_key_plain(&entry->key);
+    if (!goes_elsewhere(write->view.warm, key.mv_size, entry->item.mv_size)) {
+        entry->is_decoded = true;
+        entry->decoded = *item;
+        if (write->appender.builder.has_columns) {
+            entry->item.mv_size = warm_column_item_size(item);
+        }
+        return 0;
+    }
+    void *place = NULL;
+    const int error = warm_append_value(write, entry, row_key, &place);
+    if (error == 0) {
+        warm_item_encode(item, &key, place);
+    }
+    return error;
+}
+
 /* Appends the key's new entry to the run, as a deletion if `item` is NULL. With `hides`, the entry
  * gets an invalid item of one byte, so that reads of the key report damage. `note` receives the
  * sizes of the new item; it may be NULL. */
 static int entry_change(struct warm_write *write, const MDB_val *key, const struct old *old,
                         const struct warm_item *item, bool hides, struct record_note *note)
 {
-    unsigned char room[WARM_WIDE_ITEM_BYTES_MAX];
-    void *place = room;
-    struct warm_entry entry = {.key = *key,
-                               .item = warm_val(room, item != NULL ? warm_item_size(item) : 0),
-                               .is_first = !old->has_entry};
+    unsigned char row_key[WARM_VALUE_KEY_BYTES];
+    struct warm_entry entry;
+    warm_entry_set(&entry, *key, warm_val(NULL, item != NULL ? warm_item_size(item) : 0));
+    entry.is_first = !old->has_entry;
     if (old->has_item && !old->entry.is_row) {
         const int error = old_remove(write, old);
         if (error) {
             return error;
         }
     }
-    if (goes_elsewhere(write->view.warm, key->mv_size - 1, entry.item.mv_size)) {
-        const int error = warm_append_value(write, &entry, room, &place);
+    if (item != NULL) {
+        const int error = entry_fill(write, &entry, item, row_key);
         if (error) {
             return error;
         }
-    }
-    if (item != NULL) {
-        const MDB_val plain = warm_key_plain(key);
-        warm_item_encode(item, &plain, place);
         warm_live_count(write, &entry, item, 1);
     }
     if (note != NULL && item != NULL) {
@@ -328,10 +349,17 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
     return warm_spill_if_due(write);
 }
 
+bool warm_put_strips(const struct warm *warm, struct warm_item *item)
+{
+    return warm_is_dense(warm) && warm_frame_strip(&warm->dictionaries, item);
+}
+
 int warm_put(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len,
              const struct warm_item *item)
 {
-    return key_change(write, space, key, key_len, item, NULL);
+    struct warm_item stored = *item;
+    (void)warm_put_strips(write->view.warm, &stored);
+    return key_change(write, space, key, key_len, &stored, NULL);
 }
 
 int warm_delete(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len)
@@ -353,6 +381,7 @@ static int record_change(struct warm_write *write, const struct tiers_record *re
     if (record->space == TIERS_SPACE_USER) {
         const MDB_val key = warm_val(tiers_record_key(record), record->key_len);
         (void)warm_encode(&warm->encoder, &warm->dictionaries, &key, item.value, &item);
+        (void)warm_put_strips(warm, &item);
     }
     return key_change(write, record->space, tiers_record_key(record), record->key_len, &item,
                       flushed);

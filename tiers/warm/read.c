@@ -292,9 +292,8 @@ struct cold_frame warm_cold_frame(const struct warm *warm, const struct warm_ite
         return (struct cold_frame){0};
     }
     const MDB_val frame = warm_frame_whole(&warm->dictionaries, item, room);
-    return (struct cold_frame){.bytes = frame.mv_data,
-                               .n_bytes = frame.mv_size,
-                               .dictionary = warm_frame_dictionary(&warm->dictionaries, item)};
+    const uint32_t id = item->dictionary != 0 ? warm->dictionaries.ids[item->dictionary - 1] : 0;
+    return (struct cold_frame){.bytes = frame.mv_data, .n_bytes = frame.mv_size, .dictionary = id};
 }
 
 struct warm_view *warm_read_view(struct warm_read *read)

@@ -191,8 +191,9 @@ static int run_probe(struct warm_view *view, struct lookup *lookup, const struct
     bool is_there = !is_in_gap || gap_resident(view, lookup, &from);
     if (error == 0 && entry.is_elsewhere) {
         is_there = row_resident(view, lookup, WARM_TREE_VALUES, &entry.item);
-    } else if (error == 0 && data.mv_size > WARM_BLOCK_BYTES_MAX && entry.item.mv_size > 0) {
-        is_there = data_resident(lookup, &entry.item);
+    } else if (error == 0 && data.mv_size > WARM_BLOCK_BYTES_MAX) {
+        const MDB_val bytes = warm_entry_bytes(&entry);
+        is_there = bytes.mv_size == 0 || data_resident(lookup, &bytes);
     }
     return is_there ? error : TIERS_PENDING;
 }

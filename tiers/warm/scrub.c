@@ -327,32 +327,31 @@ static bool is_garbage(const struct warm_scrub *scrub, enum tiers_space space, c
     return is_hidden;
 }
 
-/* Checks an item's checksum, and adds its digest to *sum. Also checks an inline value against the
- * digest. A damaged value is counted and reported, but is no error. */
+/* Adds an item's digest to *sum, and checks an inline value against it. `item` is NULL if it has
+ * failed its checksum. A damaged value is counted and reported, but is no error. */
 static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_space space,
-                      const MDB_val *key, const MDB_val *data, uint64_t *sum)
+                      const MDB_val *key, const struct warm_item *item, uint64_t *sum)
 {
-    struct warm_item item;
     /* Also check that an item in WARM_SPACE_KEPT has `until` set, as every kept version does. In a
      * row of the tree "values", no checksum covers the byte that gives the key space. */
-    if (warm_item_decode(key, data, &item) != 0 || (space == WARM_SPACE_KEPT && item.until == 0)) {
+    if (item == NULL || (space == WARM_SPACE_KEPT && item->until == 0)) {
         scrub->n_items_damaged++;
         return tolerate_if_allowed(
             scrub, warm_pages_damaged(&scrub->pages, number, "has an item that fails its check"));
     }
-    *sum += item.digest;
-    if (item.cold || scrub->wipes || space == WARM_SPACE_KEPT) {
+    *sum += item->digest;
+    if (item->cold || scrub->wipes || space == WARM_SPACE_KEPT) {
         /* The value of a kept version is not checked, because it could not be repaired. */
         return 0;
     }
     const void *value = NULL;
-    int error = warm_decode(&scrub->decoder, &scrub->warm->dictionaries, &item, &value);
+    int error = warm_decode(&scrub->decoder, &scrub->warm->dictionaries, item, &value);
     if (error == TIERS_NO_MEMORY) {
         return error;
     }
-    scrub->decoded_bytes += item.value_len - warm_stored_len(&item);
-    if (error == 0 && record_digest(space, key->mv_data, key->mv_size, value, item.value_len,
-                                    &item.meta, &item.claims) == item.digest) {
+    scrub->decoded_bytes += item->value_len - warm_stored_len(item);
+    if (error == 0 && record_digest(space, key->mv_data, key->mv_size, value, item->value_len,
+                                    &item->meta, &item->claims) == item->digest) {
         return 0;
     }
     scrub->piece.values_damaged++;
@@ -361,12 +360,21 @@ static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_spac
         return 0;
     }
     if (scrub->piece.values_damaged - scrub->piece.values_hidden == 1) {
-        scrub->piece.damaged_revision = item.meta.mod_revision;
+        scrub->piece.damaged_revision = item->meta.mod_revision;
     }
     if (scrub->damaged != NULL) {
-        scrub->damaged(scrub->context, space, key->mv_data, key->mv_size, &item);
+        scrub->damaged(scrub->context, space, key->mv_data, key->mv_size, item);
     }
     return 0;
+}
+
+/* Like item_check, for an item that has a row of its own in an earlier format. */
+static int row_check(struct warm_scrub *scrub, uint64_t number, enum tiers_space space,
+                     const MDB_val *key, const MDB_val *data, uint64_t *sum)
+{
+    struct warm_item item;
+    const bool is_sound = warm_item_decode(key, data, &item) == 0;
+    return item_check(scrub, number, space, key, is_sound ? &item : NULL, sum);
 }
 
 /* Checks the item of an entry. Discards its digest, because the running sum counts the block's
@@ -378,7 +386,10 @@ static int entry_check(struct warm_scrub *scrub, uint64_t number, const struct w
     const uint64_t n_before = scrub->n_items_damaged;
     int error = 0;
     if (!entry->is_elsewhere && entry->item.mv_size > 0) {
-        error = item_check(scrub, number, warm_key_space(&entry->key), &key, &entry->item, &digest);
+        struct warm_item item;
+        const bool is_sound = warm_entry_item(entry, &item) == 0;
+        error = item_check(scrub, number, warm_key_space(&entry->key), &key,
+                           is_sound ? &item : NULL, &digest);
     }
     /* Report unreadable keys while checking blocks. A damaged row in "values" may have lost its
      * key, but the block that refers to the row still has it. */
@@ -450,7 +461,7 @@ static int scrubbed_long_row_check(struct warm_scrub *scrub, uint64_t number, co
     if (scrub->tree == BLOCKS) {
         return scrubbed_block_check(scrub, number, &leaf.key, &leaf.item, sum);
     }
-    return item_check(scrub, number, leaf.space, &leaf.key, &leaf.item, sum);
+    return row_check(scrub, number, leaf.space, &leaf.key, &leaf.item, sum);
 }
 
 /* Checks the data of one row, according to the current tree. */
@@ -467,9 +478,9 @@ static int scrubbed_content_check(struct warm_scrub *scrub, uint64_t number, con
         }
         return 0;
     case SYSTEM:
-        return item_check(scrub, number, TIERS_SPACE_SYSTEM, key, data, sum);
+        return row_check(scrub, number, TIERS_SPACE_SYSTEM, key, data, sum);
     case USER:
-        return item_check(scrub, number, TIERS_SPACE_USER, key, data, sum);
+        return row_check(scrub, number, TIERS_SPACE_USER, key, data, sum);
     case VALUES:
         return scrubbed_value_check(scrub, number, key, data, sum);
     case BLOCKS:

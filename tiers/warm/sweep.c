@@ -3,8 +3,8 @@
  *
  * 1. Read the next user items from a snapshot, after the last key that the sweep has seen.
  * 2. Add their sizes to the index's totals of value sizes, if these totals are still incomplete.
- * 3. Replace each item that shrinks by compression, or that uses a dictionary which is being
- *    removed.
+ * 3. Replace each item that shrinks by compression or without the head of its frame, or that uses a
+ *    dictionary which is being removed.
  * 4. Commit the new items together with the sweep's position.
  *
  * Unreadable keys are skipped. A frame that cannot be decoded stays as it is: reads and the
@@ -114,6 +114,28 @@ static bool may_shrink(const struct warm_write *write, const struct warm_item *i
                                    item->dictionary != write->view.warm->dictionaries.n);
 }
 
+/* Compresses the item's value again. Returns 0 if the item has changed, and otherwise
+ * TIERS_NOT_FOUND or an error. With `must_change`, the item gives up its dictionary in any case. */
+static int value_recompress(struct sweep *sweep, const MDB_val *key, bool must_change,
+                            struct warm_item *item)
+{
+    struct warm *warm = sweep->write->view.warm;
+    const void *value = NULL;
+    sweep->work_bytes += item->value_len - warm_stored_len(item);
+    warm_value_prefetch(item);
+    const int error = warm_value(sweep->read, item, &value);
+    if (error) {
+        return error == TIERS_CORRUPT ? TIERS_NOT_FOUND : error;
+    }
+    if (must_change) {
+        item->value = value;
+        item->frame = NULL;
+        item->dictionary = 0;
+    }
+    const bool has_shrunk = warm_encode(&warm->encoder, &warm->dictionaries, key, value, item);
+    return has_shrunk || must_change ? 0 : TIERS_NOT_FOUND;
+}
+
 /* Advances the sweep to this key, counts its item, and recompresses the value if that is useful or
  * necessary. */
 static int item_sweep(struct sweep *sweep, const MDB_val *key, struct warm_item *item)
@@ -128,26 +150,14 @@ static int item_sweep(struct sweep *sweep, const MDB_val *key, struct warm_item 
     }
     sweep->work_bytes += key->mv_size + warm_item_size(item);
     const bool must_change = warm->dictionaries.are_retiring && item->dictionary != 0;
-    if (!must_change && !may_shrink(write, item)) {
-        return 0;
+    int error = TIERS_NOT_FOUND;
+    if (must_change || may_shrink(write, item)) {
+        error = value_recompress(sweep, key, must_change, item);
     }
-    const void *value = NULL;
-    sweep->work_bytes += item->value_len - warm_stored_len(item);
-    warm_value_prefetch(item);
-    const int error = warm_value(sweep->read, item, &value);
-    if (error) {
-        return error == TIERS_CORRUPT ? 0 : error;
+    if (error == 0 || (error == TIERS_NOT_FOUND && warm_put_strips(warm, item))) {
+        return warm_put(write, TIERS_SPACE_USER, key->mv_data, key->mv_size, item);
     }
-    if (must_change) {
-        item->value = value;
-        item->frame = NULL;
-        item->dictionary = 0;
-    }
-    const bool has_shrunk = warm_encode(&warm->encoder, &warm->dictionaries, key, value, item);
-    if (!has_shrunk && !must_change) {
-        return 0;
-    }
-    return warm_put(write, TIERS_SPACE_USER, key->mv_data, key->mv_size, item);
+    return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
 /* Sweeps about STEP_BYTES of items. Ends the pass after the last key. */

@@ -129,9 +129,9 @@ int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_sp
     }
     warm_name_key_set(name, &entry->key);
     const struct warm_block *block = &walk->sources[63 - __builtin_clzll(least)].block;
-    if (!warm_block_is_at_end(block) && (size_t)(block->end - block->item) >= entry->item.mv_size) {
+    if (!warm_block_is_at_end(block)) {
         /* Prefetch the next item, guessing that it has the same size. */
-        prefetch_bytes(block->item, entry->item.mv_size);
+        prefetch_bytes(warm_block_body_next(block), warm_entry_bytes(entry).mv_size);
     }
     walk->present = least;
     *ret_entry = *entry;

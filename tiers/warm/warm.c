@@ -519,6 +519,7 @@ static int trees_load(struct warm *warm, MDB_txn *txn, bool *ret_made)
         return error;
     }
     warm->is_dense = warm->format >= WARM_FORMAT_DENSE;
+    warm->is_converted = warm_converted_get(warm, txn);
     error = runs_load(warm, txn);
     if (error) {
         return error;

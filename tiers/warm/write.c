@@ -107,7 +107,7 @@ static int write_open(struct warm *warm, struct warm_write **ret_write)
     write->sweep_state = warm->sweep_state;
     warm_name_set(&write->last, TIERS_SPACE_USER, NULL, 0);
     write->run.id = warm_runs_id_free(runs);
-    warm_appender_begin(&write->appender, &write->run);
+    warm_appender_begin(warm, &write->appender, &write->run);
     *ret_write = write;
     return 0;
 }
@@ -149,7 +149,7 @@ int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write)
     if (warm->runs->n == 0) {
         warm_runs_insert((*ret_write)->view.runs, 0, &(struct warm_run){0});
         (*ret_write)->run.id = 1;
-        warm_appender_begin(&(*ret_write)->appender, &(*ret_write)->run);
+        warm_appender_begin(warm, &(*ret_write)->appender, &(*ret_write)->run);
     }
     return 0;
 }
@@ -199,6 +199,9 @@ static int meta_rows_put(struct warm_write *write)
         if (rc != 0) {
             return rc;
         }
+    }
+    if (is_upgrade && write->format == WARM_FORMAT_DENSE && warm->usage.keys > 0) {
+        warm_sweep_state_pass_add(&write->sweep_state); /* It takes the heads off the frames */
     }
     if (is_upgrade || warm->dictionaries_due) {
         rc = warm_dictionaries_put(&warm->dictionaries, warm_is_alone(warm), txn, warm->meta);
@@ -263,7 +266,7 @@ int warm_write_commit(struct warm_write *write)
         return error;
     }
     assert(write->n_changes == 0);
-    assert(write->appender.builder.directory_bytes == 0);
+    assert(warm_builder_is_empty(&write->appender.builder));
     assert(runs != warm->runs && atomic_load(&runs->references) == 1);
     /* Offer the new list of runs to readers before the commit, because a reader may see the commit
      * before mdb_txn_commit returns. */

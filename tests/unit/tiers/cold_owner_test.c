@@ -12,10 +12,9 @@
 #define VALUE_BYTES 8000
 #define KEYS_COLD   600 /* So many do not fit the warm tier */
 
-/* The keys [from, to), closed. */
-static struct fixture *store_make(size_t from, size_t to)
+/* Gives a new store the keys [from, to), and closes it. */
+static struct fixture *store_fill(struct fixture *f, size_t from, size_t to)
 {
-    struct fixture *f = fixture_new();
     f->options.now_ms = fixture_clock;
     fixture_open(f, false);
     fixture_fill(f, fixture_model(f, 2 * KEYS_COLD), from, to, VALUE_BYTES);
@@ -26,6 +25,11 @@ static struct fixture *store_make(size_t from, size_t to)
     assert_int_equal(fixture_stats(f).cold_keys > 0, to - from >= KEYS_COLD);
     fixture_close(f);
     return f;
+}
+
+static struct fixture *store_make(size_t from, size_t to)
+{
+    return store_fill(fixture_new(), from, to);
 }
 
 static const char *path_in(const char *folder, const char *name)
@@ -88,9 +92,12 @@ TEST(a_replica_with_the_same_values_is_another_store)
     fixture_free(behind);
 }
 
+/* A column block would hide all keys of so small a segment. */
 TEST(a_damaged_item_of_a_cold_key_makes_no_folder_foreign)
 {
-    struct fixture *f = store_make(0, KEYS_COLD);
+    struct fixture *f = fixture_new();
+    f->options.keeps_previous_formats = true;
+    store_fill(f, 0, KEYS_COLD);
     struct warm *warm = NULL;
     struct warm_read *read = NULL;
     struct warm_item item, newest = {0};

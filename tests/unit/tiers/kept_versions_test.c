@@ -297,20 +297,26 @@ TEST_WITH(a_full_ssd_gives_them_up_and_says_so, set_up, fixture_tear_down)
     assert_int_equal(status_of(f).lost_until, f->model->revision);
 }
 
-/* Flips a bit in the digest of the key's item. */
-static void item_damage(struct fixture *f, enum tiers_space space, size_t number)
+static uint64_t item_digest(struct fixture *f, enum tiers_space space, size_t number)
 {
-    char key[MODEL_KEY_BYTES], path[PATH_MAX];
+    char key[MODEL_KEY_BYTES];
     struct warm_read *read = NULL;
     struct warm_item item;
-    size_t size;
     assert_int_equal(warm_read_open(f->tiers->warm, &read), 0);
     assert_int_equal(warm_read_begin(read), 0);
     assert_int_equal(warm_get(read, space, key, f->model->key_make(number, key), &item), 0);
     warm_read_close(read);
+    return item.digest;
+}
+
+/* Flips a bit wherever the index has this digest. */
+static void digest_damage(struct fixture *f, uint64_t digest)
+{
+    char path[PATH_MAX];
+    size_t size;
     snprintf(path, sizeof(path), "%s/data.mdb", f->options.warm_dir);
     char *image = whole_file_read(path, &size);
-    for (char *at = image; (at = memmem(at, size - (size_t)(at - image), &item.digest, 8)) != NULL;
+    for (char *at = image; (at = memmem(at, size - (size_t)(at - image), &digest, 8)) != NULL;
          at++) {
         assert_int_equal(damage_place(path, (size_t)(at - image), DAMAGE_FLIP), 1);
     }
@@ -325,8 +331,10 @@ TEST_WITH(a_sole_member_flushes_beside_versions_that_damage_hides, set_up, fixtu
     assert_int_equal(tiers_flush(f->tiers), 0);
     tiers_apply_observe_replaced(f->tiers, f->model->revision, replaced_keep, f);
     keys_replace(f, 1, 4, 2);
-    item_damage(f, WARM_SPACE_KEPT, 1);
-    item_damage(f, TIERS_SPACE_USER, 3);
+    const uint64_t kept = item_digest(f, WARM_SPACE_KEPT, 1);
+    const uint64_t current = item_digest(f, TIERS_SPACE_USER, 3);
+    digest_damage(f, kept);
+    digest_damage(f, current);
     assert_int_equal(tiers_flush(f->tiers), 0);
     assert_int_equal(status_of(f).lost_until, f->model->revision);
 }

@@ -485,7 +485,9 @@ TEST_WITH(damaged_frames_fail_only_the_reads_of_their_keys, set_up, fixture_tear
     /* Demotion leaves a frame behind that it cannot decode. */
     f->tiers->budgets.warm_bytes = 256; /* Its quarter holds no value */
     fixture_settle(f);
-    assert_true(fixture_stats(f).cold_keys >= KEYS - 2);
+    const struct tiers_stats stats = fixture_stats(f);
+    const uint64_t too_short_bytes = (KEYS - stats.cold_keys) * (WARM_MOVABLE_BYTES_MIN - 1);
+    assert_in_range(stats.warm_stored_bytes, 1, 2 * VALUE_BYTES + too_short_bytes);
     assert_int_not_equal(frame_len_of(f, "key/0000000"), 0);
     for (size_t i = 2; i < KEYS; i += 50) {
         model_expect(f->model, reader, i);

@@ -615,7 +615,7 @@ TEST_WITH(an_index_of_many_times_the_budget_leaves_the_same_room, set_up, fixtur
 {
     struct fixture *f = *test_state;
     const uint64_t budget = MIB / 4;
-    fixture_model(f, 60000);
+    fixture_model(f, 160000);
     store_open(f);
     f->tiers->budgets.warm_bytes = budget;
     keys_put(f, 0, f->model->n, VALUE_BYTES);

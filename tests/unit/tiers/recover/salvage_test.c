@@ -89,11 +89,10 @@ static void keys_write(struct fixture *f, size_t step, bool deletes)
     commit(write);
 }
 
-static int story_set_up(void **state)
+static void story_write(struct fixture *f)
 {
     bool is_last = false;
     memset(&story, 0, sizeof(story));
-    struct fixture *f = *state = fixture_make(false);
     keys_write(f, 1, false);
     struct warm_write *write = begin(f);
     item_put(write, TIERS_SPACE_SYSTEM, "Refers1", "k1001", 5, false);
@@ -106,6 +105,21 @@ static int story_set_up(void **state)
     while (!is_last) {
         assert_int_equal(warm_major_step(f->warm, WARM_MERGE_BYTES, &is_last), 0);
     }
+}
+
+static int story_set_up(void **state)
+{
+    *state = fixture_make(false);
+    story_write(*state);
+    return 0;
+}
+
+/* Only in an item block does each item have a checksum of its own. */
+static int item_blocks_set_up(void **state)
+{
+    struct fixture *f = *state = fixture_make(false);
+    f->warm->is_dense = false;
+    story_write(f);
     return 0;
 }
 
@@ -269,7 +283,7 @@ static size_t rest_expect(struct fixture *f)
     return n_gone;
 }
 
-TEST_WITH(a_damaged_item_loses_only_its_key, story_set_up, tear_down)
+TEST_WITH(a_damaged_item_loses_only_its_key, item_blocks_set_up, tear_down)
 {
     struct fixture *f = *test_state;
     struct warm_item item;
@@ -347,7 +361,7 @@ TEST_WITH(nor_does_it_after_a_minor_merge, story_set_up, tear_down)
         assert_int_equal(warm_minor_step(f->warm, 1, WARM_MERGE_BYTES), 0);
     }
     assert_int_equal(f->warm->runs->n, 2);
-    damage_is_narrow(f, 1482);
+    damage_is_narrow(f, 1484);
 }
 
 static int lost_count(void *context, enum tiers_space space, const MDB_val *key,

@@ -23,6 +23,7 @@ struct made {
 };
 
 static struct key keys[KEYS];
+static bool has_columns;
 
 static int keys_compare(const void *a, const void *b)
 {
@@ -44,11 +45,23 @@ static int keys_make(void **state)
     return 0;
 }
 
+static int items_set_up(void **state)
+{
+    has_columns = false;
+    return keys_make(state);
+}
+
+static int columns_set_up(void **state)
+{
+    has_columns = true;
+    return keys_make(state);
+}
+
 /* The item of a key is the beginning of all keys. */
 static struct warm_entry entry_of(size_t i)
 {
     return (struct warm_entry){.key = warm_val(keys[i].bytes, keys[i].len),
-                               .item = warm_val(keys, i % 40),
+                               .item = warm_val(keys, i % 3 == 0 ? WARM_VALUE_KEY_BYTES : i % 40),
                                .is_elsewhere = i % 3 == 0,
                                .is_first = i % 5 == 0};
 }
@@ -57,7 +70,7 @@ static void block_make(struct random *random, struct made *made)
 {
     static struct warm_builder builder;
     const uint64_t one_in = 1 + random_below(random, 20), sure = random_below(random, KEYS);
-    warm_builder_begin(&builder, 3);
+    warm_builder_begin(&builder, 3, has_columns);
     for (size_t i = 0; i < KEYS; i++) {
         const struct warm_entry entry = entry_of(i);
         made->has[i] = i == sure || random_below(random, one_in) == 0;
@@ -84,7 +97,8 @@ static void entry_expect(size_t i, const struct warm_entry *entry)
     assert_int_equal(entry->is_first, expected.is_first);
 }
 
-TEST_GROUP(keys_make, NULL)
+TEST_GROUP(items_set_up, NULL)
+TEST_GROUP(columns_set_up, NULL)
 
 TEST(exactly_the_added_keys_are_found)
 {
@@ -129,7 +143,8 @@ TEST(every_damage_to_directory_name_or_size_is_found)
     struct warm_block block;
     block_make(&random, &made);
     assert_int_equal(made_open(&made, &block), 0);
-    flips_expect_refused(&made, made.bytes, (size_t)(block.directory_end - made.bytes));
+    flips_expect_refused(&made, made.bytes,
+                         (size_t)((unsigned char *)block.body.mv_data - made.bytes));
     flips_expect_refused(&made, made.name.bytes, made.name.len);
     while (made.size-- > 0) {
         assert_int_equal(made_open(&made, &block), TIERS_CORRUPT);
@@ -142,9 +157,9 @@ TEST(the_largest_entry_fits_alone)
     static unsigned char bytes[WARM_NAME_BYTES_MAX];
     const struct warm_entry entry = {.key = warm_val(bytes, WARM_NAME_BYTES_MAX - 1),
                                      .item = warm_val(bytes, WARM_BLOCK_ITEM_BYTES_MAX)};
-    warm_builder_begin(&builder, 0);
+    warm_builder_begin(&builder, 0, has_columns);
     assert_true(warm_builder_add(&builder, &entry));
-    assert_in_range(warm_builder_size(&builder), 4000, WARM_BLOCK_BYTES_MAX);
+    assert_in_range(warm_builder_size(&builder), 4000, WARM_BLOCK_BYTES_MAX + 128 * has_columns);
     bytes[WARM_NAME_BYTES_MAX - 2] = 1;
     assert_false(warm_builder_add(&builder, &entry));
 }

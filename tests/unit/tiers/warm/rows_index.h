@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "lib/test.h"
 #include "record/record.h"
+#include "warm/frame.h"
 #include "warm/item.h"
 #include "warm/layout.h"
 #include "warm/page_size.h"
@@ -29,6 +30,7 @@ struct rows_index {
     MDB_dbi items[2], segments, meta;
     uint64_t format; /* The lowest one that holds the items so far */
     uint64_t n_long_keys;
+    uint64_t head_bytes; /* Of the frames that have got their heads back */
 };
 
 static inline void rows_index_format_need(struct rows_index *index, bool is_needed, uint64_t format)
@@ -70,6 +72,15 @@ static inline void rows_index_item_put(struct rows_index *index, enum tiers_spac
         assert_int_equal(warm_value(index->read, item, &item->value), 0);
         item->frame = NULL;
         item->dictionary = 0;
+    }
+    struct warm_frame_room room;
+    if (item->frame != NULL) {
+        const struct cold_frame whole =
+            warm_cold_frame(warm_read_view(index->read)->warm, item, &room);
+        index->head_bytes += whole.n_bytes - item->frame_len;
+        item->frame = whole.bytes;
+        item->frame_len = (uint32_t)whole.n_bytes;
+        item->is_headless = false;
     }
     rows_index_format_need(index, record_claimed(&item->claims), WARM_FORMAT_CLAIMS);
     rows_index_format_need(index, item->frame != NULL, WARM_FORMAT_FRAMES);
@@ -143,7 +154,9 @@ static inline void rows_index_meta_write(struct rows_index *index)
         rows_index_meta_put(index, WARM_META_LONG_KEYS, warm_val(count, sizeof(count)));
     }
     if (index->values == ROWS_INDEX_AS_STORED) {
-        assert_int_equal(warm_sweep_state_put(&warm->sweep_state, index->txn, index->meta), 0);
+        struct warm_sweep_state sweep_state = warm->sweep_state;
+        sweep_state.sums.stored_bytes += index->head_bytes;
+        assert_int_equal(warm_sweep_state_put(&sweep_state, index->txn, index->meta), 0);
     }
 }
 

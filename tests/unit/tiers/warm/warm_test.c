@@ -66,7 +66,7 @@ IN_ROWS(an_earlier_format_is_read_as_it_is_and_left_with_the_first_commit)
     assert_true(warm_runs_due(f->warm));
     position_put(f);
     reopen(f);
-    assert_int_equal(f->warm->format, WARM_FORMAT_WIDE);
+    assert_int_equal(f->warm->format, WARM_FORMAT_DENSE);
     assert_false(warm_runs_due(f->warm));
 }
 

@@ -1,0 +1,148 @@
+/* The dense formats: when an index takes them, and how an older one converts. */
+#include "lib/test.h"
+
+#include "tiers/defragment.h"
+#include "unit/tiers/engine_fixture.h"
+#include "warm/frame.h"
+#include "warm/merge.h"
+#include "warm/private.h"
+#include "warm/source.h"
+
+#define KEYS        12000
+#define VALUE_BYTES 200
+
+/* The formats that the index uses. */
+struct census {
+    size_t item_blocks, column_blocks;
+    size_t whole_frames, headless_frames;
+};
+
+static void run_count(struct warm_view *view, uint8_t run, struct census *census)
+{
+    static struct warm_source source;
+    warm_source_begin(&source, run);
+    assert_int_equal(warm_source_enter(&source, view, &(MDB_val){1, &(char){0}}, true), 0);
+    while (!source.is_done) {
+        if (warm_block_is_at_end(&source.block)) {
+            census->column_blocks += source.block.has_columns;
+            census->item_blocks += !source.block.has_columns;
+        }
+        assert_int_equal(warm_source_next(&source, view), 0);
+    }
+}
+
+static struct census census_take(struct fixture *f)
+{
+    struct census census = {0};
+    struct warm_read *read = NULL;
+    assert_int_equal(warm_read_open(f->tiers->warm, &read), 0);
+    assert_int_equal(warm_read_begin(read), 0);
+    struct warm_view *view = warm_read_view(read);
+    for (size_t i = 0; i < view->runs->n; i++) {
+        run_count(view, view->runs->runs[i].id, &census);
+    }
+    const void *key = NULL;
+    size_t key_len = 0;
+    struct warm_item item;
+    uint64_t stored_bytes = 0;
+    while (warm_next(read, TIERS_SPACE_USER, key, key_len, &key, &key_len, &item) == 0) {
+        census.headless_frames += item.frame != NULL && item.is_headless;
+        census.whole_frames += item.frame != NULL && !item.is_headless;
+        stored_bytes += warm_stored_len(&item);
+    }
+    warm_read_close(read);
+    assert_int_equal(fixture_stats(f).warm_stored_bytes, stored_bytes);
+    return census;
+}
+
+static void defragment(struct fixture *f)
+{
+    const uint64_t ticket = tiers_defragment(f->tiers);
+    for (int i = 0; tiers_defragment_status(f->tiers, ticket) == TIERS_PENDING; i++) {
+        assert_true(i < 1000);
+        (void)mover_step(f->tiers->mover);
+    }
+    assert_int_equal(tiers_defragment_status(f->tiers, ticket), 0);
+}
+
+/* Makes a store in the previous formats, whose keys are all warm and in the base. */
+static struct fixture *previous_make(uint64_t text_revision)
+{
+    struct fixture *f = fixture_new();
+    f->options.warm_bytes = 64u << 20;
+    f->options.keeps_previous_formats = true;
+    model_text_revision = text_revision;
+    fixture_open(f, false);
+    fixture_fill(f, fixture_model(f, KEYS), 0, KEYS, VALUE_BYTES);
+    fixture_settle(f);
+    defragment(f);
+    return f;
+}
+
+static int text_set_up(void **state)
+{
+    *state = previous_make(0);
+    return 0;
+}
+
+static int random_set_up(void **state)
+{
+    *state = previous_make(UINT64_MAX);
+    return 0;
+}
+
+TEST_WITH(nothing_is_dense_before_the_formats_are_raised, text_set_up, fixture_tear_down)
+{
+    struct fixture *f = *test_state;
+    fixture_reopen(f, false);
+    model_put_group(f->tiers, f->model, 7, VALUE_BYTES);
+    defragment(f);
+    const struct census census = census_take(f);
+    assert_int_equal(f->tiers->warm->format, WARM_FORMAT_WIDE);
+    assert_int_equal(census.column_blocks + census.headless_frames, 0);
+    assert_int_equal(census.whole_frames, KEYS);
+}
+
+TEST_WITH(a_raise_lasts_and_takes_the_heads_off_all_frames, text_set_up, fixture_tear_down)
+{
+    struct fixture *f = *test_state;
+    const uint64_t used_bytes = fixture_stats(f).warm_used_bytes;
+    tiers_formats_raise(f->tiers);
+    model_put_group(f->tiers, f->model, 7, VALUE_BYTES);
+    assert_int_equal(tiers_flush(f->tiers), 0);
+    fixture_reopen(f, false);
+    assert_true(warm_is_dense(f->tiers->warm));
+    fixture_settle(f);
+    assert_int_equal(census_take(f).headless_frames, KEYS);
+    defragment(f);
+    assert_int_equal(census_take(f).item_blocks, 0);
+    assert_in_range(fixture_stats(f).warm_used_bytes, 0, used_bytes - 25 * KEYS);
+    fixture_reopen(f, false);
+    model_expect_all(f->model, f->tiers);
+}
+
+TEST_WITH(merges_convert_what_they_change_and_defragment_the_rest, random_set_up, fixture_tear_down)
+{
+    struct fixture *f = *test_state;
+    struct warm *warm = f->tiers->warm;
+    const size_t n_blocks = census_take(f).item_blocks;
+    bool is_last = false;
+    tiers_formats_raise(f->tiers);
+    model_put_group(f->tiers, f->model, KEYS / 2, VALUE_BYTES);
+    assert_int_equal(tiers_flush(f->tiers), 0);
+    assert_int_equal(warm_major_step(warm, UINT64_MAX, &is_last), 0);
+    assert_in_range(census_take(f).item_blocks, n_blocks - 10, n_blocks - 1);
+
+    assert_int_equal(warm_convert_step(warm, 20 * WARM_BLOCK_BYTES_MAX), 0);
+    assert_in_range(census_take(f).item_blocks, n_blocks - 30, n_blocks - 21);
+    fixture_reopen(f, false);
+    model_expect_all(f->model, f->tiers);
+
+    assert_true(warm_convert_due(f->tiers->warm));
+    defragment(f);
+    assert_int_equal(census_take(f).item_blocks, 0);
+    assert_int_equal(fixture_stats(f).warm_garbage_bytes, 0);
+    fixture_reopen(f, false);
+    assert_false(warm_convert_due(f->tiers->warm));
+    model_expect_all(f->model, f->tiers);
+}
