@@ -3,8 +3,10 @@
 
 #include "base/cluster_version_table.h"
 #include "cluster/replica/transfer/last_copies.h"
+#include "cold/internal.h"
 #include "engine.h"
 #include "lib/damage.h"
+#include "mover/cold_copies.h"
 #include "reader/private.h"
 #include "sim/sim_checks_private.h"
 #include "sim/sim_members.h"
@@ -13,6 +15,7 @@
 #include "tiers/repair.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -140,50 +143,114 @@ static bool has_spare_copies(const struct sim_damage *damage, const struct sim_n
     return n >= SPARE_COPIES;
 }
 
-static bool value_damage(struct sim_damage *damage, const struct sim_node *node, size_t key)
-{
-    const struct damage_node files = {.directory = node->folder};
-    const struct tiers_record *record = record_peek(node, key);
-    size_t n_warm = 0, n_cold = 0;
-
-    if (record == NULL) {
-        return false;
-    }
-    if (record->value_len >= VALUE_BYTES_MIN &&
-        has_spare_copies(damage, node, key, tiers_record_digest(record))) {
-        const char *value = tiers_record_value(record);
-        n_warm = damage_value(files, DAMAGE_WARM, DAMAGE_FLIP, value, VALUE_BYTES_MIN);
-        n_cold = damage_value(files, DAMAGE_SEGMENTS, DAMAGE_FLIP, value, VALUE_BYTES_MIN);
-    }
-    tiers_record_release(record);
-    if (n_warm + n_cold == 0) {
-        return false;
-    }
-    sim_event("damage", node->place, key, n_cold > 0);
-    sim_count(n_cold > 0 ? SIM_COUNT_DAMAGED_COLD : SIM_COUNT_DAMAGED_WARM);
-    damage->was_hit[node->place][key] = damage->is_unread[node->place][key] = true;
-    return true;
-}
-
-/* Few keys are cold, so chance alone would seldom find one. SIM_KEYS_MAX: there is none. */
-static size_t cold_key(const struct sim_node *node)
+/* Gets the cold locations of all keys. Segment 0: the key has none. */
+static void places_get(const struct sim_node *node, struct cold_location ret_places[SIM_KEYS_MAX])
 {
     struct warm_read *snapshot = NULL;
-    size_t key = 0;
 
     if (warm_read_open(node->tiers->warm, &snapshot) != 0 || warm_read_begin(snapshot) != 0) {
         sim_fail("no memory for a snapshot");
     }
-    for (; key < SIM_KEYS_MAX; key++) {
+    for (size_t key = 0; key < SIM_KEYS_MAX; key++) {
         char text[SIM_KEY_BYTES];
         struct warm_item item;
-        if (warm_get(snapshot, TIERS_SPACE_USER, text, sim_key_text(key, text), &item) == 0 &&
-            item.cold) {
-            break;
-        }
+        const int error =
+            warm_get(snapshot, TIERS_SPACE_USER, text, sim_key_text(key, text), &item);
+        ret_places[key] = error == 0 && item.cold ? item.location : (struct cold_location){0};
     }
     warm_read_close(snapshot);
-    return key;
+}
+
+static bool may_damage(const struct sim_damage *damage, const struct sim_node *node, size_t key)
+{
+    const struct tiers_record *record = record_peek(node, key);
+
+    if (record == NULL) {
+        return false;
+    }
+    const bool may = has_spare_copies(damage, node, key, tiers_record_digest(record));
+    tiers_record_release(record);
+    return may;
+}
+
+static void hit_note(struct sim_damage *damage, const struct sim_node *node, size_t key)
+{
+    damage->was_hit[node->place][key] = damage->is_unread[node->place][key] = true;
+}
+
+static bool warm_damage(struct sim_damage *damage, const struct sim_node *node, size_t key)
+{
+    const struct damage_node files = {.directory = node->folder};
+    const struct tiers_record *record = record_peek(node, key);
+    size_t n = 0;
+
+    if (record == NULL) {
+        return false;
+    }
+    if (record->value_len >= VALUE_BYTES_MIN && may_damage(damage, node, key)) {
+        n = damage_value(files, DAMAGE_WARM, DAMAGE_FLIP, tiers_record_value(record),
+                         VALUE_BYTES_MIN);
+    }
+    tiers_record_release(record);
+    if (n == 0) {
+        return false;
+    }
+    sim_event("damage", node->place, key, false);
+    sim_count(SIM_COUNT_DAMAGED_WARM);
+    hit_note(damage, node, key);
+    return true;
+}
+
+/* Damages the key's cold record, and with it all other members of its pack. */
+static bool cold_damage(struct sim_damage *damage, const struct sim_node *node,
+                        const struct cold_location places[SIM_KEYS_MAX], size_t key)
+{
+    const struct cold_location *place = &places[key];
+    char name[COLD_NAME_BYTES], path[PATH_MAX];
+
+    for (size_t i = 0; i < SIM_KEYS_MAX; i++) {
+        if (cold_copies_same_place(&places[i], place) && !may_damage(damage, node, i)) {
+            return false;
+        }
+    }
+    cold_name_print(place->segment, name);
+    snprintf(path, sizeof(path), "%s/%s", node->tiers->cold->files.directory, name);
+    if (damage_place(path, place->offset + random_below(&damage->random, place->bytes),
+                     DAMAGE_FLIP) == 0) {
+        return false;
+    }
+    sim_event("damage", node->place, key, true);
+    sim_count(SIM_COUNT_DAMAGED_COLD);
+    for (size_t i = 0; i < SIM_KEYS_MAX; i++) {
+        if (cold_copies_same_place(&places[i], place)) {
+            hit_note(damage, node, i);
+        }
+    }
+    return true;
+}
+
+/* Few keys are cold, so chance alone would seldom find one. With `prefers_cold` it tries the first cold key first. */
+static void value_damage(struct sim_damage *damage, const struct sim_node *node, bool prefers_cold)
+{
+    struct cold_location places[SIM_KEYS_MAX];
+    size_t cold = 0;
+
+    places_get(node, places);
+    while (cold < SIM_KEYS_MAX && places[cold].segment == 0) {
+        cold++;
+    }
+    if (prefers_cold && cold < SIM_KEYS_MAX && cold_damage(damage, node, places, cold)) {
+        return;
+    }
+    bool has_hit = false;
+    for (unsigned i = 0; i < TRIES && !has_hit; i++) {
+        const size_t key = random_below(&damage->random, SIM_KEYS_MAX);
+        if (places[key].segment != 0) {
+            has_hit = cold_damage(damage, node, places, key);
+        } else {
+            has_hit = warm_damage(damage, node, key);
+        }
+    }
 }
 
 /* False: the read fails. */
@@ -230,15 +297,7 @@ void sim_damage_turn(struct sim_damage *damage)
     if (world->disturb_due_ms == SIM_NEVER || status.cluster_version < CLUSTER_VERSION_OLDEST) {
         return;
     }
-    const size_t cold = random_below(&damage->random, 2) == 0 ? cold_key(node) : SIM_KEYS_MAX;
-    if (cold < SIM_KEYS_MAX && value_damage(damage, node, cold)) {
-        return;
-    }
-    for (unsigned i = 0; i < TRIES; i++) {
-        if (value_damage(damage, node, random_below(&damage->random, SIM_KEYS_MAX))) {
-            break;
-        }
-    }
+    value_damage(damage, node, random_below(&damage->random, 2) == 0);
 }
 
 bool sim_damage_explains(const struct sim_damage *damage, const struct sim_node *node, size_t key)

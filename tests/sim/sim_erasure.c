@@ -4,6 +4,7 @@
 #include "cluster/replica/replica_private.h"
 #include "core/kv/write.h"
 #include "lib/damage.h"
+#include "lib/packs.h"
 #include "sim/sim_model.h"
 #include "sim/sim_request.h"
 
@@ -117,20 +118,14 @@ static bool is_erased(const struct sim_model_change *const *erased, const char *
 }
 
 /* `erased` is by the number of a value. */
-static void file_search(const struct sim_node *node, const char *path,
-                        const struct sim_model_change *const *erased)
+static void bytes_search(const struct sim_node *node, const char *path, const char *bytes,
+                         size_t size, const struct sim_model_change *const *erased)
 {
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    const off_t size = lseek(fd, 0, SEEK_HOLE);
     uint64_t value;
 
-    assert(fd >= 0);
     if (size <= 2 * SIM_MODEL_TEXT_BYTES) {
-        close(fd);
         return;
     }
-    char *bytes = mmap(NULL, (size_t)size, PROT_READ, MAP_SHARED, fd, 0);
-    assert(bytes != MAP_FAILED);
     for (const char *at = bytes + sizeof(value);
          (at = memmem(at, (size_t)(bytes + size - SIM_MODEL_TEXT_BYTES - at), SIM_ERASURE_MARK,
                       SIM_ERASURE_MARK_BYTES)) != NULL;
@@ -142,6 +137,31 @@ static void file_search(const struct sim_node *node, const char *path,
         }
         sim_count(SIM_COUNT_VALUES_KEPT);
     }
+}
+
+static void file_search(const struct sim_node *node, const char *path,
+                        const struct sim_model_change *const *erased)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const off_t size = lseek(fd, 0, SEEK_HOLE);
+
+    assert(fd >= 0);
+    if (size <= 0) {
+        close(fd);
+        return;
+    }
+    char *bytes = mmap(NULL, (size_t)size, PROT_READ, MAP_SHARED, fd, 0);
+    assert(bytes != MAP_FAILED);
+    bytes_search(node, path, bytes, (size_t)size, erased);
+
+    /* The search stops short of the end, where the last value may lie. So zeros follow it. */
+    size_t n = 0;
+    unsigned char *values = packs_unfold(bytes, (size_t)size, &n);
+    char *padded = calloc(1, n + 2 * SIM_MODEL_TEXT_BYTES);
+    assert(padded != NULL);
+    bytes_search(node, path, memcpy(padded, values, n), n + 2 * SIM_MODEL_TEXT_BYTES, erased);
+    free(padded);
+    free(values);
     munmap(bytes, (size_t)size);
     close(fd);
 }
