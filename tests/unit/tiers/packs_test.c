@@ -40,28 +40,26 @@ static unsigned packs_count(struct fixture *f)
     return n;
 }
 
+static size_t n_rows;
+
 static void range_done(struct tiers_range *range, int status)
 {
     assert_int_equal(status, 0);
-    *(size_t *)range->owner = range->n;
+    n_rows = range->n;
 }
 
 PACKS_TEST(a_list_decodes_each_pack_once)
 {
     struct fixture *f = *test_state;
     struct tiers_reader *reader = NULL;
-    size_t n_rows = 0;
     packs_fill(f, 1);
     const struct cold_location first = packs_item(f, packs_member(f, 0)).location;
     const unsigned n_packs = packs_count(f);
     assert_in_range(n_packs, KEYS / 70, KEYS / 40);
     assert_true(first.bytes < first.plain_bytes);
 
-    struct tiers_range range = {.keys_max = 10000,
-                                .bytes_max = 16u << 20,
-                                .values = true,
-                                .done = range_done,
-                                .owner = &n_rows};
+    struct tiers_range range = {
+        .keys_max = 10000, .bytes_max = 16u << 20, .values = true, .done = range_done};
     n_packs_decoded = 0;
     assert_int_equal(tiers_reader_open(f->tiers, &reader), 0);
     assert_int_equal(tiers_reader_range(reader, &range), 0);
