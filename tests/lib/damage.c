@@ -237,7 +237,8 @@ enum {
     TREE_ROOT_AT = 40,
     TREE_DEPTH_MAX = 8,
     BLOCK_CHECK_BYTES = 8,
-    BLOCK_DIRECTORY_BYTES_AT = 12,
+    COLUMN_BLOCK_DIRECTORY_BYTES_AT = 8,
+    ITEM_BLOCK_DIRECTORY_BYTES_AT = 12, /* A column block has 0 there */
     BLOCK_DIRECTORY_AT = 14,
 };
 
@@ -382,14 +383,19 @@ size_t damage_live_copies(const char *path, const char *text, size_t ret_offsets
     return copies.n;
 }
 
-/* Computes the check of tiers/warm/block.h without the engine, which may be at fault. */
+static size_t directory_bytes(const struct image *image, size_t block)
+{
+    const size_t of_items = number_at(image, block + ITEM_BLOCK_DIRECTORY_BYTES_AT, 2);
+    return of_items > 0 ? of_items : number_at(image, block + COLUMN_BLOCK_DIRECTORY_BYTES_AT, 2);
+}
+
+/* Computes the check of tiers/warm/block_layout.h without the engine, which may be at fault. */
 static bool block_is_intact(const struct image *image, size_t row)
 {
     const size_t name = row + ROW_HEADER_BYTES,
                  name_bytes = number_at(image, row + ROW_KEY_BYTES_AT, 2);
     const size_t block = row_data_at(image, row), checked = block + BLOCK_CHECK_BYTES;
-    const size_t end =
-        block + BLOCK_DIRECTORY_AT + number_at(image, block + BLOCK_DIRECTORY_BYTES_AT, 2);
+    const size_t end = block + BLOCK_DIRECTORY_AT + directory_bytes(image, block);
 
     if (name + name_bytes > image->size || block > image->size || end > image->size) {
         return false;

@@ -50,7 +50,8 @@ struct damage_node damage_node_of(const struct cluster *cluster, size_t index);
 /* Damages the middle of every copy of these bytes in the files of that kind, dead copies too. The value must
  * not compress: take it from random_fill(). Returns 0 while it is not there, as before a flush.
  * Where a copy has a flipped bit, the value is not found again, so a later result above 0 shows a new copy.
- * DAMAGE_ZERO also hits the neighbours, or the index, if the value has less than 1,024 bytes. */
+ * DAMAGE_ZERO also hits the neighbours, or the index, if the value has less than 1,024 bytes.
+ * In the index, either way costs the whole block if a user's value has less than 64 bytes. */
 size_t damage_value(struct damage_node node, enum damage_kind kind, enum damage_way way,
                     const void *value, size_t length);
 /* How many intact copies the files of that kind have. */

@@ -17,13 +17,15 @@ static void salvage_run(struct cluster *cluster, const char *loss)
     cluster_node_drop_flags(cluster, 0, "--salvage");
 }
 
-/* Each lease has a lock and a key. */
+/* The leases in the middle have a lock and a key. The others keep records of other kinds out of their blocks. */
 static struct cluster *locked(void)
 {
     struct cluster *cluster = started();
-    for (int i = 1; i <= KEYS; i++) {
+    for (int i = 1; i <= 3 * KEYS; i++) {
         expect(NODE(cluster, 0), "POST /lease {'lease':'%d','ttl':'%s'}", 200, "", i,
-               i == 101 ? "4913688ms" : "1h");
+               i == 301 ? "4913688ms" : "1h");
+    }
+    for (int i = KEYS + 1; i <= 2 * KEYS; i++) {
         expect(NODE(cluster, 0), "POST /lock/" LONG_NAME "%03d {'lease':'%d'}", 200, "", i, i);
         expect(NODE(cluster, 0), "PUT /key/k%03d?lease=%d x", 200, "", i, i);
     }
@@ -33,7 +35,7 @@ static struct cluster *locked(void)
 
 static void locks_expect(const struct cluster *cluster)
 {
-    for (int i = 90; i <= 110; i++) {
+    for (int i = 290; i <= 310; i++) {
         expect(NODE(cluster, 0), "POST /lock/" LONG_NAME "%03d {}", 409, "", i);
         expect(NODE(cluster, 0), "GET /key/k%03d", 200, "", i);
         expect(NODE(cluster, 0), "DELETE /lease/%d", 200, "", i);
@@ -55,7 +57,7 @@ BACKUP_TEST(lost_leases_keep_their_keys_and_locks)
 BACKUP_TEST(a_lock_outlasts_its_record_but_no_restore)
 {
     struct cluster *cluster = locked();
-    harm(cluster, LONG_NAME "101", strlen(LONG_NAME "101"), 0, DAMAGE_ZERO);
+    harm(cluster, LONG_NAME "301", strlen(LONG_NAME "301"), 0, DAMAGE_ZERO);
     cluster_node_run(cluster, 0);
     TIERKV(0, "lacks what", cluster, "backup", file, "--skip-damaged");
     cluster_node_stop(cluster, 0);
@@ -66,7 +68,7 @@ BACKUP_TEST(a_lock_outlasts_its_record_but_no_restore)
     cluster_stop(cluster);
 
     cluster = cluster_restore(1);
-    for (int i = 90; i <= 110; i++) {
+    for (int i = 290; i <= 310; i++) {
         eventually(NODE(cluster, 0), "GET /key/k%03d", 404, "", i);
         eventually(NODE(cluster, 0), "POST /lock/" LONG_NAME "%03d {}", 200, "", i);
     }

@@ -12,18 +12,32 @@
 
 #define KEYS        200
 #define VALUE_BYTES 400
+#define LARGE_BYTES 12000
 #define PAGE_BYTES  4096
 
 static const char *const flags[] = {"--flush-interval=50ms", NULL};
 
+/* Fills all but the last byte with others than 0, which do not compress. */
+static inline const char *text_fill(uint64_t seed, char *text, size_t size)
+{
+    random_mix_fill(seed, text, size - 1);
+    for (size_t i = 0; i < size - 1; i++) {
+        text[i] = text[i] == '\0' ? 1 : text[i];
+    }
+    return text;
+}
+
 static inline const char *value_of(int key)
 {
     static char value[VALUE_BYTES + 1];
-    random_mix_fill((uint64_t)key + 1, value, VALUE_BYTES);
-    for (size_t i = 0; i < VALUE_BYTES; i++) {
-        value[i] = value[i] == '\0' ? 1 : value[i];
-    }
-    return value;
+    return text_fill((uint64_t)key + 1, value, sizeof(value));
+}
+
+/* Its item is too large for a block. So it has a row and a checksum of its own. */
+static inline const char *large_of(int key)
+{
+    static char value[LARGE_BYTES + 1];
+    return text_fill((uint64_t)key + 1 + KEYS, value, sizeof(value));
 }
 
 /* As if the damage had taken the copies of the vital pages, too. */
@@ -54,6 +68,12 @@ static inline void harm(const struct cluster *cluster, const void *bytes, size_t
     free(image);
     globfree(&files);
     vital_lose(cluster);
+}
+
+/* Damages the metadata before large_of(key). The key is then unreadable, and its block is intact. */
+static inline void item_harm(const struct cluster *cluster, int key)
+{
+    harm(cluster, large_of(key), VALUE_BYTES, -1, DAMAGE_FLIP);
 }
 
 static inline void start_fails(struct cluster *cluster, const char *text)

@@ -72,14 +72,14 @@ BACKUP_TEST(a_replayed_put_frees_no_lock)
     struct cluster *cluster = cluster_start(1, flags);
     expect(NODE(cluster, 0), "POST /lease {'lease':'7','ttl':'1h'}", 200, "");
     expect(NODE(cluster, 0), "POST /lock/held {'lease':'7'}", 200, "");
-    expect(NODE(cluster, 0), "PUT /key/held %s", 200, "", value_of(100));
+    expect(NODE(cluster, 0), "PUT /key/held %s", 200, "", large_of(100));
     cluster_node_stop(cluster, 0);
     cluster_node_drop_flags(cluster, 0, "--flush-interval");
     cluster_node_flag(cluster, 0, "--flush-interval=10m");
     cluster_node_run(cluster, 0);
     expect(NODE(cluster, 0), "PUT /key/held later", 200, "");
     cluster_node_kill(cluster, 0);
-    harm(cluster, value_of(100), VALUE_BYTES, -1, DAMAGE_FLIP);
+    item_harm(cluster, 100);
     cluster_node_run(cluster, 0);
     expect(NODE(cluster, 0), "GET /key/held", 500, "");
     expect(NODE(cluster, 0), "POST /lock/held {'ttl':'1h'}", 500, "");
@@ -278,7 +278,6 @@ BACKUP_TEST(a_retry_beside_a_damaged_block_gets_its_first_result)
 BACKUP_TEST(a_retry_beside_a_lost_value_gets_its_first_result)
 {
     struct cluster *cluster = cluster_start(1, (const char *const[]){"--flush-interval=1m", NULL});
-    char large[30 * VALUE_BYTES + 1];
     struct retry retries[] = {
         {"PATCH /key/large {\"a\":1}", .status = 200},
         {"POST /txn {\"if\":[{\"key\":\"large\",\"value\":\"x\"}],"
@@ -290,12 +289,9 @@ BACKUP_TEST(a_retry_beside_a_lost_value_gets_its_first_result)
     expect(ONCE(cluster, "refused"), "PATCH /key/large {}", 404, "");
     expect(NODE(cluster, 0), "PUT /key/large {}", 200, "");
     tries_send(cluster, retries);
-    for (size_t i = 0; i < 30; i++) {
-        memcpy(large + i * VALUE_BYTES, value_of((int)i), VALUE_BYTES + 1);
-    }
-    expect(NODE(cluster, 0), "PUT /key/large %s", 200, "", large);
+    expect(NODE(cluster, 0), "PUT /key/large %s", 200, "", large_of(0));
     cluster_node_stop(cluster, 0);
-    harm(cluster, value_of(15), 16, 0, DAMAGE_FLIP);
+    harm(cluster, large_of(0) + LARGE_BYTES / 2, 16, 0, DAMAGE_FLIP);
     cluster_node_run(cluster, 0);
     retries_expect(cluster, retries);
     expect(ONCE(cluster, "refused"), "PATCH /key/large {}", 500, not_applied);

@@ -11,6 +11,14 @@ static uint64_t neighbours_write(const struct cluster *cluster)
     return cluster_status_number(cluster, 0, "tiers.flushes");
 }
 
+/* Gives a key of a stopped node the value that item_harm() looks for. */
+static void large_put(struct cluster *cluster, int key)
+{
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "PUT /key/k%03d %s", 200, "", key, large_of(key));
+    cluster_node_stop(cluster, 0);
+}
+
 BACKUP_TEST(a_damaged_block_fails_only_its_keys)
 {
     struct cluster *cluster = filled();
@@ -49,10 +57,33 @@ BACKUP_TEST(a_damaged_block_fails_only_its_keys)
     cluster_stop(cluster);
 }
 
+/* The block's checksum covers such values, and they have no digest that could fail. */
+BACKUP_TEST(a_damaged_tiny_value_fails_its_block)
+{
+    struct cluster *cluster = cluster_start(1, (const char *const[]){"--flush-interval=1m", NULL});
+    for (int i = 0; i < KEYS; i++) {
+        expect(NODE(cluster, 0), "PUT /key/k%03d %s", 200, "", i, value_of(i));
+    }
+    expect(NODE(cluster, 0), "PUT /key/k100-tiny a-tiny-value", 200, "");
+    cluster_node_stop(cluster, 0);
+    harm(cluster, "a-tiny-value", 12, 0, DAMAGE_FLIP);
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "GET /key/k100-tiny", 500, "~\"reason\":\"index\"");
+    const size_t n_hidden = keys_expect(cluster, 500);
+    assert_in_range(n_hidden, 1, 10);
+    cluster_node_stop(cluster, 0);
+    salvage_set(cluster, "on");
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "GET /key/k100-tiny", 404, "");
+    assert_int_equal(keys_expect(cluster, 404), n_hidden);
+    cluster_stop(cluster);
+}
+
 BACKUP_TEST(a_damaged_item_becomes_a_lost_value)
 {
     struct cluster *cluster = filled();
-    harm(cluster, value_of(100), VALUE_BYTES, -1, DAMAGE_FLIP);
+    large_put(cluster, 100);
+    item_harm(cluster, 100);
     cluster_node_run(cluster, 0);
     assert_int_equal(keys_expect(cluster, 500), 1);
     eventually(NODE(cluster, 0), "GET /status", 200, "{'damage':{'hidden':[{'key':'k100'}]}}");
@@ -112,7 +143,8 @@ BACKUP_TEST(a_write_that_meets_the_damage_first_clears_its_key)
 BACKUP_TEST(an_overwritten_item_can_still_be_salvaged)
 {
     struct cluster *cluster = filled();
-    harm(cluster, value_of(100), VALUE_BYTES, -1, DAMAGE_FLIP);
+    large_put(cluster, 100);
+    item_harm(cluster, 100);
     cluster_node_run(cluster, 0);
     expect(NODE(cluster, 0), "PUT /key/k100 %s", 200, "", value_of(100));
     WAIT_UNTIL(neighbours_write(cluster) >= 60);
@@ -132,14 +164,14 @@ BACKUP_TEST(hidden_keys_do_not_stop_leases_and_expiry)
 {
     struct cluster *cluster = cluster_start(1, flags);
     expect(NODE(cluster, 0), "POST /lease {'lease':'7','ttl':'1h'}", 200, "");
-    expect(NODE(cluster, 0), "PUT /key/leased?lease=7 %s", 200, "", value_of(1));
+    expect(NODE(cluster, 0), "PUT /key/leased?lease=7 %s", 200, "", large_of(1));
     expect(NODE(cluster, 0), "PUT /key/also-leased?lease=7 x", 200, "");
-    expect(NODE(cluster, 0), "PUT /key/rewritten?ttl=8s %s", 200, "", value_of(2));
-    expect(NODE(cluster, 0), "PUT /key/ends?ttl=8s %s", 200, "", value_of(3));
+    expect(NODE(cluster, 0), "PUT /key/rewritten?ttl=8s %s", 200, "", large_of(2));
+    expect(NODE(cluster, 0), "PUT /key/ends?ttl=8s %s", 200, "", large_of(3));
     expect(NODE(cluster, 0), "PUT /key/last?ttl=9s x", 200, "");
     cluster_node_stop(cluster, 0);
     for (int i = 1; i <= 3; i++) {
-        harm(cluster, value_of(i), VALUE_BYTES, -1, DAMAGE_FLIP);
+        item_harm(cluster, i);
     }
     cluster_node_run(cluster, 0);
     expect(NODE(cluster, 0), "PUT /key/rewritten stays", 200, "");
@@ -189,7 +221,7 @@ BACKUP_TEST(a_damaged_key_of_a_lease_leads_to_the_salvage)
     struct cluster *cluster = cluster_start(1, (const char *const[]){"--flush-interval=1m", NULL});
     expect(NODE(cluster, 0), "POST /lease {'lease':'7','ttl':'1h'}", 200, "");
     /* In one block the index shortens the second key, so only the record has all of it. */
-    expect(NODE(cluster, 0), "PUT /key/leased-key x", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/leased-key-first x", 200, "");
     expect(NODE(cluster, 0), "PUT /key/leased-key-number-two?lease=7 x", 200, "");
     cluster_node_stop(cluster, 0);
     harm(cluster, "leased-key-number-two", 21, 0, DAMAGE_FLIP);
@@ -260,13 +292,9 @@ BACKUP_TEST(a_damaged_record_is_repaired_from_its_twin)
 BACKUP_TEST(a_large_value_without_its_first_sector_fails_only_its_key)
 {
     struct cluster *cluster = cluster_start(1, flags);
-    char large[30 * VALUE_BYTES + 1];
-    for (size_t i = 0; i < 30; i++) {
-        memcpy(large + i * VALUE_BYTES, value_of((int)i), VALUE_BYTES + 1);
-    }
-    expect(NODE(cluster, 0), "PUT /key/large %s", 200, "", large);
+    expect(NODE(cluster, 0), "PUT /key/large %s", 200, "", large_of(0));
     cluster_node_stop(cluster, 0);
-    harm(cluster, large, VALUE_BYTES, 0, DAMAGE_ZERO);
+    harm(cluster, large_of(0), VALUE_BYTES, 0, DAMAGE_ZERO);
     cluster_node_run(cluster, 0);
     expect(NODE(cluster, 0), "GET /key/large", 500, "");
     eventually(NODE(cluster, 0), "GET /status", 200, "{'damage':{'hidden':[{'key':'large'}]}}");
@@ -418,10 +446,12 @@ BACKUP_TEST(a_purge_that_meets_the_damage_first_waits)
 BACKUP_TEST(later_damage_is_named_too)
 {
     struct cluster *cluster = filled();
-    harm(cluster, value_of(50), VALUE_BYTES, -1, DAMAGE_FLIP);
+    large_put(cluster, 50);
+    large_put(cluster, 150);
+    item_harm(cluster, 50);
     cluster_node_run(cluster, 0);
     WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.warm_scrubs") > 0);
-    harm(cluster, value_of(150), VALUE_BYTES, -1, DAMAGE_FLIP);
+    item_harm(cluster, 150);
     assert_int_equal(keys_expect(cluster, 500), 2);
     eventually(NODE(cluster, 0), "GET /status", 200,
                "{'damage':{'hidden':[{'key':'k050'},{'key':'k150'}]}}");
