@@ -1,5 +1,5 @@
 /* The process ends, or the power fails, at every single point of a flush, a demotion, a promotion,
- * a compaction, compression, a merge, the migration from rows, the conversion to packs, the punching of holes, a purge,
+ * a compaction, compression, a merge, the migration from rows, the conversion to packs and columns, the punching of holes, a purge,
  * filling, the scrubber's finding of damage and the making of a new state: what was durable
  * is there, kept versions included, nothing deleted comes back, and work goes on.
  *
@@ -211,7 +211,8 @@ SCENARIO_IN_PACKS(no_crash_harms_the_compaction_of_packs)
 
 SCENARIO_IN_PACKS(no_crash_harms_a_purge);
 
-TEST_WITH(no_crash_harms_the_conversion_to_packs, scenario_old_segments_use, scenario_short_end)
+TEST_WITH(no_crash_harms_the_conversion_to_packs_and_columns, scenario_old_segments_use,
+          scenario_short_end)
 {
     assert_true(stats_of(*test_state, SCENARIO_CONVERSION).compacted_segments > 1);
     every_point(*test_state, SCENARIO_CONVERSION);

@@ -26,6 +26,7 @@
 #include "tiers/defragment.h"
 #include "tiers/kept.h"
 #include "tiers/purge.h"
+#include "unit/tiers/warm/census.h"
 #include "unit/tiers/warm/rows_index.h"
 #include "uring/uring.h"
 #include "warm/merge.h"
@@ -61,7 +62,7 @@ enum scenario_kind {
     SCENARIO_COMPRESSION, /* Text: the first frames, a dictionary, the sweep, demotion */
     SCENARIO_PURGE,       /* The same, and then a purge of all keys */
     SCENARIO_ORDER,       /* Scattered values and kept versions are merged by key */
-    SCENARIO_CONVERSION,  /* The formats are raised, and a defragmentation converts the segments */
+    SCENARIO_CONVERSION,  /* The formats are raised, and the old data is converted */
     SCENARIO_MINOR,       /* New runs are merged in short steps, and more come meanwhile */
     SCENARIO_MAJOR,       /* The same into the base, with large values */
     SCENARIO_MIGRATION,   /* The same for rows, without being asked to */
@@ -125,6 +126,8 @@ static inline size_t scenario_key(size_t number, char *ret_key)
 
 /* All values are short enough for packs. */
 static bool scenario_is_packed;
+/* The prepared state's values above this revision are text. */
+static uint64_t scenario_text_revision = UINT64_MAX;
 
 /* One mutation of a group. */
 struct scenario_change {
@@ -608,10 +611,31 @@ static inline void scenario_purge(struct scenario *scenario)
     }
 }
 
+static inline struct census scenario_census(struct scenario *scenario)
+{
+    struct census census;
+    (void)scenario_went_well(scenario, census_count(scenario->f->tiers->warm, &census), "census");
+    return census;
+}
+
+/* Converts the base block by block. With so few keys, a merge would leave no block for that. */
+static inline void scenario_base_convert(struct scenario *scenario)
+{
+    struct warm *warm = scenario->f->tiers->warm;
+    for (int i = 0; i < SCENARIO_STEPS_MAX && warm_convert_due(warm); i++) {
+        (void)scenario_went_well(scenario, warm_convert_step(warm, 1), "convert");
+    }
+    if (scenario_census(scenario).base_item_blocks > 0) {
+        scenario_defect(scenario, "the base counts as converted, but is not");
+    }
+}
+
 static inline void scenario_convert(struct scenario *scenario)
 {
     struct tiers *tiers = scenario->f->tiers;
     tiers_formats_raise(tiers);
+    scenario_base_convert(scenario);
+    scenario_work(scenario); /* The sweep takes the heads off the frames */
     const uint64_t ticket = tiers_defragment(tiers);
     for (int i = 0; tiers_defragment_status(tiers, ticket) == TIERS_PENDING; i++) {
         if (i == SCENARIO_STEPS_MAX) {
@@ -624,6 +648,11 @@ static inline void scenario_convert(struct scenario *scenario)
         if (cold_segment_predates_packs(tiers->cold, id)) {
             scenario_defect(scenario, "segment %llu is not converted", (unsigned long long)id);
         }
+    }
+    const struct census census = scenario_census(scenario);
+    if (census.item_blocks + census.whole_frames > 0 || census.headless_frames == 0) {
+        scenario_defect(scenario, "%zu blocks and %zu frames are not converted, and %zu frames are",
+                        census.item_blocks, census.whole_frames, census.headless_frames);
     }
 }
 
@@ -718,7 +747,8 @@ static inline void scenario_model_set(struct scenario *scenario, enum scenario_k
         model_free(scenario->model);
     }
     scenario->kind = kind;
-    model_text_revision = scenario_has_text(kind) ? scenario->prepared->revision : UINT64_MAX;
+    model_text_revision =
+        scenario_has_text(kind) ? scenario->prepared->revision : scenario_text_revision;
     scenario->model = scenario_model_at(kind, index);
 }
 
@@ -1054,6 +1084,9 @@ static inline void scenario_short_use(struct scenario *scenario, bool keeps_prev
 {
     scenario_packing_set(scenario, true);
     scenario->f->options.keeps_previous_formats = keeps_previous_formats;
+    if (keeps_previous_formats) {
+        scenario_text_revision = scenario->prepared->revision - 40;
+    }
     snprintf(scenario->base, sizeof(scenario->base), "%s/short", scenario->f->folder);
     scenario_place(scenario, scenario->base);
     scenario_model_set(scenario, SCENARIO_PREPARE, 0);
@@ -1064,6 +1097,9 @@ static inline void scenario_short_use(struct scenario *scenario, bool keeps_prev
     struct cold *cold = scenario->f->tiers->cold;
     assert_int_equal(cold_segment_predates_packs(cold, cold_segment_after(cold, 0)),
                      keeps_previous_formats);
+    const struct census census = scenario_census(scenario);
+    assert_true(!keeps_previous_formats ||
+                (census.base_item_blocks > 2 && census.whole_frames > 5));
     fixture_close(scenario->f);
     scenario_place(scenario, scenario->work);
 }
@@ -1085,6 +1121,7 @@ static inline int scenario_short_end(void **state)
     struct scenario *scenario = *state;
     temp_folder_remove(scenario->base);
     scenario->f->options.keeps_previous_formats = false;
+    scenario_text_revision = UINT64_MAX;
     scenario_packing_set(scenario, false);
     scenario_prepare(scenario, SCENARIO_RUNS);
     return 0;

@@ -3,55 +3,19 @@
 
 #include "tiers/defragment.h"
 #include "unit/tiers/engine_fixture.h"
+#include "unit/tiers/warm/census.h"
 #include "warm/frame.h"
 #include "warm/merge.h"
 #include "warm/private.h"
-#include "warm/source.h"
 
 #define KEYS        12000
 #define VALUE_BYTES 200
 
-/* The formats that the index uses. */
-struct census {
-    size_t item_blocks, column_blocks;
-    size_t whole_frames, headless_frames;
-};
-
-static void run_count(struct warm_view *view, uint8_t run, struct census *census)
-{
-    static struct warm_source source;
-    warm_source_begin(&source, run);
-    assert_int_equal(warm_source_enter(&source, view, &(MDB_val){1, &(char){0}}, true), 0);
-    while (!source.is_done) {
-        if (warm_block_is_at_end(&source.block)) {
-            census->column_blocks += source.block.has_columns;
-            census->item_blocks += !source.block.has_columns;
-        }
-        assert_int_equal(warm_source_next(&source, view), 0);
-    }
-}
-
 static struct census census_take(struct fixture *f)
 {
-    struct census census = {0};
-    struct warm_read *read = NULL;
-    assert_int_equal(warm_read_open(f->tiers->warm, &read), 0);
-    assert_int_equal(warm_read_begin(read), 0);
-    struct warm_view *view = warm_read_view(read);
-    for (size_t i = 0; i < view->runs->n; i++) {
-        run_count(view, view->runs->runs[i].id, &census);
-    }
-    const void *key = NULL;
-    size_t key_len = 0;
-    struct warm_item item;
-    uint64_t stored_bytes = 0;
-    while (warm_next(read, TIERS_SPACE_USER, key, key_len, &key, &key_len, &item) == 0) {
-        census.headless_frames += item.frame != NULL && item.is_headless;
-        census.whole_frames += item.frame != NULL && !item.is_headless;
-        stored_bytes += warm_stored_len(&item);
-    }
-    warm_read_close(read);
-    assert_int_equal(fixture_stats(f).warm_stored_bytes, stored_bytes);
+    struct census census;
+    assert_int_equal(census_count(f->tiers->warm, &census), 0);
+    assert_int_equal(fixture_stats(f).warm_stored_bytes, census.stored_bytes);
     return census;
 }
 
