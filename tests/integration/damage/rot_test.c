@@ -25,9 +25,10 @@
 #define BATCH_N   120
 #define PAST_N    600 /* The first records have an earlier version */
 #define PAGE_N    10  /* Records with one prefix */
-/* Every third record is random, so that it can be found, and holds a whole sector. The others train dictionaries. */
+/* Every third record is random, so that it can be found. It holds a whole sector, and is too long for a pack, so its
+ * damage costs no neighbour its last copy. The others train dictionaries. */
 #define LARGE_EVERY     3
-#define LARGE_BYTES_MIN (2 * DAMAGE_SECTOR_BYTES)
+#define LARGE_BYTES_MIN 2100
 #define VALUE_BYTES_MAX 3000
 #define SMALL_BYTES     600
 #define KEY_BYTES       16
