@@ -574,6 +574,7 @@ static void texts_prepare(struct fixture *f)
     texts_put(f, 0, 3 * TEXTS);
     f->options.warm_bytes = 1u << 20;
     fixture_reopen(f, false);
+    f->tiers->budgets.warm_bytes = 512u << 10;
     seconds_pass(f, 2);
     secrets_delete(f);
     const struct warm_dictionaries *set = &f->tiers->warm->dictionaries;
