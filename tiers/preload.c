@@ -317,6 +317,7 @@ static void items_read(struct tiers_preload *preload, struct warm_read *snapshot
         (void)warm_pages_fetch(snapshot, pages, n_pages,
                                residency_fits(&preload->tiers->residency) ? n_pages : 1);
     }
+    warm_batch_search(snapshot);
     for (struct item *item = items; item < items + n; item++) {
         if (item->range_keys_max == 0 && !atomic_load(&item->is_known)) {
             key_read(preload, snapshot, item);

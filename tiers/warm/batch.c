@@ -17,6 +17,7 @@
 
 #include "base/key.h"
 #include "base/prefetch.h"
+#include "warm/direct_read.h"
 #include "warm/filter.h"
 #include "warm/find.h"
 #include "warm/lookup.h"
@@ -132,19 +133,23 @@ static unsigned newest_of(uint64_t selected)
 /* Searches the block that the lane has reached, and stores the key's entry in lane->found. If the
  * block proves that its run lacks the key, removes that run from the runs that are left to search.
  */
-static void block_search(struct lane *lane)
+static void block_search(const struct warm_view *view, struct lane *lane)
 {
-    const MDB_val block = warm_val(lane->page + LAYOUT_PAGE_HEADER_BYTES, lane->block_bytes);
-    struct warm_entry entry;
+    MDB_val block = warm_val(lane->page + LAYOUT_PAGE_HEADER_BYTES, lane->block_bytes);
+    if (view->direct != NULL) {
+        direct_pages_use(view->direct, view->runs->transaction, &block);
+    }
+    struct warm_entry *entry = &lane->found.entry;
     bool is_in_gap;
-    const int error =
-        warm_find_in_block(&lane->name, &lane->block_name, &block, &entry, &is_in_gap);
+    const int error = warm_find_in_block(&lane->name, &lane->block_name, &block, entry, &is_in_gap);
     if (error == 0) {
-        lane->found.entry = entry;
-        lane->found.is_resident = !entry.is_elsewhere && block.mv_size <= WARM_BLOCK_BYTES_MAX;
-        const MDB_val bytes = warm_entry_bytes(&entry);
+        lane->found.is_resident = !entry->is_elsewhere && block.mv_size <= WARM_BLOCK_BYTES_MAX;
+        const MDB_val bytes = warm_entry_bytes(entry);
         prefetch_bytes(bytes.mv_data, bytes.mv_size + PREFETCH_LINE_BYTES - 1);
-    } else if (error == TIERS_NOT_FOUND && !is_in_gap) {
+        return;
+    }
+    entry->key.mv_size = 0;
+    if (error == TIERS_NOT_FOUND && !is_in_gap) {
         lane->found.selected ^= UINT64_C(1) << newest_of(lane->found.selected);
     }
 }
@@ -168,7 +173,9 @@ static void lanes_begin(struct warm_batch *batch, const struct warm_runs *runs, 
     }
     for (struct lane *lane = batch->lanes; lane < batch->end; lane++) {
         const MDB_val key = warm_name_key(&lane->name);
-        lane->found = (struct warm_found){.selected = warm_runs_select(runs, &key)};
+        lane->found.entry.key.mv_size = 0;
+        lane->found.selected = warm_runs_select(runs, &key);
+        lane->found.is_resident = false;
         lane->page = NULL;
         if (lane->found.selected != 0 && !warm_key_is_long(lane->name.len)) {
             lane->name.bytes[0] = runs->runs[newest_of(lane->found.selected)].id;
@@ -177,9 +184,9 @@ static void lanes_begin(struct warm_batch *batch, const struct warm_runs *runs, 
     }
 }
 
-/* Runs steps 1 and 2 of the list at the top of this file. Returns NULL if no batch is possible. */
-static struct warm_batch *lanes_descend(struct warm_read *read, struct warm_residency *residency,
-                                        const struct tiers_key *keys, size_t n)
+/* Runs steps 1 and 2 of the list at the top of this file. Does nothing if no batch is possible. */
+static void lanes_descend(struct warm_read *read, struct warm_residency *residency,
+                          const struct tiers_key *keys, size_t n)
 {
     assert(n >= 1 && n <= TIERS_PREFETCH_MAX);
     struct warm_view *view = warm_read_view(read);
@@ -191,7 +198,7 @@ static struct warm_batch *lanes_descend(struct warm_read *read, struct warm_resi
         mdb_env_info(view->warm->env, &info) != 0 ||
         (view->batch_memory == NULL &&
          (view->batch_memory = malloc(sizeof(*view->batch_memory))) == NULL)) {
-        return NULL;
+        return;
     }
     struct warm_batch *batch = view->batch = view->batch_memory;
     lookup.map_pages = info.me_last_pgno + 1; /* A read beyond the file would raise SIGBUS */
@@ -208,26 +215,32 @@ static struct warm_batch *lanes_descend(struct warm_read *read, struct warm_resi
     for (struct lane *lane = batch->lanes; lane < batch->end; lane++) {
         lane->found.page = lane->page;
     }
-    return batch;
+}
+
+void warm_batch_search(struct warm_read *read)
+{
+    const struct warm_view *view = warm_read_view(read);
+    if (view->batch == NULL) {
+        return;
+    }
+    for (struct lane *lane = view->batch->lanes; lane < view->batch->end; lane++) {
+        if (lane->page != NULL) {
+            block_search(view, lane);
+            lane->page = NULL;
+        }
+    }
 }
 
 void warm_batch_run(struct warm_read *read, struct warm_residency *residency,
                     const struct tiers_key *keys, size_t n)
 {
-    struct warm_batch *batch = lanes_descend(read, residency, keys, n);
-    if (batch == NULL) {
-        return;
-    }
-    for (struct lane *lane = batch->lanes; lane < batch->end; lane++) {
-        if (lane->page != NULL) {
-            block_search(lane);
-        }
-    }
+    lanes_descend(read, residency, keys, n);
+    warm_batch_search(read);
 }
 
 void warm_batch_locate(struct warm_read *read, const struct tiers_key *keys, size_t n)
 {
-    (void)lanes_descend(read, NULL, keys, n);
+    lanes_descend(read, NULL, keys, n);
 }
 
 const struct warm_found *warm_batch_find(struct warm_batch *batch, const MDB_val *key)

@@ -24,6 +24,9 @@ void warm_batch_run(struct warm_read *read, struct warm_residency *residency,
 /* Works like warm_batch_run without `residency`, but only finds the page of each key's block, and
  * does not read it. So the caller can fetch these pages together (warm_page_missing). */
 void warm_batch_locate(struct warm_read *read, const struct tiers_key *keys, size_t n);
+/* Completes warm_batch_locate: searches the blocks, in the copies of warm_pages_fetch if it has made
+ * any. The results are valid only until the next warm_pages_fetch. */
+void warm_batch_search(struct warm_read *read);
 /* Returns the result for `key`, which begins with the byte of its space. Returns NULL if the key is
  * not in the batch. */
 const struct warm_found *warm_batch_find(struct warm_batch *batch, const MDB_val *key);
