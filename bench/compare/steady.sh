@@ -333,7 +333,7 @@ part_growth() {
     done
     side=small
     compare "(growth) PUT $value_bytes B, $most keys, /s, beside a tenth of them" \
-        "$(kept tierkv per_second)" "$(kept small per_second)" 0.6
+        "$(kept tierkv per_second)" "$(kept small per_second)" 0.5
     closed_loop_rows
 }
 

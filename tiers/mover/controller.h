@@ -67,13 +67,8 @@ struct controller_input {
     uint64_t bytes_per_second_max; /* Rate limit for writes to the cold tier; 0 for none */
 };
 
-/* Values with a smaller stored size normally stay warm. A pointer to the cold tier takes about ten
- * bytes, so the saving would not be worth a disk read. */
-#define CONTROLLER_VALUE_LEN_MIN 32
-
 struct controller_decision {
-    unsigned demote_heat_max;      /* The cut: values up to this rank are demoted */
-    uint32_t demote_value_len_min; /* Values with a smaller stored size stay warm */
+    unsigned demote_heat_max; /* The cut: values up to this rank are demoted */
     /* Limits for one batch: the total size of the values that it examines, and the bytes that it
      * frees in the warm tier. */
     uint64_t demote_batch_bytes;

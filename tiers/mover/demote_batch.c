@@ -126,7 +126,7 @@ static bool should_demote(const struct controller_decision *decision,
                           const struct demote_candidate *candidate)
 {
     return !candidate->kept && candidate->rank <= decision->demote_heat_max &&
-           warm_stored_len(&candidate->item) >= decision->demote_value_len_min;
+           warm_stored_len(&candidate->item) >= WARM_MOVABLE_BYTES_MIN;
 }
 
 static uint64_t room_freed(const struct controller_decision *decision,

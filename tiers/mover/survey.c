@@ -33,7 +33,7 @@ static int key_visit(struct tiers *tiers, struct mover_survey *survey, struct wa
     }
     memcpy(survey->key, key, key_len);
     survey->key_len = key_len;
-    if (!item.cold && warm_stored_len(&item) >= CONTROLLER_VALUE_LEN_MIN &&
+    if (!item.cold && warm_stored_len(&item) >= WARM_MOVABLE_BYTES_MIN &&
         !keep_warm_covers(tiers->keep_warm, key, key_len)) {
         const uint64_t key_hash = record_key_hash(TIERS_SPACE_USER, key, key_len);
         controller_histogram_add(&survey->histogram,

@@ -29,8 +29,8 @@
 #include "tiers/tiers.h"
 
 #define WARM_MAP_BYTES_DEFAULT (1ull << 40)
-/* The shortest value that is worth moving to the cold tier. The pointer that replaces it takes
- * nearly as many bytes. */
+/* The shortest value that is worth moving to the cold tier. The digest and the pointer that
+ * replace it take most of these bytes. */
 #define WARM_MOVABLE_BYTES_MIN 16
 
 /* A third key space beside those of user and system keys. It holds *kept versions*: replaced

@@ -216,7 +216,6 @@ TEST(rounds_in_vain_spare_less_until_all_is_taken)
         input.rounds_in_vain++;
     }
     assert_int_equal(last, HEAT_MAX);
-    assert_true(decide(&input).demote_value_len_min < 32);
 }
 
 TEST(under_a_limit_a_batch_is_a_quarter_of_a_second)
