@@ -1,7 +1,7 @@
 /* The memory governor (memory_governor.h). In each round it:
  *
  * 1. measures the process, and sets the hot tier's cap and the limit of sockets (hot_cap.h);
- * 2. once a second, measures the allocator's waste, and begins a pass of compaction if it is large;
+ * 2. once a second, measures the allocator's waste, and begins a pass of compaction if it stays large;
  * 3. continues that pass for a few milliseconds;
  * 4. sleeps, for less time the closer the process is to its limit.
  *
@@ -32,6 +32,9 @@
  * budget, and WASTE_BYTES_MIN. */
 #define WASTE_DIVISOR   16
 #define WASTE_BYTES_MIN (4u << 20)
+/* The waste must last this long. Each flush frees its records at once, and the next writes fill
+ * these gaps without any help. */
+#define WASTE_LASTING_MS 5000
 /* Compaction works for this time in each round, and so takes at most a third of a core. */
 #define COMPACT_US 10000
 /* Waste that a pass could not win back is tried again after this time. */
@@ -59,6 +62,7 @@ struct memory_governor {
     struct metrics_memory figures;
     uint64_t cheap_ms; /* The last time at which a lack of memory was not costly */
     uint64_t waste_due_ms;
+    uint64_t waste_low_ms; /* The last time at which there was too little waste for a pass */
 
     bool can_compact, is_compacting;
     struct tiers_hot_compaction compaction;
@@ -176,8 +180,11 @@ static void waste_measure(struct memory_governor *governor, const struct hot_cap
     governor->stuck_bytes = sample->now_ms < governor->stuck_until_ms
                                 ? number_least(governor->stuck_bytes, figures->waste_bytes)
                                 : 0;
+    if (figures->waste_bytes <= governor->stuck_bytes + waste_bytes_max(sample)) {
+        governor->waste_low_ms = sample->now_ms;
+    }
     if (governor->can_compact && !governor->is_compacting &&
-        figures->waste_bytes > governor->stuck_bytes + waste_bytes_max(sample)) {
+        sample->now_ms - governor->waste_low_ms >= WASTE_LASTING_MS) {
         governor->compaction = (struct tiers_hot_compaction){.should_move = block_should_move};
         governor->is_compacting = true;
     }
