@@ -45,6 +45,9 @@
 /* Keys are spread over at least this many threads, since each thread reads the pages of large
  * values one by one. */
 #define JOBS_MIN 4
+/* While the index is larger than memory, one batch in this many puts a page into the page cache. That
+ * costs several times as much as reading it, but lets the cache follow the keys in use. */
+#define CACHING_BATCHES 4
 
 struct item {
     uint64_t hash;
@@ -299,7 +302,7 @@ static void keys_locate(const struct tiers_preload *preload, struct warm_read *s
 }
 
 /* Reads `n` items from the index. The missing pages of all keys are requested from the disk at
- * once. If the index is larger than memory, only the first of these pages enters the page cache. */
+ * once. If the index is larger than memory, few of these pages enter the page cache. */
 static void items_read(struct tiers_preload *preload, struct warm_read *snapshot,
                        struct item *items, size_t n)
 {
@@ -314,8 +317,9 @@ static void items_read(struct tiers_preload *preload, struct warm_read *snapshot
         }
     }
     if (n_pages > 1) {
-        (void)warm_pages_fetch(snapshot, pages, n_pages,
-                               residency_fits(&preload->tiers->residency) ? n_pages : 1);
+        const bool caches_one = items->hash % CACHING_BATCHES == 0;
+        const size_t n_cached = residency_fits(&preload->tiers->residency) ? n_pages : caches_one;
+        (void)warm_pages_fetch(snapshot, pages, n_pages, n_cached);
     }
     warm_batch_search(snapshot);
     for (struct item *item = items; item < items + n; item++) {
