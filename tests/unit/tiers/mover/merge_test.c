@@ -584,7 +584,7 @@ TEST_WITH(an_index_above_the_budget_leaves_a_quarter_for_values_and_warns, set_u
           fixture_tear_down)
 {
     struct fixture *f = *test_state;
-    enum { KEYS = 40000, USED = 300 };
+    enum { KEYS = 100000, USED = 300 };
     const uint64_t budget = f->options.warm_bytes = MIB;
     store_fill(f, KEYS, 200);
     struct tiers_stats stats = fixture_stats(f);
