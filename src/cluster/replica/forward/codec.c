@@ -363,7 +363,11 @@ bool forward_response_decode(const unsigned char *frame, size_t bytes, bool adde
         return operation->refusal != NULL;
     }
     operation->refused_at = (uint32_t)bytes_little_endian_get(frame + 4, 4);
-    operation->refused_at -= added && operation->refused_at > 0;
+    if (added && operation->status == 0) {
+        operation->marks = 0; /* They describe the added id, of which the client knows nothing */
+    } else if (added && operation->refused_at > 0) {
+        operation->refused_at--;
+    }
     operation->revision = bytes_little_endian_get(frame + 16, 8);
     return counts_read(frame, bytes, added, operation);
 }
