@@ -181,10 +181,11 @@ struct driver_peer {
     raft_id id;
     enum driver_health health;
     uint8_t pressure; /* How much the peer wants the leader to slow down, from its last response. */
-    size_t queued_bytes;  /* Payload bytes of the messages that are not sent yet */
-    size_t queued;        /* Number of messages that are not sent yet */
-    uint64_t nonce_acked; /* Newest read round that the peer has confirmed */
-    uint64_t offered_ms;  /* When a snapshot was last offered; 0: not in this term */
+    size_t queued_bytes;      /* Payload bytes of the messages that are not sent yet */
+    size_t queued;            /* Number of messages that are not sent yet */
+    uint64_t nonce_acked;     /* Newest read round that the peer has confirmed */
+    bool has_confirmed_first; /* It was in the first majority of the round `confirmed_nonce` */
+    uint64_t offered_ms;      /* When a snapshot was last offered; 0: not in this term */
     /* libraft wants to send a snapshot, without knowing where the peer's log ends. */
     bool snapshot_due;
     /* Where the peer's log ends, by its last answer; 0: it is empty, or not known */
@@ -320,8 +321,9 @@ struct driver {
     struct catch_up_rate catch_up_rate; /* Rate limit for nodes that lag behind */
     struct raft_entry *message_entries; /* A scratch array for building AppendEntries */
     size_t message_entries_capacity;
-    bool round_is_partial; /* The newest read round has not asked all voters */
-    uint64_t read_rounds;  /* This field and the next are counters for statistics */
+    uint64_t confirmed_nonce; /* The newest read round that a majority has confirmed */
+    bool round_is_partial;    /* The newest read round has not asked all voters */
+    uint64_t read_rounds;     /* This field and the next are counters for statistics */
     uint64_t elections;
 };
 

@@ -21,7 +21,9 @@
  *
  * The index also carries the promise that a round asks for (read_lease.c).
  *
- * While entries are being written, a round first asks only the majority of the last commit.
+ * A busy leader first asks only a bare majority, which saves messages and wake-ups. While entries
+ * are being written, that is the majority of the last commit. While rounds follow each other
+ * closely, it is the voters that have confirmed the last round first.
  */
 #include "cluster/raft/driver/driver.h"
 
@@ -32,6 +34,8 @@
 #define ROUND_MS_MAX 50
 /* The shorter timeout for a round that has not asked all voters. */
 #define PARTIAL_ROUND_MS_MAX 4
+/* One round in this many asks the later voters too, so that the fastest ones are found again. */
+#define ROUNDS_PER_RACE 256
 /* An overlapping round begins OVERLAP_MS_MIN after the last round, plus the oldest read's waiting
  * time divided by OVERLAP_DIVISOR. So few rounds run at once, however slow or silent the voters
  * are. */
@@ -59,11 +63,36 @@ bool driver_probe_decode(raft_index index, struct driver_probe *ret_probe)
     return true;
 }
 
+/* Whether the next round may leave out the voters that the last one did not need. The two ways to
+ * choose a majority are never mixed, because they could leave none. */
+static bool spares_late_voters(struct driver *driver, uint64_t now_ms)
+{
+    if (driver->confirmed_nonce != driver->nonce || driver->nonce % ROUNDS_PER_RACE == 0 ||
+        now_ms >= driver->nonce_ms + PARTIAL_ROUND_MS_MAX) {
+        return false;
+    }
+    for (size_t i = 0; i < driver->n_peers; i++) {
+        if (driver->peers[i].has_confirmed_first &&
+            driver_gather_spares(driver, driver->peers[i].id)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_late(struct driver *driver, raft_id id)
+{
+    const struct driver_peer *peer = driver_peer(driver, id);
+    return peer != NULL && !peer->has_confirmed_first;
+}
+
 static void begin_round(struct driver *driver, bool asks_all)
 {
+    const uint64_t now_ms = driver->callbacks->now_ms(driver->context);
+    const bool spares_late = spares_late_voters(driver, now_ms);
     driver->round_is_partial = false;
     driver->nonce++;
-    driver->nonce_ms = driver->callbacks->now_ms(driver->context);
+    driver->nonce_ms = now_ms;
     driver->read_rounds++;
     const struct driver_probe probe = {driver->nonce, driver_read_lease_ask(driver)};
     const struct raft_configuration *configuration = &driver->raft.configuration;
@@ -72,7 +101,9 @@ static void begin_round(struct driver *driver, bool asks_all)
         if (server->id == driver->raft.id || server->role != RAFT_VOTER) {
             continue;
         }
-        if (!asks_all && driver_gather_spares(driver, server->id)) {
+        const bool is_spared = driver_gather_spares(driver, server->id) ||
+                               (spares_late && is_late(driver, server->id));
+        if (!asks_all && is_spared) {
             driver->round_is_partial = true;
             continue;
         }
@@ -208,6 +239,18 @@ void driver_reads_retry(struct driver *driver)
     }
 }
 
+/* Notes which voters have confirmed the round first, once they are a majority. */
+static void majority_note(struct driver *driver, uint64_t nonce)
+{
+    if (nonce <= driver->confirmed_nonce || !driver_round_is_confirmed(driver, nonce)) {
+        return;
+    }
+    driver->confirmed_nonce = nonce;
+    for (size_t i = 0; i < driver->n_peers; i++) {
+        driver->peers[i].has_confirmed_first = driver->peers[i].nonce_acked >= nonce;
+    }
+}
+
 bool driver_read_result(struct driver *driver, const struct raft_message *message)
 {
     const struct raft_append_entries_result *result = &message->append_entries_result;
@@ -223,6 +266,7 @@ bool driver_read_result(struct driver *driver, const struct raft_message *messag
         driver_probe_decode(result->rejected, &probe) && probe.nonce <= driver->nonce &&
         probe.nonce > peer->nonce_acked) {
         peer->nonce_acked = probe.nonce;
+        majority_note(driver, probe.nonce);
         driver_read_lease_answered(driver, peer, probe);
         driver_reads_serve(driver);
         driver_timer_arm(driver);

@@ -152,3 +152,38 @@ SIM_TEST(a_late_answer_does_not_let_a_former_leader_serve_a_later_read)
     assert_int_equal(late->status, RAFT_LEADERSHIPLOST);
     assert_int_equal(forwarded->status, RAFT_LEADERSHIPLOST);
 }
+
+/* Returns whether the round of a read that one follower confirms at once has left the other out. */
+static bool quick_read_is_partial(struct sim_node *leader, size_t number)
+{
+    const struct reading *reading = read_begin(leader, number, NULL);
+    const bool is_partial = leader->driver.round_is_partial;
+    answer_arrives(leader, leader->driver.nonce);
+    assert_true(reading->done && reading->status == 0);
+    return is_partial;
+}
+
+SIM_TEST(rounds_in_quick_succession_ask_only_the_first_majority)
+{
+    struct sim *sim = sim_open(test_state, 3, 3);
+    struct sim_node *leader = leader_cut_off(sim);
+    sim_run(sim, 100);
+    assert_false(quick_read_is_partial(leader, 0));
+    assert_true(quick_read_is_partial(leader, 1));
+    sim_run(sim, 5);
+    assert_false(quick_read_is_partial(leader, 2));
+}
+
+SIM_TEST(a_read_soon_asks_the_late_follower_if_the_first_is_gone)
+{
+    struct sim *sim = sim_open(test_state, 3, 3);
+    struct sim_node *leader = sim_wait_for_leader(sim);
+    sim_write_everywhere(sim, leader);
+    sim_run(sim, 200);
+    (void)quick_read_is_partial(leader, 0);
+    sim_crash(sim_other_than(sim, leader));
+    const struct reading *reading = read_begin(leader, 1, NULL);
+    assert_true(leader->driver.round_is_partial);
+    sim_run(sim, 30);
+    assert_true(reading->done && reading->status == 0);
+}
