@@ -4,6 +4,7 @@
  */
 #include "tiers/cost.h"
 
+#include "cold/pack.h"
 #include "profiler/advice.h"
 #include "profiler/outlook.h"
 #include "profiler/profiler.h"
@@ -12,8 +13,10 @@
 #include <math.h>
 #include <string.h>
 
-/* Estimated bytes of a cold record without its value, for a key of typical length. */
-#define COLD_BYTES_PER_KEY 115.0
+/* Estimated bytes that a key of typical length takes in the cold tier beside its value: in a record
+ * of its own, and in a pack (cold/pack.h). */
+#define RECORD_BYTES_PER_KEY 115.0
+#define PACKED_BYTES_PER_KEY 8.0
 /* The most SSD bytes for each stored byte of a value: half a page may take a whole one. */
 #define PER_BYTE_MAX 2.1
 /* The warm tier leaves some garbage even at rest, which counts against its budget. */
@@ -28,7 +31,9 @@
 static double cold_stored_bytes(const struct tiers_stats *stats)
 {
     double plain = (double)stats->cold_value_bytes, keys = (double)stats->cold_keys;
-    double stored = (double)stats->cold_live_bytes - keys * COLD_BYTES_PER_KEY;
+    const bool is_packed = plain <= keys * COLD_PACK_VALUE_BYTES_MAX;
+    double stored = (double)stats->cold_live_bytes -
+                    keys * (is_packed ? PACKED_BYTES_PER_KEY : RECORD_BYTES_PER_KEY);
 
     if (plain < keys * WARM_COMPRESSED_VALUE_MIN) {
         return plain;

@@ -187,7 +187,7 @@ static void play(struct trial *trial, unsigned requests)
 }
 
 /* Plays the load, and returns the share of cold reads in its second half. */
-static double cold_share(struct trial *trial)
+static double cold_reads_share(struct trial *trial)
 {
     play(trial, REQUESTS / 2);
     const struct tiers_stats before = fixture_stats(trial->f);
@@ -234,7 +234,7 @@ static void assert_size_agrees(const struct tiers_advice *advice, enum load load
     struct trial trial;
 
     trial_open(&trial, load, hot_bytes, warm_bytes);
-    const double real = cold_share(&trial), told = predicted(advice, hot_bytes, warm_bytes);
+    const double real = cold_reads_share(&trial), told = predicted(advice, hot_bytes, warm_bytes);
     trial_close(&trial);
     print_message("%g and %g MiB: %.3f told, %.3f real\n", hot_bytes / MIB, warm_bytes / MIB, told,
                   real);
@@ -247,7 +247,7 @@ static struct tiers_advice advice_after(enum load load)
     struct trial trial;
 
     trial_open(&trial, load, HOT_BYTES, WARM_BYTES);
-    const double now = cold_share(&trial);
+    const double now = cold_reads_share(&trial);
     const struct tiers_advice advice = advice_of(&trial);
     trial_close(&trial);
     assert_true(advice.enough_reads);
@@ -288,7 +288,7 @@ TEST(an_ssd_that_just_holds_a_loop_answers_it)
     struct trial trial;
 
     trial_open(&trial, LOOP, HOT_BYTES, 18 * MIB);
-    assert_float_equal(cold_share(&trial), 0, 0.03);
+    assert_float_equal(cold_reads_share(&trial), 0, 0.03);
     trial_close(&trial);
 }
 
