@@ -23,7 +23,7 @@ HOT_KEYS = 1000
 IMPORT_KEYS_MAX = 3000000
 ROCKSDB_KEYS_MAX = 4000000
 # A copy of the store, with room for old versions and for the temporary files of a transfer.
-COPY_BYTES_PER_KEY = 250
+COPY_BYTES_PER_KEY = 120
 # The log and the history of a node take up to 1 GiB each.
 LOG_BYTES_PER_KEY, LOG_BYTES_MAX = 600, 3 << 30
 FEED_BYTES = 64 * MIB
@@ -92,7 +92,7 @@ class Large:
         if self.filled < self.keys:
             self.fill_to(self.keys)
             self.node.settle()
-            self.sizes("full", self.keys)
+            self.full_sizes()
 
     def fill_to(self, end: int) -> float:
         """Returns the number of retries."""
@@ -118,7 +118,8 @@ class Large:
         row("    afterwards until idle, s", cost.seconds)
         row("    meanwhile for each key, processor us", cost.processor_s * 1e6 / keys)
 
-    def sizes(self, name: str, keys: int) -> None:
+    def sizes(self, name: str, keys: int, ssd_bytes: str = "", cold_bytes: str = "") -> None:
+        """Prints the sizes of the store. The last arguments are targets for a key."""
         folder = self.node.folder
         ssd, log = disk_bytes(folder / "data/state"), disk_bytes(folder / "data/log")
         history = disk_bytes(folder / "cold/node/history")
@@ -128,9 +129,12 @@ class Large:
         row("    cold, MiB", cold / MIB)
         row("    history, MiB", history / MIB)
         row("    heap, MiB", field_of(self.node.pid, "status", "RssAnon") / 1024)
-        row("    SSD without the log, bytes for a key", ssd / keys)
-        row("    cold, bytes for a key", cold / keys)
+        row("    SSD without the log, bytes for a key", ssd / keys, None, ssd_bytes)
+        row("    cold, bytes for a key", cold / keys, None, cold_bytes)
         row("    cold values, %", 100 * self.node.metric("tiers_cold_keys") / keys)
+
+    def full_sizes(self) -> None:
+        self.sizes("full", self.keys, "<=26", "<=40")
 
     def load(self) -> None:
         node = self.node
@@ -145,7 +149,7 @@ class Large:
             self.settle(self.keys)
         row("peak of the warm tier, MiB, beside warm-bytes", max(warm_bytes) / MIB,
             node.metric("tiers_warm_budget_bytes") / MIB)
-        self.sizes("full", self.keys)
+        self.full_sizes()
 
     def reads(self) -> None:
         self.node.load("get", range(HOT_KEYS), 4, self.version, 8 * HOT_KEYS)
