@@ -10,6 +10,7 @@
 #include "tierbench/run/cost.h"
 
 #include "tierbench/simulate/simulator.h"
+#include "tierbench/tiers/room.h"
 #include "tierbench/trace/builder.h"
 #include "tiers/reuse.h"
 
@@ -28,9 +29,6 @@ static_assert(SAMPLES_MAX <= TRACE_MEMORY_REQUESTS, "A sample must lie in memory
 /* Bytes that the hot tier needs for each key besides the key and the value: the record's header and
  * metadata, its slot in the hash table, and the eviction policy's list node. */
 #define MEMORY_OVERHEAD_BYTES (sizeof(struct tiers_record) + sizeof(struct tiers_record_tail) + 48)
-
-/* Minimum bytes in LMDB for each key: the key, its metadata and the pointer to its value. */
-#define INDEX_BYTES_PER_KEY 88
 
 static double memory_bytes_all(const struct source *source)
 {
@@ -171,7 +169,7 @@ int run_cost_model(const struct run_options *options, struct source *source, con
     struct tiers_cost_input model = {.hot_bytes_min = 1 << 20,
                                      .memory_bytes = memory_bytes_all(source),
                                      .data_bytes = (double)source_value_bytes_all(source),
-                                     .index_bytes = (double)source->keys * INDEX_BYTES_PER_KEY};
+                                     .index_bytes = (double)source->keys * ROOM_INDEX_BYTES};
     int error = sample_requests(source, options->source.seed, &trace);
 
     if (error != 0) {

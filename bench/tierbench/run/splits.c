@@ -32,6 +32,9 @@
 
 /* What a cold record has beside its value: a header, the key, and padding. */
 #define RECORD_EXTRA_BYTES (72 + WORKLOAD_KEY_BYTES + 7)
+/* Small values share a pack instead. Each then adds its part of the header and of the list of keys. */
+#define PACKED_VALUE_BYTES_MAX 2048
+#define PACKED_EXTRA_BYTES     8
 
 /* The model assumes that the engine needs at most this many times the simulation's memory for the
  * same hit rate. The hot tier's shards, unflushed records and admission rules cost memory. A larger
@@ -119,6 +122,14 @@ static bool set_latencies(struct model *model, const struct latency *latencies,
     return true;
 }
 
+/* Estimates the bytes that all keys would take in the cold tier beside their values. */
+static double cold_extra_bytes(double keys, double value_bytes)
+{
+    const bool is_packed = value_bytes <= keys * PACKED_VALUE_BYTES_MAX;
+
+    return keys * (is_packed ? PACKED_EXTRA_BYTES : RECORD_EXTRA_BYTES);
+}
+
 /* Derives from the run how much SSD and disk a byte of a value takes, and scales the prices by
  * these factors. */
 static void set_space(struct model *model, const struct tiers_cost_tiers *prices,
@@ -134,9 +145,8 @@ static void set_space(struct model *model, const struct tiers_cost_tiers *prices
     /* Attribute to the key index all used SSD space that the values do not take. */
     input->index_bytes = fmax(input->index_bytes, used_bytes - per_stored * stored) / per_byte;
     model->ssd_per_byte = per_byte / WARM_FILL;
-    model->disk_per_byte =
-        DISK_PER_LIVE *
-        (compression + RECORD_EXTRA_BYTES * (double)stats->warm_keys / fmax(input->data_bytes, 1));
+    const double extra_bytes = cold_extra_bytes((double)stats->warm_keys, input->data_bytes);
+    model->disk_per_byte = DISK_PER_LIVE * (compression + extra_bytes / fmax(input->data_bytes, 1));
     input->prices.memory = prices->memory;
     input->prices.ssd = prices->ssd * model->ssd_per_byte;
     input->prices.hdd = model->cold ? prices->hdd * model->disk_per_byte : input->prices.ssd;

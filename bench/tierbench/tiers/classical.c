@@ -104,7 +104,9 @@ static void warm_offer(struct store *store, uint64_t key)
 {
     const struct placement_trace *trace = store->of->trace;
     uint32_t bytes = room_warm_bytes(shape_stored_bytes(trace, placement_value_bytes(trace, key)));
-    uint64_t room = room_for_values(store->of->played_warm_bytes, store->keys, store->is_demoting);
+    uint64_t room =
+        room_for_values(store->of->played_warm_bytes,
+                        shape_index_bytes(store->of->trace, store->keys), store->is_demoting);
 
     if (tier_has(&store->warm, key) || !tier_prepare(&store->warm, key, bytes, room)) {
         return;
@@ -216,7 +218,8 @@ int placement_classical(const struct placement_case *of, const struct placement_
 
     if (store.hot_charges != NULL && store.exists != NULL &&
         tier_open(&store.hot, hot, of->hot_bytes, keys) &&
-        tier_open(&store.warm, row->classical, room_for_values(of->played_warm_bytes, keys, true),
+        tier_open(&store.warm, row->classical,
+                  room_for_values(of->played_warm_bytes, shape_index_bytes(of->trace, keys), true),
                   keys)) {
         *ret_figures = store_play(&store);
         error = 0;

@@ -24,9 +24,8 @@
 #include <string.h>
 
 #define RATE_DEFAULT 1000
-/* If --warm-bytes is a percentage, this many bytes are added for each key: its index entry, and
- * some reserve. */
-#define INDEX_BYTES_PER_KEY 48
+/* If --warm-bytes is a percentage, the index is added, and this reserve for each key of the trace. */
+#define RESERVE_BYTES_PER_KEY 13
 
 static int refuse_memory(void)
 {
@@ -164,8 +163,7 @@ static void cases_add(struct placement_result *result, struct placement_trace *t
 {
     const struct placement_options *options = result->options;
     uint64_t values = source_value_bytes_all(&trace->source);
-    uint64_t index =
-        trace->index_bytes + trace->source.keys * (INDEX_BYTES_PER_KEY - ROOM_INDEX_BYTES);
+    uint64_t index = trace->index_bytes + trace->source.keys * RESERVE_BYTES_PER_KEY;
     uint64_t stored = (uint64_t)((double)values * trace->stored_share);
 
     sizes_resolve(trace, "hot-bytes", &options->hot, values, 0, trace->hot_bytes);

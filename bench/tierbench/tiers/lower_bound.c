@@ -126,7 +126,8 @@ static int future_bound(struct future *future, const struct placement_case *of,
     }
     double bytes =
         worth * (double)of->hot_bytes +
-        (double)room_for_values(of->played_warm_bytes, keys - future->deleted_max, false);
+        (double)room_for_values(of->played_warm_bytes,
+                                shape_index_bytes(of->trace, keys - future->deleted_max), false);
     /* The cache gets one extra slot, because Belady's algorithm inserts every value, and a
      * placement policy need not. */
     int error = belady_misses(future->objects, source->keys + future->n_uses, source->keys,

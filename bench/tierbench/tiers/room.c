@@ -13,10 +13,13 @@
 /* Fixed overhead of the hot tier, counted for one shard (partition) of it. The overhead of further
  * shards is negligible. */
 #define SHARD_BYTES 3072
+/* The index entry of a key that is never requested. Its value stays in a pack with those of its
+ * neighbours, so their entries share one pointer. */
+#define UNREAD_INDEX_BYTES 13
 /* The part of an index entry that points to a cold value. A warm value needs no such pointer. */
-#define POINTER_BYTES   8
+#define POINTER_BYTES   6
 #define PAGE_BYTES      4096
-#define BLOCK_BYTES     4066 /* Bytes of a page that can hold entries */
+#define BLOCK_BYTES     4030 /* Bytes of a page that can hold entries */
 #define ROW_BYTES       64   /* Overhead of a value that has its own pages */
 #define BLOCK_BYTES_MAX 1976 /* Largest value in a block of one page */
 #define WIDE_BYTES_MAX  8376 /* Largest value in a block of several pages */
@@ -85,17 +88,22 @@ uint32_t room_warm_bytes(uint32_t value_bytes)
                : value_bytes + value_bytes / 10;
 }
 
-uint64_t room_for_values(uint64_t warm_bytes, uint64_t keys, bool is_demoting)
+uint64_t room_index_bytes(uint64_t requested_keys, uint64_t unread_keys)
 {
-    uint64_t index = keys * ROOM_INDEX_BYTES, index_max = warm_bytes / 4 * 3;
-
-    return warm_bytes - (is_demoting ? warm_bytes / 16 : 0) -
-           (index < index_max ? index : index_max);
+    return requested_keys * ROOM_INDEX_BYTES + unread_keys * UNREAD_INDEX_BYTES;
 }
 
-uint64_t room_budget_for(uint64_t room, uint64_t keys)
+uint64_t room_for_values(uint64_t warm_bytes, uint64_t index_bytes, bool is_demoting)
 {
-    uint64_t with_whole_index = (room + keys * ROOM_INDEX_BYTES) / 15 * 16;
+    uint64_t index_max = warm_bytes / 4 * 3;
+
+    return warm_bytes - (is_demoting ? warm_bytes / 16 : 0) -
+           (index_bytes < index_max ? index_bytes : index_max);
+}
+
+uint64_t room_budget_for(uint64_t room, uint64_t index_bytes)
+{
+    uint64_t with_whole_index = (room + index_bytes) / 15 * 16;
     uint64_t with_index_max = room / 3 * 16;
 
     return with_whole_index < with_index_max ? with_whole_index : with_index_max;

@@ -22,7 +22,7 @@ void shape_choose(const struct placement_options *options, struct placement_trac
 
     trace->unread_keys = trace->source.keys * options->n_unread_keys;
     trace->stored_share = 1;
-    trace->index_bytes = placement_keys(trace) * ROOM_INDEX_BYTES;
+    trace->index_bytes = shape_index_bytes(trace, placement_keys(trace));
     if (store->keys == 0) {
         return;
     }
@@ -40,6 +40,13 @@ void shape_choose(const struct placement_options *options, struct placement_trac
     }
 }
 
+uint64_t shape_index_bytes(const struct placement_trace *trace, uint64_t keys)
+{
+    const uint64_t unread_keys = keys < trace->unread_keys ? keys : trace->unread_keys;
+
+    return room_index_bytes(keys - unread_keys, unread_keys);
+}
+
 uint32_t shape_stored_bytes(const struct placement_trace *trace, uint32_t value_bytes)
 {
     uint32_t bytes = (uint32_t)(value_bytes * trace->stored_share);
@@ -49,13 +56,13 @@ uint32_t shape_stored_bytes(const struct placement_trace *trace, uint32_t value_
 
 uint64_t shape_warm_bytes(const struct placement_trace *trace, uint64_t warm_bytes)
 {
-    const uint64_t keys = placement_keys(trace);
+    const uint64_t played_bytes = shape_index_bytes(trace, placement_keys(trace));
 
-    if (trace->index_bytes == keys * ROOM_INDEX_BYTES) {
+    if (trace->index_bytes == played_bytes) {
         return warm_bytes;
     }
-    uint64_t room = room_for_values(warm_bytes, trace->index_bytes / ROOM_INDEX_BYTES, true);
-    uint64_t bytes = room_budget_for(room, keys);
+    uint64_t room = room_for_values(warm_bytes, trace->index_bytes, true);
+    uint64_t bytes = room_budget_for(room, played_bytes);
     return bytes > PLACEMENT_BYTES_MIN ? bytes : PLACEMENT_BYTES_MIN;
 }
 

@@ -24,4 +24,7 @@ uint64_t shape_warm_bytes(const struct placement_trace *trace, uint64_t warm_byt
  * figures. */
 void shape_tell(const struct placement_trace *trace, json_t *sentences);
 
+/* Returns the estimated size of the index while the replay stores `keys` keys. */
+uint64_t shape_index_bytes(const struct placement_trace *trace, uint64_t keys);
+
 #endif

@@ -612,7 +612,7 @@ TEST_WITH(the_server_gets_the_best_row_that_it_can_run, temp_folder_set_up, temp
 {
     loop_write("r");
     json_t *results = parsed(tiers(trace_path, "--value-bytes=8000", "--warm-bytes=1700KiB,1MiB",
-                                   "--requests=1600", "--placement=lirs,recency,frequency",
+                                   "--requests=4000", "--placement=lirs,recency,frequency",
                                    "--policy=lirs,clock", "--format=json", NULL));
     const json_t *server = json_object_get(results, "server");
     const json_t *row = element(results, "rows", 8 + 3);

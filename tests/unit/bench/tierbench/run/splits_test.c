@@ -244,7 +244,18 @@ TEST(rounds_give_the_range_of_the_split)
     assert_told("adds 0.250 to these and to each split. Only the measured cost of 0.750");
 }
 
-/* Values of 100 bytes have records of 192. */
+/* Values of 4,000 bytes have records of 4,092. */
+TEST(the_disk_has_room_for_the_keys_and_headers_of_large_values)
+{
+    struct trial trial = settled;
+
+    trial.keys = 250000;
+    trial.target_us = 5000;
+    assert_in_range(splits_after(trial).cheapest.cold_bytes - RUN_SEGMENT_BYTES,
+                    2 * 4092 * trial.keys, 2 * 4100 * trial.keys);
+}
+
+/* Values of 100 bytes take 106 in their packs. */
 TEST(the_disk_has_room_for_the_keys_and_headers_of_small_values)
 {
     struct trial trial = settled;
@@ -252,8 +263,8 @@ TEST(the_disk_has_room_for_the_keys_and_headers_of_small_values)
     trial.keys = 10000000;
     trial.target_us = 5000;
     struct tiers_cost_split split = splits_after(trial).cheapest;
-    assert_in_range(split.cold_bytes - RUN_SEGMENT_BYTES, 2 * 192 * trial.keys,
-                    2 * 200 * trial.keys);
+    assert_in_range(split.cold_bytes - RUN_SEGMENT_BYTES, 2 * 106 * trial.keys,
+                    2 * 110 * trial.keys);
     trial.sample_share = 0.5;
     assert_float_equal((2 * split.cold_bytes - splits_after(trial).cheapest.cold_bytes) /
                            RUN_SEGMENT_BYTES,
