@@ -138,3 +138,6 @@ set_tests_properties(bench/server_hard-disk PROPERTIES PROCESSORS 1 SKIP_RETURN_
 foreach(part hot range warm cold stream space memory curve simulate)
   tierkv_test(bench/tiers_${part} bench 2 ${checks}/tiers_smoke ${PROJECT_BINARY_DIR} ${part})
 endforeach()
+
+# Checks the answers of each load of bench/scaling, and no time.
+tierkv_test(bench/scaling bench 1 ${CMAKE_CURRENT_SOURCE_DIR}/scaling --tiny --build ${PROJECT_BINARY_DIR})
