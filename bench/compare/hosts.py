@@ -22,7 +22,7 @@ async def poll(number: int, is_plan: bool) -> None:
     while True:
         writer.write(f"GET /watch?{watched}&wait=3s{after} HTTP/1.1\r\nHost: {ADDRESS}\r\n"
                      f"tierkv-delivery: command=render&run={number + 1}&host={name}&applied=1&rollout=1"
-                     f"&candidate={candidate}\r\n\r\n".encode())
+                     f"&candidate={candidate}&previewed={candidate}\r\n\r\n".encode())
         head = (await reader.readuntil(b"\r\n\r\n")).lower()
         length = int(head.split(b"content-length:")[1].split()[0])
         answer: dict[str, Any] = json.loads(await reader.readexactly(length))
