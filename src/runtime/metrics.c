@@ -107,17 +107,34 @@ uint64_t metrics_quantile_us(const struct metrics_latencies *later,
 
 /* ---- Rendering the metrics in Prometheus' text format ---- */
 
-/* Writes the HELP and TYPE lines of a metric family (`name` without its labels), unless `text`
- * already has them. */
+/* Whether the last line of `text` is a sample whose name is the family's, followed by `suffix`. */
+static bool ends_with_sample(const struct text *text, const char *family, size_t family_len,
+                             const char *suffix)
+{
+    if (text->n == 0) {
+        return false;
+    }
+    const char *newline = memrchr(text->bytes, '\n', text->n - 1);
+    const char *line = newline != NULL ? newline + 1 : text->bytes;
+    const size_t line_len = (size_t)(text->bytes + text->n - line);
+    const size_t name_len = family_len + strlen(suffix);
+    return line_len > name_len && memcmp(line, family, family_len) == 0 &&
+           memcmp(line + family_len, suffix, strlen(suffix)) == 0 &&
+           (line[name_len] == '{' || line[name_len] == ' ');
+}
+
+/* Writes the HELP and TYPE lines of a metric family (`name` without its labels), unless the last
+ * sample of `text` belongs to that family. A histogram ends with its count. */
 static void family_begin(struct text *text, const char *name, const char *type, const char *help)
 {
     char line[1024];
     int family_len = (int)strcspn(name, "{");
-    int n = snprintf(line, sizeof(line), "# TYPE %.*s %s\n", family_len, name, type);
-    if (n >= (int)sizeof(line)) {
+    const char *last_suffix = strcmp(type, "histogram") == 0 ? "_count" : "";
+    if (ends_with_sample(text, name, (size_t)family_len, last_suffix)) {
         return;
     }
-    if (text->n > 0 && memmem(text->bytes, text->n, line, (size_t)n) != NULL) {
+    int n = snprintf(line, sizeof(line), "# TYPE %.*s %s\n", family_len, name, type);
+    if (n >= (int)sizeof(line)) {
         return;
     }
     char help_line[1024];
@@ -205,10 +222,10 @@ void metrics_render_one(struct text *text, const char *name, const char *type, c
                         double value)
 {
     char line[1024];
-    family_begin(text, name, type, help);
     /* With 15 digits, counters are exact up to 10^15, and fractions show no rounding errors. */
     int n = snprintf(line, sizeof(line), "%s %.15g\n", name, value);
     if (n < (int)sizeof(line)) {
+        family_begin(text, name, type, help);
         text_add_string(text, line);
     }
 }

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 /* The whole exposition as a C string, the caller's. */
 static char *rendered(void)
@@ -146,4 +148,30 @@ TEST(figures_of_others_are_introduced_once_too)
     assert_int_equal(text.n, sizeof(expected) - 1);
     assert_memory_equal(text.bytes, expected, text.n);
     free(text.bytes);
+}
+
+/* Reading any but the last pages of the text would crash the test. */
+TEST(a_sample_looks_only_at_the_line_before_it)
+{
+    const size_t page = (size_t)sysconf(_SC_PAGESIZE), capacity = 64 * page;
+    struct text text = {
+        .bytes = mmap(NULL, capacity, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0),
+        .capacity = capacity};
+    char name[64];
+
+    assert_true(text.bytes != MAP_FAILED);
+    for (unsigned i = 0; i < 4000; i++) {
+        snprintf(name, sizeof(name), "%s{rule=\"%u\"}", i < 2000 ? "used_keys" : "used", i);
+        metrics_render_one(&text, name, "gauge", "Help", i);
+        if (text.n >= 2 * page) {
+            assert_int_equal(mprotect(text.bytes, (text.n / page - 1) * page, PROT_NONE), 0);
+        }
+    }
+    assert_int_equal(mprotect(text.bytes, capacity, PROT_READ), 0);
+    size_t n_comments = 0;
+    for (size_t i = 0; i < text.n; i++) {
+        n_comments += text.bytes[i] == '#';
+    }
+    assert_int_equal(n_comments, 4);
+    assert_int_equal(munmap(text.bytes, capacity), 0);
 }
