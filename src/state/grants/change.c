@@ -367,17 +367,6 @@ bool grants_has_admin(const struct grants *grants)
     return false;
 }
 
-static bool has_a_token_twice(const struct grants *grants)
-{
-    for (size_t i = 1; i < grants->n_tokens; i++) {
-        if (grants_token_id(grants->tokens[i - 1].token) ==
-            grants_token_id(grants->tokens[i].token)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Applies the change to the draft, validates the draft as a whole, and decides whether access
  * control is enabled afterwards. */
 static int edit_apply(const struct edit *edit, const struct grants *before)
@@ -407,14 +396,14 @@ static int edit_apply(const struct edit *edit, const struct grants *before)
             return result;
         }
     }
-    result = grants_draft_end(draft);
+    result = grants_draft_end(draft, before);
     if (result != 0) {
         return result;
     }
     if (draft->users.n > GRANTS_USERS_MAX || draft->roles.n > GRANTS_ROLES_MAX) {
         return GRANTS_TOO_MANY;
     }
-    if (has_a_token_twice(draft)) {
+    if (draft->has_token_twice) {
         return GRANTS_TOKEN_EXISTS;
     }
     const bool has_one = grants_has_admin(draft);

@@ -23,9 +23,9 @@ struct grants *grants_draft(const struct grants *grants);
  * draft is unchanged. */
 int grants_draft_set(struct grants *draft, enum grants_kind kind, const char *name, const char *row,
                      size_t row_bytes);
-/* Finishes a draft by building its index of tokens. Returns 0 or GRANTS_NO_MEMORY. The caller
- * releases the draft in either case. */
-int grants_draft_end(struct grants *draft);
+/* Finishes a draft of `before` by making its table of tokens. Returns 0 or GRANTS_NO_MEMORY. The
+ * caller releases the draft in either case. */
+int grants_draft_end(struct grants *draft, const struct grants *before);
 
 /* grants_differences calls `visit` for each row that differs between two snapshots. `row` is NULL
  * for a removed row. The first non-zero result of `visit` stops the walk, and is returned. */

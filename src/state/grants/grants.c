@@ -3,9 +3,10 @@
 #include "state/grants/grants.h"
 
 #include "base/array.h"
-#include "base/bytes.h"
 #include "base/key.h"
+#include "state/grants/comparison.h"
 #include "state/grants/rows.h"
+#include "state/grants/token_table.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -131,30 +132,6 @@ uint64_t grants_user_session_number(const struct grants_user *user, uint32_t ran
 {
     const uint64_t highest = user->n_signed_out > 0 ? user->signed_out[user->n_signed_out - 1] : 0;
     return ((highest >> 32) + 1) << 32 | random;
-}
-
-static int token_order(const void *a, const void *b)
-{
-    return memcmp(((const struct grants_token_place *)a)->token->digest,
-                  ((const struct grants_token_place *)b)->token->digest, GRANTS_DIGEST_BYTES);
-}
-
-/* Finds a token by the digest of its secret. The search is not constant-time, but its timing
- * reveals only something about digests, which does not help to find a secret. */
-const struct grants_token_place *grants_token(const struct grants *grants,
-                                              const unsigned char digest[GRANTS_DIGEST_BYTES])
-{
-    struct grants_token token;
-    memcpy(token.digest, digest, GRANTS_DIGEST_BYTES);
-    const struct grants_token_place wanted = {.token = &token};
-    return grants->n_tokens == 0
-               ? NULL
-               : bsearch(&wanted, grants->tokens, grants->n_tokens, sizeof(wanted), token_order);
-}
-
-uint64_t grants_token_id(const struct grants_token *token)
-{
-    return bytes_big_endian_get(token->digest, 8);
 }
 
 bool grants_is_admin(const struct grants *grants, const struct grants_user *user)
@@ -309,49 +286,22 @@ int grants_draft_set(struct grants *draft, enum grants_kind kind, const char *na
     return 0;
 }
 
-int grants_draft_end(struct grants *draft)
+int grants_draft_end(struct grants *draft, const struct grants *before)
 {
-    size_t n = 0;
-    for (size_t i = 0; i < draft->users.n; i++) {
-        n += grants_user_at(draft, i)->n_tokens;
-    }
-    draft->tokens = calloc(n + 1, sizeof(*draft->tokens));
-    if (draft->tokens == NULL) {
-        return GRANTS_NO_MEMORY;
-    }
-    for (size_t i = 0; i < draft->users.n; i++) {
-        const struct grants_user *user = grants_user_at(draft, i);
-        for (size_t k = 0; k < user->n_tokens; k++) {
-            draft->tokens[draft->n_tokens++] = (struct grants_token_place){&user->tokens[k], user};
-            const uint64_t expires_ms = user->tokens[k].expires_ms;
-            if (expires_ms != 0 &&
-                (draft->first_expiry_ms == 0 || expires_ms < draft->first_expiry_ms)) {
-                draft->first_expiry_ms = expires_ms;
-            }
-        }
-    }
-    qsort(draft->tokens, n, sizeof(*draft->tokens), token_order);
-    return 0;
+    return token_table_derive(draft, before) ? 0 : GRANTS_NO_MEMORY;
 }
 
-/* Walks two sorted lists, and calls `visit` for each item that was added, changed or removed.
- * Snapshots share unchanged items, so comparing pointers is enough. */
+/* Calls `visit` for each item that was added, changed or removed. */
 static int items_differences(enum grants_kind kind, const struct grants_items *before,
                              const struct grants_items *after, grants_row_visit visit,
                              void *context)
 {
+    struct grants_comparison comparison = {.before = before, .after = after};
+    const struct grants_item *old, *new;
     int error = 0;
-    for (size_t b = 0, a = 0; (b < before->n || a < after->n) && error == 0;) {
-        const int order = b == before->n  ? 1
-                          : a == after->n ? -1
-                                          : strcmp(before->items[b]->name, after->items[a]->name);
-        if (order < 0) {
-            error = visit(context, kind, before->items[b]->name, NULL);
-        } else if (order > 0 || before->items[b] != after->items[a]) {
-            error = visit(context, kind, after->items[a]->name, after->items[a]->row);
-        }
-        b += order <= 0;
-        a += order >= 0;
+    while (error == 0 && grants_comparison_next(&comparison, &old, &new)) {
+        error = visit(context, kind, new != NULL ? new->name : old->name,
+                      new != NULL ? new->row : NULL);
     }
     return error;
 }

@@ -131,6 +131,7 @@ struct grants {
     size_t n_tokens;
     struct grants_token_place *tokens; /* The tokens of all users, sorted by digest */
     uint64_t first_expiry_ms;          /* The earliest expiry of a token; 0 if none expires */
+    bool has_token_twice; /* The last change has added a token with the id of another */
     /* The user whom the last change has removed to make room, or "". It is not stored. */
     char evicted[GRANTS_NAME_BYTES_MAX + 1];
 };

@@ -42,7 +42,7 @@ int access_open(struct access *access, struct store *store)
     if (error != 0) {
         return error;
     }
-    error = error_of(grants_draft_end(access->grants));
+    error = error_of(grants_draft_end(access->grants, grants_empty()));
     if (error != 0) {
         return error;
     }
@@ -112,7 +112,7 @@ int access_sessions_end(struct access *access, uint64_t cluster_id)
     }
     after->session_salt = cluster_id;
     after->version++;
-    const int error = error_of(grants_draft_end(after));
+    const int error = error_of(grants_draft_end(after, access->grants));
     if (error != 0) {
         grants_release(after);
         return error;
