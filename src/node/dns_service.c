@@ -10,79 +10,12 @@
 #include "runtime/log.h"
 #include "security/services.h"
 #include "state/grants/registry.h"
-#include "state/naming/registry.h"
 
+#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-
-static struct dns_instance instance_of(const struct naming_item *node)
-{
-    return (struct dns_instance){.node = node->node,
-                                 .node_address = node->address,
-                                 .node_meta = node->meta.first,
-                                 .n_node_meta = node->meta.n / 2,
-                                 .address = ""};
-}
-
-/* A random sample of at most DNS_INSTANCES_MAX service instances. Each instance seen has the same
- * chance to be in the sample (reservoir sampling). */
-struct sample {
-    struct dns_instance *instances;
-    int n_seen;
-};
-
-static bool sample_add(void *context, const struct naming_match *match)
-{
-    struct sample *sample = context;
-    const struct naming_item *service = match->service;
-    long place = sample->n_seen;
-    if (sample->n_seen >= DNS_INSTANCES_MAX) {
-        place = random() % (sample->n_seen + 1);
-    }
-    sample->n_seen++;
-    if (place < DNS_INSTANCES_MAX) {
-        struct dns_instance *instance = &sample->instances[place];
-        *instance = instance_of(match->node);
-        instance->address = service->address;
-        instance->port = (uint16_t)service->port;
-        instance->weight = (uint16_t)(match->status == NAMING_PASSING ? service->weight_passing
-                                                                      : service->weight_warning);
-    }
-    return true;
-}
-
-struct suffix_search {
-    const char *suffix;
-    bool is_found;
-};
-
-static bool tags_search(void *context, const struct naming_match *match)
-{
-    struct suffix_search *search = context;
-    const char *tag = match->service->tags.first;
-    for (size_t i = 0; i < match->service->tags.n && !search->is_found;
-         i++, tag = naming_text_next(tag)) {
-        search->is_found = dns_name_is_below(tag, search->suffix);
-    }
-    return !search->is_found;
-}
-
-/* Whether the name of a visible catalog node is a subdomain of `suffix`. Scans all nodes, because
- * there is no index by suffix. */
-static bool has_node_below(const struct naming_catalog *catalog, const struct naming_filter *filter,
-                           const char *suffix)
-{
-    struct naming_cursor cursor;
-    naming_seek(catalog, NAMING_NODES, NULL, NULL, &cursor);
-    for (const struct naming_item *node; (node = naming_next(&cursor)) != NULL;) {
-        if (dns_name_is_below(node->node, suffix) &&
-            naming_node_shown(catalog, filter, node->node) != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 /* Whether the node may answer. It must have caught up with the cluster since it started, or it would
  * report as nonexistent the names that were registered while it was down. And it must not be shut. */
@@ -99,49 +32,41 @@ static bool may_answer(struct dns_service *service)
     return service->caught_up && !service->is_shut;
 }
 
-/* Looks up a DNS question in the catalog. Returns the number of matches, of which at most
- * DNS_INSTANCES_MAX are stored in ret_instances. For a suffix question, only returns whether any
- * name matches. Returns -1 if the node may not answer. */
+static bool index_renew(struct dns_service *service)
+{
+    struct naming_catalog catalog;
+    naming_registry_read(replica_naming(service->replica), &catalog);
+    return dns_index_update(&service->index, catalog);
+}
+
+static void names_changed(void *context)
+{
+    struct dns_service *service = context;
+    eventfd_t count;
+    (void)eventfd_read(service->listener.fd, &count);
+    atomic_store(&service->listener.groups, 0);
+    /* If memory runs out, the next query tries again. */
+    (void)index_renew(service);
+}
+
+/* Implements dns_names.find. Returns -1 if the node may not answer. */
 static int names_find(void *context, const struct dns_question *question, bool is_local,
                       struct dns_instance *ret_instances)
 {
     struct dns_service *service = context;
-    if (!may_answer(service)) {
+    if (!may_answer(service) || !index_renew(service)) {
         return -1;
     }
-    naming_catalog_free(&service->catalog);
-    naming_registry_read(replica_naming(service->replica), &service->catalog);
     const bool of_node = question->subject == DNS_SUBJECT_NODE;
-    struct naming_query query = {.subject = of_node ? NAMING_OF_NODE_SERVICES : NAMING_OF_HEALTH,
-                                 .name = question->name,
-                                 .tags = {.first = question->tag, .n = question->tag != NULL},
-                                 .unwanted = 1u << NAMING_CRITICAL};
+    const struct naming_query query = {
+        .subject = of_node ? NAMING_OF_NODE_SERVICES : NAMING_OF_HEALTH, .name = question->name};
     const struct grants_identity nobody = {.kind = GRANTS_IDENTITY_NONE,
                                            .trusted = is_local || service->trusts_all};
     struct services_reader reader;
-    query.filter =
+    const struct naming_filter *filter =
         services_filter(grants_registry_renew(replica_grants(service->replica), &service->grants),
                         &nobody, &query, &reader);
-    if (question->is_suffix && of_node) {
-        return has_node_below(&service->catalog, query.filter, question->name);
-    }
-    if (question->is_suffix) {
-        struct suffix_search search = {.suffix = question->tag};
-        query.tags.n = 0;
-        naming_select(&service->catalog, &query, tags_search, &search);
-        return search.is_found;
-    }
-    if (of_node) {
-        const struct naming_item *node =
-            naming_node_shown(&service->catalog, query.filter, question->name);
-        if (node != NULL) {
-            ret_instances[0] = instance_of(node);
-        }
-        return node != NULL;
-    }
-    struct sample sample = {.instances = ret_instances};
-    naming_select(&service->catalog, &query, sample_add, &sample);
-    return sample.n_seen;
+    return dns_index_find(&service->index, question, filter, ret_instances);
 }
 
 int dns_service_open(struct dns_service *service, const char *listen, const char *datacenter,
@@ -151,13 +76,25 @@ int dns_service_open(struct dns_service *service, const char *listen, const char
     if (*listen == '\0') {
         return 0;
     }
+    /* The descriptor is readable from the start, so that the server builds the index at once. */
+    const int fd = eventfd(1, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (fd < 0) {
+        snprintf(error_text, error_text_size, "cannot listen on %s: %s", listen, strerror(errno));
+        return -1;
+    }
+    service->listener = (struct naming_listener){.fd = fd};
+    naming_listener_add(replica_naming(replica), &service->listener);
     service->replica = replica;
     service->trusts_all = trusts_all;
     service->caught_up = false;
-    service->names =
-        (struct dns_names){.datacenter = datacenter, .find = names_find, .context = service};
+    service->names = (struct dns_names){.datacenter = datacenter,
+                                        .find = names_find,
+                                        .changed = names_changed,
+                                        .changed_fd = fd,
+                                        .context = service};
     if (dns_server_start(*service->listen != '\0' ? service->listen : listen, &service->names,
                          &service->server, error_text, error_text_size) != 0) {
+        dns_service_close(service);
         return -1;
     }
     snprintf(service->listen, sizeof(service->listen), "%.*s:%u",
@@ -172,5 +109,10 @@ void dns_service_close(struct dns_service *service)
     service->server = NULL;
     grants_release(service->grants);
     service->grants = NULL;
-    naming_catalog_free(&service->catalog);
+    dns_index_free(&service->index);
+    if (service->replica != NULL) {
+        naming_listener_remove(replica_naming(service->replica), &service->listener);
+        close(service->listener.fd);
+        service->replica = NULL;
+    }
 }

@@ -4,8 +4,9 @@
 
 #include "cluster/replica/replica.h"
 #include "front/dns/names.h"
+#include "node/dns_index.h"
 #include "state/grants/grants.h"
-#include "state/naming/catalog.h"
+#include "state/naming/registry.h"
 
 #include <stddef.h>
 
@@ -15,13 +16,14 @@ struct dns_service {
      * service is closed and reopened. */
     char listen[300];
     struct dns_names names;
-    struct replica *replica;
+    struct replica *replica; /* NULL while the service is closed */
+    struct naming_listener listener;
     bool trusts_all; /* While no users exist, also trust queries from other machines */
     struct dns_server *server;
     /* While the DNS server runs, only its thread uses the fields below. */
     bool caught_up, is_shut;
-    uint64_t status_version;       /* Of the replica's status from which these two come */
-    struct naming_catalog catalog; /* The snapshot of the catalog that the last lookup used */
+    uint64_t status_version; /* Of the replica's status from which these two come */
+    struct dns_index index;
     struct grants *grants;
 };
 

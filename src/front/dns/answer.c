@@ -11,6 +11,7 @@
  */
 #include "front/dns/answer.h"
 
+#include "base/number.h"
 #include "front/dns/records.h"
 
 #include <arpa/inet.h>
@@ -133,7 +134,7 @@ static bool answer_begin(struct dns_answer *answer, const uint8_t *query, size_t
                                                     : DNS_UDP_BYTES_MAX;
     dns_response_begin(&answer->response, response, size, &answer->query);
     answer->by_udp = by_udp;
-    answer->instances_max = size / ADDRESS_RECORD_BYTES_MIN;
+    answer->instances_max = number_least(size / ADDRESS_RECORD_BYTES_MIN, DNS_INSTANCES_MAX);
     answer->question = (struct dns_question){.subject = DNS_SUBJECT_NOTHING};
     answer->aliases = 0;
     answer->serial = (uint32_t)time(NULL);
@@ -233,7 +234,7 @@ static void servers_answer(struct dns_answer *answer, const struct dns_instance 
 {
     const uint16_t type = answer->query.type;
     size_t n_servers = 0;
-    for (size_t i = 0; i < n && n_servers < answer->instances_max; i++) {
+    for (size_t i = 0; i < n; i++) {
         if (!is_repeated(instances, n_servers, instances[i], true)) {
             instances[n_servers++] = instances[i];
         }
@@ -304,7 +305,9 @@ static bool is_inner(const struct dns_answer *answer, const struct dns_names *na
 static void lookup_answer(struct dns_answer *answer, const struct dns_names *names)
 {
     struct dns_instance instances[DNS_INSTANCES_MAX];
-    const struct dns_question question = answer->question;
+    struct dns_question question = answer->question;
+    question.type = answer->is_of_zone ? ns_t_srv : answer->query.type;
+    question.instances_max = answer->instances_max;
     const int n_found = names->find(names->context, &question, answer->is_local, instances);
     const struct dns_instance *shuffled[DNS_INSTANCES_MAX];
     answer->question = (struct dns_question){.subject = DNS_SUBJECT_NOTHING};
@@ -319,14 +322,14 @@ static void lookup_answer(struct dns_answer *answer, const struct dns_names *nam
     if (question.subject == DNS_SUBJECT_NODE) {
         node_answer(answer, instances[0]);
     } else {
-        const size_t n = n_found < DNS_INSTANCES_MAX ? (size_t)n_found : DNS_INSTANCES_MAX;
+        const size_t n = number_least((size_t)n_found, question.instances_max);
         instances_shuffle(instances, n, shuffled);
-        if (answer->query.type == ns_t_srv || answer->is_of_zone) {
+        if (question.type == ns_t_srv) {
             servers_answer(answer, shuffled, n);
         } else {
             addresses_answer(answer, shuffled, n);
         }
-        if (n_found > DNS_INSTANCES_MAX && answer->response.counts[ns_s_an] > 0) {
+        if ((size_t)n_found > n && !answer->is_of_zone && answer->response.counts[ns_s_an] > 0) {
             answer->response.truncated = true;
         }
     }

@@ -27,8 +27,9 @@ struct dns_instance {
 struct dns_names {
     const char *datacenter;
     /* Looks up a node, healthy or not, or those instances of a service that have no critical health
-     * check. Returns the number of matches, or -1 if the look-up failed. If there are more than
-     * DNS_INSTANCES_MAX, `ret_instances` gets a random sample of that size. With
+     * check. It may leave out instances that add no record of question->type, but not all of them.
+     * Returns the number of matches, or -1 if the look-up failed. A number above
+     * question->instances_max only says that `ret_instances` has a random sample of that size. With
      * question->is_suffix, the result only tells whether there is any match.
      *
      * The returned strings are valid until the next call. `is_local` says that the query comes from
@@ -36,6 +37,10 @@ struct dns_names {
      */
     int (*find)(void *context, const struct dns_question *question, bool is_local,
                 struct dns_instance *ret_instances);
+    /* Optional. The server calls `changed` on its thread whenever `changed_fd` is readable, so that
+     * no query has to wait for the work that a change causes. */
+    void (*changed)(void *context);
+    int changed_fd;
     void *context;
 };
 

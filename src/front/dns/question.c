@@ -108,10 +108,3 @@ struct dns_question dns_question_parse(char *text, uint16_t type, const char *da
     }
     return (struct dns_question){.subject = subject, .name = text};
 }
-
-bool dns_name_is_below(const char *name, const char *suffix)
-{
-    const size_t n = strlen(name), suffix_len = strlen(suffix);
-    return n > suffix_len && name[n - suffix_len - 1] == '.' &&
-           strcasecmp(name + n - suffix_len, suffix) == 0;
-}

@@ -3,6 +3,7 @@
 #ifndef TIERKV_FRONT_DNS_QUESTION_H
 #define TIERKV_FRONT_DNS_QUESTION_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 enum dns_subject {
@@ -24,12 +25,14 @@ struct dns_question {
     /* If set, the look-up tests whether the queried name has subdomains. It searches for service
      * tags that end with a dot and `tag`, or for node names that end with a dot and `name`. */
     bool is_suffix;
+    /* Set for a look-up: the type of the wanted records, and the most instances that can fit into
+     * the response. */
+    uint16_t type;
+    size_t instances_max;
 };
 
 /* Parses the queried name in `text`. Modifies `text`, and the strings of the result point into it.
  */
 struct dns_question dns_question_parse(char *text, uint16_t type, const char *datacenter);
-/* Whether the name ends with a dot and the suffix, ignoring case. */
-bool dns_name_is_below(const char *name, const char *suffix);
 
 #endif

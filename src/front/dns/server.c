@@ -21,6 +21,7 @@
 struct dns_server {
     int epoll;
     struct dns_watch stop; /* An eventfd that tells the thread to exit */
+    struct dns_watch changes;
     struct listeners udp_listeners, tcp_listeners;
     const struct dns_names *names;
     struct dns_udp udp;
@@ -69,12 +70,25 @@ static int sockets_bind(struct dns_server *server, const char *listen, char *err
     }
 }
 
+static void changes_ready(struct dns_watch *watch, uint32_t events)
+{
+    const struct dns_server *server =
+        (struct dns_server *)((char *)watch - offsetof(struct dns_server, changes));
+    (void)events;
+    server->names->changed(server->names->context);
+}
+
 static int loop_open(struct dns_server *server)
 {
     server->epoll = epoll_create1(EPOLL_CLOEXEC);
     server->stop.fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (server->epoll < 0 || server->stop.fd < 0 ||
         dns_watch_set(server->epoll, EPOLL_CTL_ADD, &server->stop, EPOLLIN) != 0) {
+        return -1;
+    }
+    server->changes = (struct dns_watch){server->names->changed_fd, changes_ready};
+    if (server->names->changed != NULL &&
+        dns_watch_set(server->epoll, EPOLL_CTL_ADD, &server->changes, EPOLLIN) != 0) {
         return -1;
     }
     if (dns_udp_open(&server->udp, server->epoll, &server->udp_listeners, server->names) != 0) {

@@ -107,6 +107,14 @@ bool naming_catalog_add(struct naming_catalog *catalog, const struct naming_item
     return done;
 }
 
+bool naming_catalog_differences(const struct naming_catalog *before,
+                                const struct naming_catalog *after, enum naming_index index,
+                                naming_tree_difference *visit, void *context)
+{
+    return naming_tree_differences(before->trees[index], after->trees[index], keys[index], visit,
+                                   context);
+}
+
 size_t naming_items_max(const struct naming_catalog *catalog)
 {
     return catalog->bytes / ITEM_OVERHEAD_BYTES;

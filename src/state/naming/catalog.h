@@ -40,6 +40,11 @@ bool naming_catalog_replace(struct naming_catalog *catalog, const struct naming_
  * memory runs out; the catalog may then only be freed. */
 bool naming_catalog_add(struct naming_catalog *catalog, const struct naming_item *item);
 
+/* Compares one index of two catalogs with naming_tree_differences(). */
+bool naming_catalog_differences(const struct naming_catalog *before,
+                                const struct naming_catalog *after, enum naming_index index,
+                                naming_tree_difference *visit, void *context);
+
 /* Returns an upper bound of the number of items in the catalog. */
 size_t naming_items_max(const struct naming_catalog *catalog);
 

@@ -17,6 +17,7 @@ enum { LEFT, RIGHT };
 struct naming_tree {
     _Atomic uint32_t references;
     int height;
+    size_t size; /* Number of items in this subtree */
     const struct naming_item *item;
     struct naming_tree *sides[2];
 };
@@ -61,10 +62,17 @@ static int height_of(const struct naming_tree *tree)
     return tree != NULL ? tree->height : 0;
 }
 
-static void height_set(struct naming_tree *tree)
+size_t naming_tree_size(const struct naming_tree *tree)
+{
+    return tree != NULL ? tree->size : 0;
+}
+
+/* Sets the height and the size of a node from those of its sides. */
+static void measures_set(struct naming_tree *tree)
 {
     const int left = height_of(tree->sides[LEFT]), right = height_of(tree->sides[RIGHT]);
     tree->height = 1 + (left > right ? left : right);
+    tree->size = naming_tree_size(tree->sides[LEFT]) + 1 + naming_tree_size(tree->sides[RIGHT]);
 }
 
 static struct naming_tree *branch_new(const struct naming_item *item, struct naming_tree *left,
@@ -76,7 +84,7 @@ static struct naming_tree *branch_new(const struct naming_item *item, struct nam
         tree->item = naming_item_retain(item);
         tree->sides[LEFT] = naming_tree_retain(left);
         tree->sides[RIGHT] = naming_tree_retain(right);
-        height_set(tree);
+        measures_set(tree);
     }
     return tree;
 }
@@ -111,8 +119,8 @@ static bool branch_rotate(struct naming_tree **link, int side)
     struct naming_tree *parent = *link, *child = parent->sides[side];
     parent->sides[side] = child->sides[!side];
     child->sides[!side] = parent;
-    height_set(parent);
-    height_set(child);
+    measures_set(parent);
+    measures_set(child);
     *link = child;
     return true;
 }
@@ -123,7 +131,7 @@ static bool branch_balance(struct naming_tree **link)
     const int side = height_of(tree->sides[RIGHT]) > height_of(tree->sides[LEFT]);
     const struct naming_tree *higher = tree->sides[side];
     if (higher == NULL || higher->height - height_of(tree->sides[!side]) < 2) {
-        height_set(tree);
+        measures_set(tree);
         return true;
     }
     const bool is_bent = height_of(higher->sides[!side]) > height_of(higher->sides[side]);
@@ -182,6 +190,104 @@ bool naming_tree_remove(struct naming_tree **tree, naming_key_of key_of,
     }
     item_replace(top, next->item);
     return naming_tree_remove(&top->sides[RIGHT], key_of, top->item) && branch_balance(tree);
+}
+
+/* ---- Positions ---- */
+
+const struct naming_item *naming_tree_at(const struct naming_tree *tree, size_t position)
+{
+    assert(position < naming_tree_size(tree));
+    for (;;) {
+        const size_t n_left = naming_tree_size(tree->sides[LEFT]);
+        if (position == n_left) {
+            return tree->item;
+        }
+        tree = tree->sides[position > n_left];
+        position -= position > n_left ? n_left + 1 : 0;
+    }
+}
+
+size_t naming_tree_count_upto(const struct naming_tree *tree, naming_key_of key_of,
+                              struct naming_key key)
+{
+    size_t n = 0;
+    while (tree != NULL) {
+        const bool is_counted = key_compare(&key, key_of(tree->item)) >= 0;
+        n += is_counted ? naming_tree_size(tree->sides[LEFT]) + 1 : 0;
+        tree = tree->sides[is_counted];
+    }
+    return n;
+}
+
+/* ---- Comparing two trees ---- */
+
+/* The part of a tree that is still to be compared. First comes all of `subtree`. Then, for each node
+ * of `above` from the last to the first, come its item and its right side. */
+struct rest {
+    const struct naming_tree *subtree;
+    size_t n_above;
+    const struct naming_tree *above[NAMING_TREE_HEIGHT_MAX];
+};
+
+static void rest_descend(struct rest *rest)
+{
+    assert(rest->n_above < NAMING_TREE_HEIGHT_MAX);
+    rest->above[rest->n_above++] = rest->subtree;
+    rest->subtree = rest->subtree->sides[LEFT];
+}
+
+/* Returns the next item, or NULL at the end. rest->subtree must be empty. */
+static const struct naming_item *rest_first(const struct rest *rest)
+{
+    return rest->n_above > 0 ? rest->above[rest->n_above - 1]->item : NULL;
+}
+
+static const struct naming_item *rest_take(struct rest *rest)
+{
+    const struct naming_tree *node = rest->above[--rest->n_above];
+    rest->subtree = node->sides[RIGHT];
+    return node->item;
+}
+
+/* Compares the keys of two items. NULL comes last. */
+static int item_order(const struct naming_item *a, const struct naming_item *b,
+                      naming_key_of key_of)
+{
+    if (a == b) {
+        return 0;
+    }
+    if (a == NULL || b == NULL) {
+        return a == NULL ? 1 : -1;
+    }
+    const struct naming_key key = key_of(a);
+    return key_compare(&key, key_of(b));
+}
+
+bool naming_tree_differences(const struct naming_tree *before, const struct naming_tree *after,
+                             naming_key_of key_of, naming_tree_difference *visit, void *context)
+{
+    struct rest old = {.subtree = before}, new = {.subtree = after};
+    for (;;) {
+        while (old.subtree != new.subtree) {
+            rest_descend(naming_tree_size(old.subtree) > naming_tree_size(new.subtree) ? &old
+                                                                                       : &new);
+        }
+        old.subtree = new.subtree = NULL;
+        if (old.n_above == 0 && new.n_above == 0) {
+            return true;
+        }
+        const int order = item_order(rest_first(&old), rest_first(&new), key_of);
+        const struct naming_item *old_item = NULL, *new_item = NULL;
+        if (order <= 0) {
+            old_item = rest_take(&old);
+        }
+        if (order >= 0) {
+            new_item = rest_take(&new);
+        }
+        if (old_item != new_item && !visit(context, old_item, new_item)) {
+            return false;
+        }
+    }
 }
 
 /* ---- Cursors ---- */

@@ -35,6 +35,22 @@ bool naming_tree_put(struct naming_tree **tree, naming_key_of key_of,
 bool naming_tree_remove(struct naming_tree **tree, naming_key_of key_of,
                         const struct naming_item *item);
 
+size_t naming_tree_size(const struct naming_tree *tree);
+/* Returns the item at a position in the sort order, which must be below the size of the tree. */
+const struct naming_item *naming_tree_at(const struct naming_tree *tree, size_t position);
+/* Returns the number of items that match `key` or come before it. */
+size_t naming_tree_count_upto(const struct naming_tree *tree, naming_key_of key_of,
+                              struct naming_key key);
+
+/* Callback for a key whose items differ between two trees. One of them is NULL if its tree lacks
+ * the key. Returns false to end the comparison. */
+typedef bool naming_tree_difference(void *context, const struct naming_item *before,
+                                    const struct naming_item *after);
+/* Calls `visit` for each difference, in sort order. Skips the parts that the trees share. Returns
+ * false if `visit` ended the comparison. */
+bool naming_tree_differences(const struct naming_tree *before, const struct naming_tree *after,
+                             naming_key_of key_of, naming_tree_difference *visit, void *context);
+
 /* Walks over the items that match a key, in their order. The tree must not change meanwhile. */
 struct naming_cursor {
     naming_key_of key_of;

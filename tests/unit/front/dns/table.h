@@ -109,15 +109,23 @@ static inline int table_many(int n, bool described, struct dns_instance *ret_ins
     return n;
 }
 
+/* Whether the name ends with a dot and the suffix. */
+static inline bool table_is_below(const char *name, const char *suffix)
+{
+    const size_t n = strlen(name), suffix_len = strlen(suffix);
+    return n > suffix_len && name[n - suffix_len - 1] == '.' &&
+           strcasecmp(name + n - suffix_len, suffix) == 0;
+}
+
 static inline bool table_fits(const struct table_row *row, const struct dns_question *question,
                               const char *name)
 {
     if (question->subject == DNS_SUBJECT_NODE) {
-        return question->is_suffix ? dns_name_is_below(row->instance.node, name)
+        return question->is_suffix ? table_is_below(row->instance.node, name)
                                    : strcasecmp(row->instance.node, name) == 0;
     }
     return question->is_suffix
-               ? table_has(row, name, NULL) && dns_name_is_below(row->tag, question->tag)
+               ? table_has(row, name, NULL) && table_is_below(row->tag, question->tag)
                : table_has(row, name, question->tag);
 }
 
