@@ -29,6 +29,7 @@ struct reader_query {
     uint64_t ticket;
     bool skips_hot; /* Do not look in the hot tier. Allowed only while tiers_reader.quiet is set */
     bool awaits_repair;
+    bool describes; /* The result may be a description (tiers/description.h) */
     /* Set only for a touch: the access that is being counted. Otherwise NULL. All look-ups of one
      * tiers_reader_touch call share a snapshot of the warm tier. access->value may belong to
      * another version of the key. */
@@ -79,6 +80,7 @@ struct tiers_reader {
     /* Reads are not counted in the access statistics, and move no values between tiers. Used by
      * peeks, for example. */
     bool quiet;
+    bool describes; /* Reads that begin now may result in a description */
     /* A read of a damaged value waits for its repair. Other threads read this flag under
      * registry_mutex. */
     bool awaits_repairs;

@@ -9,6 +9,7 @@
 
 #include "base/number.h"
 #include "profiler/profiler.h"
+#include "tiers/description.h"
 #include "tiers/lists.h"
 #include "tiers/repair.h"
 
@@ -37,6 +38,21 @@ int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const
     reader->quiet = true;
     const int status = tiers_reader_get(reader, space, key, key_len, read, ret_record);
     reader->quiet = was_quiet;
+    return status;
+}
+
+int tiers_reader_describe(struct tiers_reader *reader, enum tiers_space space, const void *key,
+                          size_t key_len, bool peeks, struct tiers_read *read,
+                          const struct tiers_record **ret_record)
+{
+    int status;
+    reader->describes = true;
+    if (peeks) {
+        status = tiers_reader_peek(reader, space, key, key_len, read, ret_record);
+    } else {
+        status = tiers_reader_get(reader, space, key, key_len, read, ret_record);
+    }
+    reader->describes = false;
     return status;
 }
 

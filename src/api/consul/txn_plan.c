@@ -37,6 +37,7 @@ struct txn_key {
     /* is_written: some operation writes the key. is_asked: a get or get-or-empty operation returns
      * the key. */
     bool is_written, is_asked;
+    bool is_set;          /* A set operation compares the value with its own */
     struct kv_read *read; /* The key as read from the store; NULL if the key is not read */
     struct kv_row now;    /* The key's state after the operations so far */
 };
@@ -292,10 +293,22 @@ static enum kv_error ops_run(struct kv_call *call, uint64_t revision)
 static bool ask_for_key(struct kv_call *call, struct kv_read wanted, struct kv_read **ret_read)
 {
     wanted.keep = SIZE_MAX;
-    wanted.values = true;
     *ret_read = kv_txn_read(call, &wanted);
     call->txn.is_undecided |= *ret_read != NULL && !(*ret_read)->is_known;
     return *ret_read != NULL;
+}
+
+/* Asks for the value that a cas operation compares with its own, once the key is known to have the
+ * operation's index. Returns false if out of memory. */
+static bool ask_for_value(struct kv_call *call, const struct txn_op *op)
+{
+    struct txn_key *key = &((struct txn_state *)call->context)->keys[op->at];
+
+    if (key->read == NULL || !key->read->is_known || op->index == 0 ||
+        kv_read_row(key->read).mod_revision != op->index) {
+        return true;
+    }
+    return ask_for_key(call, (struct kv_read){.span = key->span, .values = true}, &key->read);
 }
 
 /* Asks the core for all keys and trees that the operations must read. Returns false if out of
@@ -303,7 +316,11 @@ static bool ask_for_key(struct kv_call *call, struct kv_read wanted, struct kv_r
 static bool request_reads(struct kv_call *call)
 {
     struct txn_state *state = call->context;
+    bool shows_trees = false;
 
+    for (size_t i = 0; i < state->body.n; i++) {
+        shows_trees |= state->body.ops[i].verb == TXN_GET_TREE;
+    }
     for (struct txn_key *key = state->keys; key < state->keys + state->n_keys; key++) {
         /* `is_shown` asks the key-value core to return the key exactly as it was when the
          * transaction committed. Normally the core ensures that by adding a guard. After conflicts
@@ -315,6 +332,7 @@ static bool request_reads(struct kv_call *call)
             continue;
         }
         const struct kv_read wanted = {.span = key->span,
+                                       .values = key->is_asked || key->is_set || shows_trees,
                                        .is_shown = is_shown,
                                        .is_written = key->is_written,
                                        .is_asked = key->is_asked};
@@ -323,11 +341,17 @@ static bool request_reads(struct kv_call *call)
         }
     }
     for (struct txn_op *op = state->body.ops; op < state->body.ops + state->body.n; op++) {
+        if (op->verb == TXN_CAS && !ask_for_value(call, op)) {
+            return false;
+        }
         if (op->verb != TXN_GET_TREE) {
             continue;
         }
-        const struct kv_read wanted = {
-            .span = op->span, .skips_hidden = true, .is_shown = true, .may_be_folder = true};
+        const struct kv_read wanted = {.span = op->span,
+                                       .values = true,
+                                       .skips_hidden = true,
+                                       .is_shown = true,
+                                       .may_be_folder = true};
         if (!ask_for_key(call, wanted, &op->tree)) {
             return false;
         }
@@ -499,6 +523,7 @@ static bool keys_list(struct arena *arena, struct txn_state *state, struct kv_tx
         key->need =
             verbs[sorted[i]->verb].need > key->need ? verbs[sorted[i]->verb].need : key->need;
         key->is_written |= txn_verb_writes(sorted[i]->verb);
+        key->is_set |= sorted[i]->verb == TXN_SET;
         key->is_asked |= sorted[i]->verb == TXN_GET || sorted[i]->verb == TXN_GET_OR_EMPTY;
     }
     return true;

@@ -82,6 +82,28 @@ static bool lock_overwrites_data(const struct put *put)
     return entry_is_data(&row);
 }
 
+static struct kv_read *key_ask(struct kv_call *call, bool values)
+{
+    const struct put *put = (struct put *)call;
+
+    return kv_txn_read(call, &(struct kv_read){.span = put->span,
+                                               .keep = 1,
+                                               .values = values,
+                                               .is_written = true,
+                                               .tolerates_damage = !put->only_locks});
+}
+
+/* Whether the key's metadata allows that the PUT changes nothing. Only then is its value needed. */
+static bool may_be_equal(const struct put *put)
+{
+    const struct kv_change *change = &put->change;
+    const struct kv_row row = kv_read_row(put->read);
+
+    return row.mod_revision != 0 && row.flags == write_flags_after(change, row.flags) &&
+           row.value_bytes == change->value.n && (!put->has_cas || put->cas == row.mod_revision) &&
+           (change->type != KV_CHANGE_LOCK || row.claims.holder == change->lease);
+}
+
 /* Reads the key if necessary, and decides whether the PUT needs a write. */
 static enum kv_error decide(struct kv_call *call)
 {
@@ -95,11 +117,10 @@ static enum kv_error decide(struct kv_call *call)
     put->only_locks = locks && !kv_has(call, GRANTS_RIGHT_WRITE, span_scope(&put->span));
     if (locks || (change->type == KV_CHANGE_PUT && call->conflicts < ATTEMPTS_GUARDED &&
                   kv_has(call, GRANTS_RIGHT_READ, span_scope(&put->span)))) {
-        put->read = kv_txn_read(call, &(struct kv_read){.span = put->span,
-                                                        .keep = 1,
-                                                        .values = true,
-                                                        .is_written = true,
-                                                        .tolerates_damage = !put->only_locks});
+        put->read = key_ask(call, !put->has_cas && !locks);
+        if (put->read != NULL && put->read->is_known && may_be_equal(put)) {
+            put->read = key_ask(call, true);
+        }
         if (put->read == NULL) {
             return KV_NO_ROOM;
         }
@@ -108,11 +129,8 @@ static enum kv_error decide(struct kv_call *call)
             return KV_OK;
         }
         const struct kv_row row = kv_read_row(put->read);
-        put->is_equal = row.mod_revision != 0 &&
-                        row.flags == write_flags_after(change, row.flags) &&
-                        kv_bytes_compare(row.value, change->value) == 0 &&
-                        (!put->has_cas || put->cas == row.mod_revision) &&
-                        (!locks || (row.claims.holder == change->lease && call->conflicts == 0));
+        put->is_equal = may_be_equal(put) && kv_bytes_compare(row.value, change->value) == 0 &&
+                        (!locks || call->conflicts == 0);
     }
     /* ?acquire needs a Raft command even if the session already holds the lock and the value is
      * unchanged, because only the state machine knows whether the session is still alive. That

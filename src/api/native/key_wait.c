@@ -15,6 +15,12 @@ struct key_wait {
     struct kv_bytes key;
 };
 
+static bool needs_value(struct kv_call *call, uint64_t revision)
+{
+    return !call->is_over &&
+           value_answer_needs_value(((struct runner *)call)->request->req, revision);
+}
+
 static void done(struct runner *runner)
 {
     const struct key_wait *wait = (struct key_wait *)runner;
@@ -55,7 +61,7 @@ void key_wait_endpoint(h2o_req_t *req, struct loop *loop, const struct uri_query
     wait->query = *query;
     wait->query.after = query->has_after ? query->after : preferences_newest(req);
     wait->key = key;
-    kv_get(&wait->runner.call, key, 0);
+    kv_get_if_needed(&wait->runner.call, key, 0, needs_value);
     watcher_listing_wait(
         &wait->runner, WATCHER_REGISTRY_NATIVE, key, false,
         &(struct kv_wait){.after = wait->query.after, .until_ms = clock_now_ms() + query->wait_ms});

@@ -34,6 +34,11 @@ struct past {
     struct kv_bytes key;
 };
 
+static bool past_needs_value(struct kv_call *call, uint64_t revision)
+{
+    return value_answer_needs_value(((struct runner *)call)->request->req, revision);
+}
+
 static void past_found(struct runner *runner)
 {
     const struct past *past = (struct past *)runner;
@@ -42,7 +47,8 @@ static void past_found(struct runner *runner)
     if (native_call_failed(runner, false)) {
         return;
     }
-    const bool has_body = record != NULL && !native_method_is(runner->request->req, "HEAD");
+    const bool has_body =
+        record != NULL && past_needs_value(&runner->call, tiers_record_meta(record)->mod_revision);
     if (runner_room_find(runner, has_body ? value_answer_bytes(&past->query, record) : 0)) {
         native_call_answer_key(runner, &past->query, past->key);
     }
@@ -56,7 +62,7 @@ static void past_get(h2o_req_t *req, struct loop *loop, const struct uri_query *
     if (past != NULL) {
         past->query = *query;
         past->key = key;
-        kv_get(&past->runner.call, key, query->revision);
+        kv_get_if_needed(&past->runner.call, key, query->revision, past_needs_value);
         runner_run(&past->runner);
     }
 }

@@ -7,6 +7,7 @@
 #include "api/native/list.h"
 
 #include "api/native/call.h"
+#include "api/native/keys.h"
 #include "api/native/list_search.h"
 #include "api/native/value_answer.h"
 #include "base/json/text.h"
@@ -145,7 +146,8 @@ static bool cursor_of(h2o_req_t *req, struct loop *loop, const struct list_query
 struct list {
     struct runner runner; /* Must be the first field */
     struct list_cursor cursor;
-    bool counts; /* The response has only the number of keys */
+    bool counts;       /* The response has only the number of keys */
+    bool lacks_values; /* A HEAD asks for values, which are not read */
 };
 
 /* Writes one entry of a list as JSON. A row with mod_revision 0 is a common prefix, which stands
@@ -216,6 +218,17 @@ static void count_answer(struct runner *runner)
     respond_json(request_take(runner->request), runner->loop, 200, text, (size_t)n);
 }
 
+/* Answers a HEAD whose values were not read, so that the length of its body is unknown. */
+static void headers_answer(struct runner *runner)
+{
+    h2o_req_t *req = request_take(runner->request);
+
+    kv_call_answered(&runner->call);
+    respond_begin(req, runner->loop, 200);
+    respond_header(req, &H2O_TOKEN_CONTENT_TYPE->buf, H2O_STRLIT("application/json"));
+    respond_body(req, NULL, SIZE_MAX, true);
+}
+
 static void list_answer(struct runner *runner)
 {
     struct list_cursor *cursor = &((struct list *)runner)->cursor;
@@ -243,6 +256,10 @@ static void list_answer(struct runner *runner)
     }
     if (((struct list *)runner)->counts) {
         count_answer(runner);
+        return;
+    }
+    if (((struct list *)runner)->lacks_values) {
+        headers_answer(runner);
         return;
     }
     const char *begin =
@@ -286,6 +303,8 @@ void list_endpoint(h2o_req_t *req, struct loop *loop)
         (list = native_call_new(req, loop, &query.usual, sizeof(*list), list_answer)) == NULL) {
         return;
     }
+    list->lacks_values = read.values && native_method_is(req, "HEAD");
+    read.values &= !list->lacks_values;
     const struct list_cursor *cursor = memcpy(&list->cursor, &read, sizeof(read));
     const char *from = cursor->from;
     list->runner.call.peeks |= cursor->peeks;

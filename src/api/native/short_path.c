@@ -13,6 +13,7 @@
 #include "front/http/respond.h"
 #include "front/loop/overdue.h"
 #include "state/damage/hidden_keys.h"
+#include "tiers/description.h"
 
 /* ---- GET ---- */
 
@@ -30,13 +31,21 @@ static bool is_still_permitted(struct request *request)
     return verdict == GRANTS_VERDICT_ALLOWED;
 }
 
+/* Reads the key for a request that has waited. */
+static void key_read(struct request *request)
+{
+    if (is_still_permitted(request)) {
+        request_read(request);
+    }
+}
+
 /* Reads the key after the operation that the read has waited for. */
 static void confirmed(struct request *request, const struct replica_operation *operation)
 {
     if (operation->status != 0) {
         respond_replica_error(request, operation->status, false);
-    } else if (is_still_permitted(request)) {
-        request_read(request);
+    } else {
+        key_read(request);
     }
 }
 
@@ -47,12 +56,31 @@ static bool is_overdue(const struct value_asked *asked, int status,
            native_freshness(&asked->query).level != KV_STALE;
 }
 
+/* Whether the first read of the key leaves its value on the disk. */
+static bool describes(const h2o_req_t *req, const struct value_asked *asked)
+{
+    return asked->head || value_answer_is_conditional(req);
+}
+
+/* Whether the response needs a value that the read has left on the disk. */
+static bool lacks_value(const h2o_req_t *req, int status, const struct tiers_record *record)
+{
+    return status == 0 && tiers_record_is_description(record) &&
+           value_answer_needs_value(req, tiers_record_meta(record)->mod_revision);
+}
+
 static void read_replied(struct request *request, int status, const struct tiers_record *record)
 {
     const struct value_asked *asked = request->own;
     struct loop *loop = request->loop;
 
     if (is_overdue(asked, status, record) && overdue_record_await(request, record, confirmed)) {
+        return;
+    }
+    if (lacks_value(request->req, status, record)) {
+        tiers_record_release(record);
+        request->describes = false;
+        key_read(request);
         return;
     }
     if (asked->room == NULL || is_still_permitted(request)) {
@@ -86,6 +114,7 @@ static void confirm(h2o_req_t *req, struct loop *loop, const struct value_asked 
         respond_replica_status(req, loop, obstacle, false);
     } else if ((request = request_new(req, loop)) != NULL) {
         read_await(request, asked);
+        request->describes = describes(req, asked);
         request_submit_consistent(request, confirmed);
     }
 }
@@ -112,8 +141,13 @@ void short_path_get(h2o_req_t *req, struct loop *loop, const struct value_asked 
     if (freshness.level == KV_STALE) {
         value_answer_add_state(req, position.index, age.ms);
     }
-    const int status =
-        request_get(loop, asked->key, asked->key_len, asked->head || asked->query.peek, &record);
+    const bool peeks = asked->head || asked->query.peek;
+    int status =
+        request_get(loop, asked->key, asked->key_len, peeks, describes(req, asked), &record);
+    if (lacks_value(req, status, record)) {
+        tiers_record_release(record);
+        status = request_get(loop, asked->key, asked->key_len, peeks, false, &record);
+    }
     if (is_overdue(asked, status, record)) {
         /* Only a waiting request can have the key deleted. */
         tiers_record_release(record);

@@ -15,6 +15,7 @@
  */
 #include "api/native/value_answer.h"
 
+#include "api/native/keys.h"
 #include "api/native/short_path.h"
 #include "base/json/stream.h"
 #include "front/http/preferences.h"
@@ -22,6 +23,7 @@
 #include "front/loop/buffers.h"
 #include "front/loop/damage.h"
 #include "runtime/metrics.h"
+#include "tiers/description.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -363,7 +365,26 @@ void value_answer_error(h2o_req_t *req, struct loop *loop, int status)
     }
 }
 
-static bool has_condition(const h2o_req_t *req)
+/* Sends the headers for a value that was not read. Only the raw form has a known length. */
+static void send_description(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
+                             const struct tiers_record *record)
+{
+    size_t key_bytes, bytes = SIZE_MAX;
+
+    assert(asked->head);
+    (void)room_find(req, loop, asked, record, 0);
+    if (!asked->query.meta &&
+        (asked->query.raw || !json_text_measure(asked->key, asked->key_len, &key_bytes))) {
+        answer_begin(req, loop, record, H2O_STRLIT("application/octet-stream"));
+        bytes = tiers_record_value_bytes(record);
+    } else {
+        answer_begin(req, loop, record, H2O_STRLIT("application/json"));
+    }
+    tiers_record_release(record);
+    respond_body(req, NULL, bytes, true);
+}
+
+bool value_answer_is_conditional(const h2o_req_t *req)
 {
     for (size_t i = 0; i < req->headers.size; i++) {
         const h2o_iovec_t *name = req->headers.entries[i].name;
@@ -372,6 +393,12 @@ static bool has_condition(const h2o_req_t *req)
         }
     }
     return false;
+}
+
+bool value_answer_needs_value(const h2o_req_t *req, uint64_t revision)
+{
+    return !native_method_is(req, "HEAD") && preferences_match_holds(req, revision) &&
+           !preferences_has(req, revision);
 }
 
 void value_answer(h2o_req_t *req, struct loop *loop, const struct value_asked *asked, int status,
@@ -383,7 +410,7 @@ void value_answer(h2o_req_t *req, struct loop *loop, const struct value_asked *a
         value_answer_error(req, loop, status);
         return;
     }
-    const bool compares = has_condition(req);
+    const bool compares = value_answer_is_conditional(req);
     const uint64_t revision = tiers_record_meta(record)->mod_revision;
 
     if (compares && !preferences_match_holds(req, revision)) {
@@ -400,7 +427,9 @@ void value_answer(h2o_req_t *req, struct loop *loop, const struct value_asked *a
         unchanged.head = true;
         asked = &unchanged;
     }
-    if (asked->query.meta) {
+    if (tiers_record_is_description(record)) {
+        send_description(req, loop, asked, record);
+    } else if (asked->query.meta) {
         send_row(req, loop, asked, record);
     } else if (asked->query.raw) {
         send_raw(req, loop, asked, record);

@@ -24,8 +24,14 @@ struct value_asked {
     struct room *room; /* Memory budget already reserved for the response, or NULL */
 };
 
+/* Whether the response may have no value in it, depending on the key's revision. */
+bool value_answer_is_conditional(const h2o_req_t *req);
+/* Whether the response contains the value, if the key has this revision. */
+bool value_answer_needs_value(const h2o_req_t *req, uint64_t revision);
+
 /* Sends the result of a read, at once or at the end of the event loop's iteration. `status` is 0 or
- * a TIERS_ error. Takes over the reference to the record. */
+ * a TIERS_ error. Takes over the reference to the record. Unless value_answer_needs_value(), the
+ * record may be a description (tiers/description.h). */
 void value_answer(h2o_req_t *req, struct loop *loop, const struct value_asked *asked, int status,
                   const struct tiers_record *record);
 

@@ -42,7 +42,7 @@ struct fetch {
      * then valid only until the call's next step. The fetch clears this flag if it copies the rows.
      */
     bool borrows_page;
-    /* Read a single key with a range read, which is slower but does not load the value. */
+    /* Read a single key with a range read, which is slower, but does not fail for a damaged value. */
     bool avoids_value;
     bool peeks; /* The lookup of a single key does not count as an access */
     /* If a single key's value cannot be read, set `is_unreadable` instead of failing. */
@@ -68,6 +68,7 @@ struct fetch {
 
     /* Private to fetch.c and fetch_key.c. */
     kv_resume *found;
+    bool describes;      /* The next KV_STEP_GET needs no value. versions.c sets this too */
     struct kv_span rest; /* The range that remains to be read or counted */
     struct kv_rows page; /* The page that is being rebased back, in call->scratch */
     struct kv_rows best; /* With `search`: the candidates for the result so far, in call->scratch */
@@ -85,8 +86,8 @@ struct fetch {
  * zero. The rows are allocated in the call's arenas. */
 enum kv_step fetch_begin(struct kv_call *call);
 /* Like fetch_begin(), for a span of one key, but continues with `found`. The result is
- * call->record, which is NULL if the key is absent. This node must already have applied the wanted
- * revision. */
+ * call->record, which is NULL if the key is absent. Without `values` it may be a description
+ * (tiers/description.h). This node must already have applied the wanted revision. */
 enum kv_step fetch_key(struct kv_call *call, kv_resume *found);
 /* Handles fetch->is_lost. A read at a named revision fails with KV_COMPACTED. A read at the current
  * revision restarts with `again` a few times, and then fails with KV_ANSWER_TOO_LARGE. */

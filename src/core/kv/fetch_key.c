@@ -215,6 +215,7 @@ static enum kv_step present_taken(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
 
+    fetch->describes = false;
     fetch->is_unreadable = call->status != 0 && call->status != TIERS_NOT_FOUND;
     if (!fetch->is_unreadable || fetch->tolerates_damage) {
         return present_judge(call);
@@ -239,6 +240,7 @@ enum kv_step fetch_key(struct kv_call *call, kv_resume *found)
     assert(fetch->span.single && !fetch->span.empty && call->record == NULL);
     fetch->found = found;
     fetch->present = kv_applied(call);
+    fetch->describes = !fetch->values;
     call->key = fetch->span.from;
     return kv_go(call, present_taken, KV_STEP_GET);
 }

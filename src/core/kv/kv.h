@@ -20,6 +20,12 @@
  * which is NULL if the key is absent. For an earlier version, create_revision and version may be 0,
  * and secret.h restricts access. May fail with KV_COMPACTED or KV_FUTURE_REVISION. */
 void kv_get(struct kv_call *call, struct kv_bytes key, uint64_t revision);
+/* Whether the response needs the value of the key's version with this revision. */
+typedef bool kv_needs_value(struct kv_call *call, uint64_t mod_revision);
+/* Like kv_get(), but reads the value from a disk only if `needs_value` asks for it. Otherwise
+ * call->record may be a description (tiers/description.h). */
+void kv_get_if_needed(struct kv_call *call, struct kv_bytes key, uint64_t revision,
+                      kv_needs_value *needs_value);
 
 /* Reads a range of keys as a snapshot at one revision. The result is call->page. May fail with
  * KV_EMPTY_KEY, KV_COMPACTED, KV_FUTURE_REVISION or KV_ANSWER_TOO_LARGE. */

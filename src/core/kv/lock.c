@@ -67,7 +67,7 @@ static enum kv_step key_read(struct kv_call *call, uint64_t at, kv_resume *then)
     const struct kv_lock *lock = call->context;
 
     kv_attempt(call, NULL);
-    call->fetch = (struct fetch){.at = at, .avoids_value = true, .peeks = true};
+    call->fetch = (struct fetch){.at = at, .values = true, .avoids_value = true, .peeks = true};
     if (!span_make(&call->arena, lock->key, (struct kv_bytes){0}, &call->fetch.span)) {
         return kv_fail_memory(call);
     }

@@ -23,6 +23,7 @@
 #include "core/kv/secret.h"
 #include "core/kv/select.h"
 #include "runtime/expiry_time.h"
+#include "tiers/description.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -40,6 +41,7 @@
 /* The state of one kv_get() or kv_range(), allocated in call->arena. */
 struct listing {
     bool is_key;
+    kv_needs_value *needs_value; /* NULL if the value of the key is always needed */
     struct kv_range range;
     struct kv_list list;
     struct kv_span span;  /* The requested key range, on which rights are checked */
@@ -241,6 +243,22 @@ static enum kv_step first_key_fetch(struct kv_call *call)
 
 /* ---- Reading one key ---- */
 
+static enum kv_step key_fetch(struct kv_call *call, bool values);
+
+/* Ends the call, unless the response needs a value that has not been read yet. */
+static enum kv_step key_answer(struct kv_call *call)
+{
+    const struct tiers_record *record = call->record;
+
+    if (record == NULL || !tiers_record_is_description(record) ||
+        !call->listing->needs_value(call, tiers_record_meta(record)->mod_revision)) {
+        return KV_STEP_DONE;
+    }
+    tiers_record_release(record);
+    call->record = NULL;
+    return key_fetch(call, true);
+}
+
 /* Finishes the read of one key. A blocking read whose key is not newer than the client's revision
  * starts to watch instead. */
 static enum kv_step key_end(struct kv_call *call)
@@ -259,7 +277,7 @@ static enum kv_step key_end(struct kv_call *call)
     }
     call->is_over = call->is_over && revision <= after;
     if (!listing->waits || listing->answers || revision > after) {
-        return KV_STEP_DONE;
+        return key_answer(call);
     }
     return watch_begin(call, revision == after && call->revision > after ? call->revision : after);
 }
@@ -288,17 +306,23 @@ static enum kv_step key_found(struct kv_call *call)
     return fetch_begin(call);
 }
 
-static enum kv_step key_read(struct kv_call *call)
+static enum kv_step key_fetch(struct kv_call *call, bool values)
 {
     const struct listing *listing = call->listing;
 
     call->fetch = (struct fetch){.span = listing->span,
                                  .at = (uint64_t)listing->range.revision,
+                                 .values = values,
                                  .is_past = listing->range.revision != 0};
     if (call->fetch.at > call->revision) {
         return kv_fail(call, KV_FUTURE_REVISION);
     }
     return fetch_key(call, key_found);
+}
+
+static enum kv_step key_read(struct kv_call *call)
+{
+    return key_fetch(call, call->listing->needs_value == NULL);
 }
 
 /* ---- Reading, encoding and sharing a range of keys ---- */
@@ -672,12 +696,19 @@ void kv_range(struct kv_call *call, const struct kv_range *range, const struct k
 
 void kv_get(struct kv_call *call, struct kv_bytes key, uint64_t revision)
 {
+    kv_get_if_needed(call, key, revision, NULL);
+}
+
+void kv_get_if_needed(struct kv_call *call, struct kv_bytes key, uint64_t revision,
+                      kv_needs_value *needs_value)
+{
     kv_range(call,
              &(struct kv_range){.key = key,
                                 .revision = revision < INT64_MAX ? (int64_t)revision : INT64_MAX},
              &(struct kv_list){0});
     if (call->listing != NULL) {
         call->listing->is_key = true;
+        call->listing->needs_value = needs_value;
     }
 }
 

@@ -1,6 +1,8 @@
 /* Converts the storage engine's records to rows, and copies, sorts and searches arrays of rows. */
 #include "core/kv/rows.h"
 
+#include "tiers/description.h"
+
 #include <stdlib.h>
 
 struct kv_row row_of_page(const struct tiers_row *row)
@@ -21,12 +23,13 @@ struct kv_row row_of_page(const struct tiers_row *row)
 struct kv_row row_of_record(const struct tiers_record *record)
 {
     const struct tiers_claims *claims = tiers_record_claims(record);
+    const bool has_value = !tiers_record_is_description(record);
 
     return row_of_page(
         &(struct tiers_row){.key = tiers_record_key(record),
                             .key_len = record->key_len,
-                            .value = tiers_record_value(record),
-                            .value_len = record->value_len,
+                            .value = has_value ? tiers_record_value(record) : NULL,
+                            .value_len = tiers_record_value_bytes(record),
                             .meta = *tiers_record_meta(record),
                             .claims = claims != NULL ? *claims : (struct tiers_claims){0}});
 }

@@ -41,8 +41,8 @@
 /* Estimated size of the field names and numbers of one row in a response. */
 #define ENCODED_OVERHEAD_BYTES 192
 
-/* A single-key lookup is fast, but also loads the value, even from the cold disk. A transaction
- * with more reads than this uses range reads for the keys whose values it does not need. */
+/* A single-key lookup is fast, but also loads a short value. A transaction with more reads than
+ * this uses range reads for the keys whose values it does not need. */
 #define LOOKUPS_MAX 16
 
 static enum kv_step attempt_begin(struct kv_call *call);

@@ -88,6 +88,21 @@ static struct replica_operation *update_operation(const struct kv_update *update
     return operation;
 }
 
+static enum kv_step update_fetch(struct kv_call *call, bool values);
+
+/* Whether the update has a guard on the key's revision that `row` fails. */
+static bool is_ruled_out(const struct kv_update *update, const struct kv_row *row)
+{
+    for (size_t i = 0; i < update->write.n_guards; i++) {
+        const struct kv_guard *guard = &update->write.guards[i];
+        if (guard->target == KV_COMPARE_MOD && guard->result == KV_EQUAL &&
+            guard->number != row->mod_revision && kv_bytes_compare(guard->key, row->key) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum kv_step update_fetched(struct kv_call *call)
 {
     const struct kv_update *update = call->context;
@@ -102,6 +117,12 @@ static enum kv_step update_fetched(struct kv_call *call)
     }
     if (call->fetch.rows.n > 0) {
         row = call->fetch.rows.rows[0];
+    }
+    /* The command of an update that is ruled out changes nothing, and reports the failed guard. */
+    if (call->fetch.rows.n > 0 && !is_ruled_out(update, &row)) {
+        if (!call->fetch.values) {
+            return update_fetch(call, true);
+        }
         outcome = update->edit(call, &row.value);
     }
     if (outcome == KV_UPDATE_DONE && row.value.at == NULL) {
@@ -120,7 +141,14 @@ static enum kv_step update_attempt(struct kv_call *call)
     if (!kv_permit(call, GRANTS_RIGHT_WRITE, scope) || !kv_permit(call, GRANTS_RIGHT_READ, scope)) {
         return KV_STEP_DONE;
     }
-    call->fetch = (struct fetch){.values = true,
+    return update_fetch(call, update->write.n_guards == 0);
+}
+
+static enum kv_step update_fetch(struct kv_call *call, bool values)
+{
+    const struct kv_update *update = call->context;
+
+    call->fetch = (struct fetch){.values = values,
                                  .peeks = true,
                                  .keep = SIZE_MAX,
                                  .bytes_max = SIZE_MAX,

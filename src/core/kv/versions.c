@@ -78,7 +78,10 @@ static bool present_add(struct kv_versions *versions, const struct kv_row *row)
                                       .expires_ms = row->expires_ms,
                                       .claims = row->claims,
                                       .value_len = value_len,
-                                      .value = memcpy(value, row->value.at, value_len)};
+                                      .value = value};
+    if (value_len > 0) {
+        memcpy(value, row->value.at, value_len);
+    }
     if (found->later.revision == row->mod_revision) {
         all[0].time_ms = found->later.time_ms;
         all[0].authorship = found->later.authorship;
@@ -163,6 +166,7 @@ static enum kv_step history_replied(struct kv_call *call)
         return page_end(versions);
     }
     call->key = versions->key;
+    call->fetch.describes = !versions->values;
     return kv_go(call, present_taken, KV_STEP_GET);
 }
 

@@ -9,6 +9,7 @@
 #include "front/loop/write_gate.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/metrics.h"
+#include "tiers/description.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -506,6 +507,12 @@ static enum metrics_histogram latency_of(const struct loop *loop)
     return histograms[tiers_reader_tier(loop->reader)];
 }
 
+/* Whether the storage engine has counted the read of this record as an access. */
+static bool is_access(const struct request *request, const struct tiers_record *record)
+{
+    return !request->peeks && !tiers_record_is_description(record);
+}
+
 /* Adds a hit or a miss to the access trace. Every single-key read of every API is traced here
  * exactly once, except failed reads and reads that must not count as an access (request->peeks). */
 static void read_trace(const struct request *request, int status, const struct tiers_record *record)
@@ -513,7 +520,7 @@ static void read_trace(const struct request *request, int status, const struct t
     if (request->peeks) {
         return;
     }
-    if (status == 0) {
+    if (status == 0 && is_access(request, record)) {
         access_lane_hit(request->loop->trace, record);
     } else if (status == TIERS_NOT_FOUND) {
         access_lane_miss(request->loop->trace, request->key, request->key_len);
@@ -562,7 +569,7 @@ static void read_done(struct tiers_read *read, int status, const struct tiers_re
     request->reading = false;
     request->loop->n_waiting--;
     if (request->waits) {
-        if (status == 0 && !request->peeks) {
+        if (status == 0 && is_access(request, record)) {
             metrics_observe(latency_of(request->loop), clock_now_us() - request->read_us);
         }
         if (request->loop->trace != NULL) {
@@ -590,14 +597,18 @@ static int read_start(struct request *request, const struct tiers_record **ret_r
     int status;
 
     request->read = (struct tiers_read){.done = read_done, .owner = request};
-    if (request->peeks) {
+    if (request->describes) {
+        status =
+            tiers_reader_describe(loop->reader, TIERS_SPACE_USER, request->key, request->key_len,
+                                  request->peeks, &request->read, ret_record);
+    } else if (request->peeks) {
         status = tiers_reader_peek(loop->reader, TIERS_SPACE_USER, request->key, request->key_len,
                                    &request->read, ret_record);
     } else {
         status = tiers_reader_get(loop->reader, TIERS_SPACE_USER, request->key, request->key_len,
                                   &request->read, ret_record);
     }
-    if (timed && status == 0 && !request->peeks) {
+    if (timed && status == 0 && is_access(request, *ret_record)) {
         metrics_observe_many(latency_of(loop), clock_now_us() - began_us, TIMED_STRIDE);
     }
     if (loop->trace != NULL) {
@@ -644,7 +655,7 @@ void request_busy_retry(struct loop *loop)
     busy_retry(loop, &loop->busy_cold);
 }
 
-int request_get(struct loop *loop, const char *key, size_t key_len, bool peeks,
+int request_get(struct loop *loop, const char *key, size_t key_len, bool peeks, bool describes,
                 const struct tiers_record **ret_record)
 {
     if (loop->spare == NULL && (loop->spare = request_allocate(loop)) == NULL) {
@@ -653,6 +664,7 @@ int request_get(struct loop *loop, const char *key, size_t key_len, bool peeks,
     loop->spare->key = key;
     loop->spare->key_len = key_len;
     loop->spare->peeks = peeks;
+    loop->spare->describes = describes;
     const int status = read_start(loop->spare, ret_record);
     loop->spare->reading = status == TIERS_PENDING;
     return status == TIERS_BUSY ? TIERS_PENDING : status;

@@ -69,8 +69,9 @@ struct request {
         is_detached;
     unsigned references;
     bool listed;
-    bool reading; /* The engine has not finished the read in the field `read` */
-    bool peeks;   /* `read` does not count as an access, and moves no value between tiers */
+    bool reading;   /* The engine has not finished the read in the field `read` */
+    bool peeks;     /* `read` does not count as an access, and moves no value between tiers */
+    bool describes; /* `read` needs no value: see tiers/description.h */
     /* If the storage engine is busy (TIERS_BUSY), report that to `read_replied` instead of retrying
      * the read. */
     bool takes_busy;
@@ -109,7 +110,7 @@ struct request {
 
 /* Reads a key as tiers_reader_get() does, without a struct request: only a read from a disk needs
  * one. After TIERS_PENDING call request_get_wait() at once. */
-int request_get(struct loop *loop, const char *key, size_t key_len, bool peeks,
+int request_get(struct loop *loop, const char *key, size_t key_len, bool peeks, bool describes,
                 const struct tiers_record **ret_record);
 /* Creates the waiting request for a request_get() that has returned TIERS_PENDING. Ownership is as
  * for request_new_call(). The caller must set `read_replied`. Returns NULL if too many requests

@@ -183,8 +183,8 @@ SERVER_TEST(bytes_that_are_no_text_come_in_base64)
 SERVER_TEST(head_tells_the_length)
 {
     struct fixture *f = start_with_keys(test_state);
-    struct http_answer get = run(f, HTTP_1_1, "GET", "/key?prefix=app", NULL);
-    struct http_answer head = run(f, HTTP_1_1, "HEAD", "/key?prefix=app", NULL);
+    struct http_answer get = run(f, HTTP_1_1, "GET", "/key?prefix=app&values=false", NULL);
+    struct http_answer head = run(f, HTTP_1_1, "HEAD", "/key?prefix=app&values=false", NULL);
 
     assert_int_equal(head.status, 200);
     assert_int_equal(head.body_len, 0);
