@@ -20,6 +20,8 @@
 
 #include "base/array.h"
 #include "base/format/parse_tree.h"
+#include "base/number.h"
+#include "client/cli/formats/document_index.h"
 #include "client/cli/formats/dotted.h"
 #include "client/cli/formats/kustomize.h"
 #include "client/cli/formats/overlay.h"
@@ -52,6 +54,11 @@ struct merger {
     enum overlay_kind kind;
     bool is_dotted;
     bool has_objects; /* The layers are Kubernetes objects */
+    /* The documents of the result that may be partners: Spring's by their conditions, and objects by
+     * their identities. */
+    struct document_index partners;
+    /* For Spring: the documents of the result by their normalized names, and by their directives. */
+    struct document_index properties, directives;
     struct settings_format_error *error;
 };
 
@@ -65,14 +72,19 @@ static void documents_free(struct documents *documents)
     free(documents->list);
 }
 
+static int by_number(const void *left, const void *right)
+{
+    const struct document *a = left, *b = right;
+    return (a->number > b->number) - (a->number < b->number);
+}
+
 static struct document *document_numbered(const struct documents *documents, size_t number)
 {
-    for (size_t i = documents->n; i-- > 0;) {
-        if (documents->list[i].number == number) {
-            return &documents->list[i];
-        }
+    const struct document wanted = {.number = number};
+    if (documents->n == 0) {
+        return NULL;
     }
-    return NULL;
+    return bsearch(&wanted, documents->list, documents->n, sizeof(wanted), by_number);
 }
 
 /* Appends an empty document, and returns it. Returns NULL if out of memory. */
@@ -85,32 +97,52 @@ static struct document *document_append(struct documents *documents, size_t numb
     return &documents->list[documents->n++];
 }
 
-static int by_number(const void *left, const void *right)
+static size_t number_of(const struct setting *setting)
 {
-    const struct document *a = left, *b = right;
-    return (a->number > b->number) - (a->number < b->number);
+    return syntax_document_folder_len(setting) > 0 ? syntax_document_of(setting) : 1;
+}
+
+/* Fills the empty list with an empty document for each number in the layer. Returns false if out of
+ * memory. */
+static bool documents_prepare(const struct settings *layer, struct documents *documents)
+{
+    for (size_t i = 0; i < layer->n; i++) {
+        const size_t number = number_of(&layer->list[i]);
+        const bool is_new = documents->n == 0 || documents->list[documents->n - 1].number != number;
+        if (is_new && document_append(documents, number) == NULL) {
+            return false;
+        }
+    }
+    if (documents->n < 2) {
+        return true;
+    }
+    qsort(documents->list, documents->n, sizeof(*documents->list), by_number);
+    size_t n_distinct = 1;
+    for (size_t i = 1; i < documents->n; i++) {
+        if (documents->list[i].number != documents->list[n_distinct - 1].number) {
+            documents->list[n_distinct++] = documents->list[i];
+        }
+    }
+    documents->n = n_distinct;
+    return true;
 }
 
 /* Splits a layer's settings into documents. Returns false if out of memory. */
 static bool documents_split(const struct settings *layer, struct documents *documents)
 {
+    if (!documents_prepare(layer, documents)) {
+        return false;
+    }
     for (size_t i = 0; i < layer->n; i++) {
         struct setting inner = layer->list[i];
         const size_t folder_len = syntax_document_folder_len(&inner);
-        const size_t number = folder_len > 0 ? syntax_document_of(&inner) : 1;
-        struct document *document = document_numbered(documents, number);
-        if (document == NULL) {
-            document = document_append(documents, number);
-        }
+        struct document *document = document_numbered(documents, number_of(&inner));
         inner.name += folder_len;
         inner.name_len -= folder_len;
         if (document == NULL || settings_copy(&document->settings, &inner) == NULL) {
             return false;
         }
         document->is_imported |= inner.place != 0;
-    }
-    if (documents->n > 1) {
-        qsort(documents->list, documents->n, sizeof(*documents->list), by_number);
     }
     return true;
 }
@@ -148,59 +180,134 @@ static bool is_below_spring(const struct setting *setting)
            strncmp(name, "spring.", strlen("spring.")) == 0;
 }
 
-/* Whether `other` has each activation condition of `settings`, such as
- * spring.config.activate.on-profile, with the same spelling and value. */
-static bool conditions_are_in(const struct settings *settings, const struct settings *other)
+/* Returns a term that two documents share if they have the same activation conditions, such as
+ * spring.config.activate.on-profile, with the same spellings and values. The caller frees it. */
+static struct text conditions_term(const struct settings *settings)
 {
+    struct text term = {0};
+
+    text_add_string(&term, "if ");
     for (size_t i = 0; i < settings->n; i++) {
         const struct setting *one = &settings->list[i];
-        if (!spring_is_condition(one, true)) {
-            continue;
-        }
-        const struct setting *twin = settings_find(other, one->name, one->name_len);
-        if (twin == NULL || strcmp(one->value, twin->value) != 0) {
-            return false;
+        if (spring_is_condition(one, true)) {
+            text_add(&term, one->name, strlen(one->name) + 1);
+            text_add(&term, one->value, strlen(one->value) + 1);
         }
     }
-    return true;
+    return term;
 }
 
-/* Whether `lower` would still set a property that `upper` sets too. Both lists come from
- * spring_spellings_collect(). If `is_merged`, a property with the same spelling does not count, because
- * the merge replaces it. */
-static bool has_rival(const struct settings *lower, const struct settings *upper, bool is_merged)
+static const char *directive_term(unsigned bit)
+{
+    return bit == SPRING_IMPORT ? "import" : "include";
+}
+
+/* Enters a document of the result into the indexes, or with `is_listed` false, removes it. Returns
+ * false if out of memory. */
+static bool profile_list(struct merger *merger, const struct document *document, bool is_listed)
+{
+    const size_t position = (size_t)(document - merger->result.list);
+    const unsigned directives = spring_directives_of(&document->settings);
+    const struct text conditions = conditions_term(&document->settings);
+    struct settings spellings = {0};
+    bool ok = !conditions.failed &&
+              document_index_set(&merger->partners, conditions.bytes, conditions.n, position,
+                                 is_listed) &&
+              spring_spellings_collect(&document->settings, merger->kind, &spellings);
+
+    for (size_t i = 0; ok && i < spellings.n; i++) {
+        const struct setting *one = &spellings.list[i];
+        ok = document_index_set(&merger->properties, one->name, one->name_len, position, is_listed);
+    }
+    for (unsigned bit = SPRING_IMPORT; ok && bit <= SPRING_INCLUDE; bit *= 2) {
+        const char *term = directive_term(bit);
+        ok = document_index_set(&merger->directives, term, strlen(term), position,
+                                is_listed && (directives & bit) != 0);
+    }
+    settings_free(&spellings);
+    free(conditions.bytes);
+    return ok;
+}
+
+/* Returns the position of the last document with the term, or 0 if there is none. */
+static size_t last_with(const struct document_index *index, const char *term, size_t term_len)
+{
+    const struct document_index_hits hits = document_index_find(index, term, term_len);
+    return hits.n > 0 ? hits.positions[hits.n - 1] : 0;
+}
+
+/* Returns the position of the earliest document into which `upper` may move. It must not pass a
+ * document that would then override one of its properties, or that has the same directive. An
+ * imported file overrides its own document and all earlier ones, so an import must neither move up
+ * nor be passed. */
+static size_t barrier_find(const struct merger *merger, const struct settings *upper,
+                           const struct settings *spellings)
+{
+    const unsigned directives = spring_directives_of(upper);
+    size_t barrier = 0;
+
+    if ((directives & SPRING_IMPORT) != 0) {
+        return merger->result.n - 1;
+    }
+    for (unsigned bit = SPRING_IMPORT; bit <= SPRING_INCLUDE; bit *= 2) {
+        const char *term = directive_term(bit);
+        if (((directives | SPRING_IMPORT) & bit) != 0) {
+            barrier = number_most(barrier, last_with(&merger->directives, term, strlen(term)));
+        }
+    }
+    for (size_t i = 0; i < spellings->n; i++) {
+        const struct setting *one = &spellings->list[i];
+        barrier = number_most(barrier, last_with(&merger->properties, one->name, one->name_len));
+    }
+    return barrier;
+}
+
+/* Returns the last document from `barrier` on that has these conditions, and that `upper` does not
+ * clash with. Returns NULL if there is none. */
+static struct document *candidate_find(const struct merger *merger, const struct settings *upper,
+                                       const struct text *conditions, size_t barrier)
+{
+    const struct document_index_hits hits =
+        document_index_find(&merger->partners, conditions->bytes, conditions->n);
+
+    for (size_t i = hits.n; i > 0 && hits.positions[i - 1] >= barrier; i--) {
+        struct document *lower = &merger->result.list[hits.positions[i - 1]];
+        if (merger->kind != OVERLAY_NESTED || !spring_has_clash(&lower->settings, upper)) {
+            return lower;
+        }
+    }
+    return NULL;
+}
+
+/* Whether `lower` sets a property of `upper` in another spelling, which a merge would not replace.
+ * Both lists come from spring_spellings_collect(). */
+static bool has_rival(const struct settings *lower, const struct settings *upper)
 {
     for (size_t i = 0; i < lower->n; i++) {
         const struct setting *one = &lower->list[i];
         const struct setting *rival = settings_find(upper, one->name, one->name_len);
-        if (rival != NULL && (!is_merged || strcmp(one->value, rival->value) != 0)) {
+        if (rival != NULL && strcmp(one->value, rival->value) != 0) {
             return true;
         }
     }
     return false;
 }
 
-/* Whether a directive forbids merging `upper` into `lower`, or with `is_merged` false, into a
- * document before `lower`. An imported file overrides its own document and all earlier ones, so an
- * import must neither move up nor be passed. */
-static bool directives_forbid(const struct settings *lower, const struct settings *upper,
-                              bool is_merged)
+/* Whether a directive forbids merging `upper` into `lower`. */
+static bool directives_forbid(const struct settings *lower, const struct settings *upper)
 {
-    const unsigned below = spring_directives_of(lower), above = spring_directives_of(upper);
-    return (below & SPRING_IMPORT) != 0 || (below & above) != 0 ||
-           ((above & SPRING_IMPORT) != 0 && !is_merged);
+    return (spring_directives_of(lower) & (SPRING_IMPORT | spring_directives_of(upper))) != 0;
 }
 
 /* A key like ---2/port that was written by hand, not imported, selects its document by number. */
 static bool is_chosen_by_number(const struct document *upper)
 {
     return upper->number > 1 && !upper->is_imported &&
-           conditions_are_in(&upper->settings, &(struct settings){0});
+           spring_conditions_agree(&upper->settings, &(struct settings){0});
 }
 
 /* Finds the partner of a Spring document: the last earlier document with the same activation
- * conditions. The search goes backwards, and gives up at a document that would override a property
- * of `upper`, or at a directive. Returns false if out of memory. */
+ * conditions, unless it lies beyond the barrier. Returns false if out of memory. */
 static bool profile_partner_find(const struct merger *merger, const struct document *upper,
                                  struct document **ret_partner)
 {
@@ -210,26 +317,22 @@ static bool profile_partner_find(const struct merger *merger, const struct docum
         *ret_partner = document_numbered(&merger->result, upper->number);
         return true;
     }
-    struct settings own_spellings = {0};
-    bool ok = spring_spellings_collect(own, merger->kind, &own_spellings);
-    for (size_t i = merger->result.n; ok && i-- > 0;) {
-        const struct settings *lower = &merger->result.list[i].settings;
-        const bool fits = conditions_are_in(own, lower) && conditions_are_in(lower, own) &&
-                          !(merger->kind == OVERLAY_NESTED && spring_has_clash(lower, own));
-        struct settings spellings = {0};
-        ok = spring_spellings_collect(lower, merger->kind, &spellings);
-        const bool is_blocked = !ok || has_rival(&spellings, &own_spellings, fits) ||
-                                directives_forbid(lower, own, fits);
-        settings_free(&spellings);
-        if (is_blocked) {
-            break;
-        }
-        if (fits) {
-            *ret_partner = &merger->result.list[i];
-            break;
+    const struct text conditions = conditions_term(own);
+    struct settings own_spellings = {0}, spellings = {0};
+    struct document *lower = NULL;
+    bool ok = !conditions.failed && spring_spellings_collect(own, merger->kind, &own_spellings);
+    if (ok) {
+        lower = candidate_find(merger, own, &conditions, barrier_find(merger, own, &own_spellings));
+    }
+    if (lower != NULL && !directives_forbid(&lower->settings, own)) {
+        ok = spring_spellings_collect(&lower->settings, merger->kind, &spellings);
+        if (ok && !has_rival(&spellings, &own_spellings)) {
+            *ret_partner = lower;
         }
     }
+    settings_free(&spellings);
     settings_free(&own_spellings);
+    free(conditions.bytes);
     return ok || syntax_fail_memory(merger->error);
 }
 
@@ -254,6 +357,96 @@ static bool agree_on(const struct document *a, const struct document *b, const c
     return first == NULL || second == NULL || strcmp(first->value, second->value) == 0;
 }
 
+/* The fields that identify an object. In a set of them, the bit 1 << i stands for field `i`. */
+static const char *const identity[] = {"kind", "metadata/name", "metadata/namespace"};
+#define IDENTITY_FIELDS (sizeof(identity) / sizeof(*identity))
+#define IDENTITY_SETS   (1u << IDENTITY_FIELDS)
+
+static unsigned identity_fields_of(const struct document *document)
+{
+    unsigned fields = 0;
+
+    for (size_t i = 0; i < IDENTITY_FIELDS; i++) {
+        fields |= field_find(&document->settings, identity[i]) != NULL ? 1u << i : 0;
+    }
+    return fields;
+}
+
+/* Returns the term of the objects that have exactly `present` among the fields `asked`, with the
+ * values of `document`. The caller frees it. */
+static struct text identity_term(const struct document *document, unsigned asked, unsigned present)
+{
+    struct text term = {0};
+
+    text_add(&term, (const char[]){(char)asked, (char)present}, 2);
+    for (size_t i = 0; i < IDENTITY_FIELDS; i++) {
+        const struct setting *field = field_find(&document->settings, identity[i]);
+        if (field != NULL && (present & 1u << i) != 0) {
+            text_add(&term, field->value, strlen(field->value) + 1);
+        }
+    }
+    return term;
+}
+
+/* Indexes the objects of the result anew, for each set of fields that an overlay may give. Returns
+ * false if out of memory. */
+static bool objects_list(struct merger *merger)
+{
+    bool ok = true;
+
+    document_index_free(&merger->partners);
+    for (size_t i = 0; ok && i < merger->result.n; i++) {
+        const struct document *document = &merger->result.list[i];
+        const unsigned fields = identity_fields_of(document);
+        for (unsigned asked = 1; ok && asked < IDENTITY_SETS; asked++) {
+            const struct text term = identity_term(document, asked, asked & fields);
+            ok = !term.failed && document_index_set(&merger->partners, term.bytes, term.n, i, true);
+            free(term.bytes);
+        }
+    }
+    return ok;
+}
+
+/* Counts the objects that are not taken, and agree with `upper` on the identity. Sets *match to one
+ * of them. Returns false if out of memory. */
+static bool objects_match(const struct merger *merger, const struct document *upper,
+                          struct document **match, size_t *n_matches)
+{
+    const unsigned asked = identity_fields_of(upper);
+
+    for (unsigned present = 0; present < IDENTITY_SETS; present++) {
+        if ((present & ~asked) != 0) {
+            continue;
+        }
+        const struct text term = identity_term(upper, asked, present);
+        if (term.failed) {
+            free(term.bytes);
+            return false;
+        }
+        const struct document_index_hits hits =
+            document_index_find(&merger->partners, term.bytes, term.n);
+        free(term.bytes);
+        for (size_t i = 0; i < hits.n; i++) {
+            struct document *lower = &merger->result.list[hits.positions[i]];
+            if (!lower->is_taken) {
+                *match = lower;
+                ++*n_matches;
+            }
+        }
+    }
+    return true;
+}
+
+static bool agree_on_identity(const struct document *a, const struct document *b)
+{
+    for (size_t i = 0; i < IDENTITY_FIELDS; i++) {
+        if (!agree_on(a, b, identity[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Finds the partner of a Kubernetes object: the earlier object with the same kind, name and
  * namespace. If several objects match, or none, the document number decides. `is_alone` says that
  * `upper` is its layer's only document. Sets *ret_partner to NULL for a new object. */
@@ -268,19 +461,12 @@ static bool object_partner_find(const struct merger *merger, const struct docume
         *ret_partner = numbered;
         return true;
     }
-    for (size_t i = 0; i < merger->result.n; i++) {
-        struct document *lower = &merger->result.list[i];
-        if (lower->is_taken || !agree_on(lower, upper, "kind") ||
-            !agree_on(lower, upper, "metadata/name") ||
-            !agree_on(lower, upper, "metadata/namespace")) {
-            continue;
-        }
-        if (lower == numbered) {
-            *ret_partner = lower;
-            return true;
-        }
-        match = lower;
-        n_matches++;
+    if (numbered != NULL && !numbered->is_taken && agree_on_identity(numbered, upper)) {
+        *ret_partner = numbered;
+        return true;
+    }
+    if (!objects_match(merger, upper, &match, &n_matches)) {
+        return syntax_fail_memory(merger->error);
     }
     if (n_matches > 1) {
         return syntax_fail(merger->error, 0,
@@ -399,7 +585,17 @@ static bool document_lay(struct merger *merger, const struct document *upper,
         return syntax_fail_memory(merger->error);
     }
     partner->is_taken = true;
-    return settings_lay(merger, &partner->settings, &upper->settings, is_overlay);
+    const bool is_profile = merger->pairing == PAIRING_CONDITION;
+    if (is_profile && !profile_list(merger, partner, false)) {
+        return syntax_fail_memory(merger->error);
+    }
+    if (!settings_lay(merger, &partner->settings, &upper->settings, is_overlay)) {
+        return false;
+    }
+    if (is_profile && !profile_list(merger, partner, true)) {
+        return syntax_fail_memory(merger->error);
+    }
+    return true;
 }
 
 /* Converts the document to dotted names. That precedes the merge, so that server.port in one layer
@@ -431,6 +627,9 @@ static bool layer_add_by_document(struct merger *merger, const struct settings *
     for (size_t i = 0; i < merger->result.n; i++) {
         merger->result.list[i].is_taken = false;
     }
+    if (ok && merger->pairing == PAIRING_OBJECT && !objects_list(merger)) {
+        ok = syntax_fail_memory(merger->error);
+    }
     for (size_t i = 0; ok && i < uppers.n; i++) {
         struct document *upper = &uppers.list[i], *partner = NULL;
         ok = (!merger->is_dotted || document_dot(upper, merger->error)) &&
@@ -457,21 +656,24 @@ static bool layers_add_by_number(const struct merger *merger, const struct setti
  * be without conditions. Returns false if out of memory. */
 static bool overridden_drop(struct documents *documents)
 {
+    struct document_index roots = {0};
     bool ok = true;
 
-    for (size_t upper = 1; ok && upper < documents->n; upper++) {
-        const struct settings *all = &documents->list[upper].settings;
-        struct settings overriding = {0};
+    for (size_t position = documents->n; ok && position-- > 0;) {
+        struct settings *all = &documents->list[position].settings, overridden = {0};
         for (size_t i = 0; ok && i < all->n; i++) {
-            if (spring_directive_of(&all->list[i]) == 0) {
-                ok = settings_copy(&overriding, &all->list[i]) != NULL;
+            const struct setting *one = &all->list[i];
+            const size_t root_len = overlay_root_len(one, OVERLAY_INDEXED);
+            if (last_with(&roots, one->name, root_len) > position) {
+                ok = settings_copy(&overridden, one) != NULL;
+            } else if (spring_directive_of(one) == 0) {
+                ok = document_index_set(&roots, one->name, root_len, position, true);
             }
         }
-        for (size_t lower = 0; ok && lower < upper; lower++) {
-            ok = overlay_subtract(&documents->list[lower].settings, &overriding, OVERLAY_INDEXED);
-        }
-        settings_free(&overriding);
+        ok = ok && overlay_subtract(all, &overridden, OVERLAY_INDEXED);
+        settings_free(&overridden);
     }
+    document_index_free(&roots);
     return ok;
 }
 
@@ -719,5 +921,8 @@ bool layers_merge_as(const struct settings *layers, size_t n, const struct forma
     joined->is_for_spring = merger.pairing == PAIRING_CONDITION;
     settings_sort(joined);
     documents_free(&merger.result);
+    document_index_free(&merger.partners);
+    document_index_free(&merger.properties);
+    document_index_free(&merger.directives);
     return ok;
 }

@@ -37,6 +37,11 @@ static size_t stem_next(const struct setting *setting, size_t after, enum overla
     return n;
 }
 
+size_t overlay_root_len(const struct setting *setting, enum overlay_kind kind)
+{
+    return stem_next(setting, 0, kind);
+}
+
 /* Returns the stem that equals the first `n` bytes of the setting's name, or NULL. If the list has
  * duplicates of the stem, every call returns the same entry. */
 static struct setting *stem_find(struct settings *stems, const struct setting *setting, size_t n)

@@ -21,5 +21,8 @@ bool overlay_add(struct settings *lower, const struct settings *upper, enum over
 /* Removes from `lower` the settings that overlay_add() would replace, and adds none. Returns false
  * if out of memory, and then leaves `lower` unchanged. */
 bool overlay_subtract(struct settings *lower, const struct settings *upper, enum overlay_kind kind);
+/* Returns the length of the outermost value or map in the setting's name. A setting can replace
+ * only those whose names have the same root. */
+size_t overlay_root_len(const struct setting *setting, enum overlay_kind kind);
 
 #endif
