@@ -98,6 +98,23 @@ bool change_set_has(const struct change_set *change_set, const void *key, size_t
            bsearch(&wanted, change_set->operations, change_set->n, sizeof(wanted), by_key) != NULL;
 }
 
+size_t change_set_seek(const struct change_set *change_set, const char *prefix, bool goes_past)
+{
+    const size_t prefix_len = strlen(prefix);
+    size_t low = 0;
+    for (size_t high = change_set->n; low < high;) {
+        const size_t middle = (low + high) / 2;
+        const struct tierkv_operation *operation = &change_set->operations[middle];
+        if (key_compare(operation->key, operation->key_len, prefix, prefix_len) < 0 ||
+            (goes_past && text_begins(operation->key, operation->key_len, prefix))) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
 bool change_set_has_deletes(const struct change_set *change_set)
 {
     if (change_set->source != NULL) {

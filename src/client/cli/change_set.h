@@ -66,6 +66,8 @@ int change_set_each(const struct change_set *change_set, enum change_set_purpose
                     change_set_visitor *visit, void *context);
 /* Returns whether one of the changes is for this key. The change set must have no source. */
 bool change_set_has(const struct change_set *change_set, const void *key, size_t key_len);
+/* Returns the index at which the operations with this prefix begin, or with `goes_past`, end. */
+size_t change_set_seek(const struct change_set *change_set, const char *prefix, bool goes_past);
 bool change_set_has_deletes(const struct change_set *change_set);
 /* A change set that is split into several transactions is written in two passes over its
  * operations. Returns the pass (0 or 1) that writes operation `i`: 1 for a put if

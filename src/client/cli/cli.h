@@ -74,6 +74,7 @@ struct cli {
     /* The cluster's rules (formats, schemas and quotas for key prefixes), cached after the first
      * request for them. See rules/rulebook.h. */
     struct json_t *rules;
+    struct rule_index *rule_index;
     bool has_asked_rules;
     struct json_t *self; /* The cached response of /whoami. See own_rights.h */
 };

@@ -143,8 +143,11 @@ static int form_try(const struct change_set *change_set, const json_t *rule, boo
     struct form_rule form = {0};
     struct rulebook_store store = {.cli = change_set->changes->cli};
     int code = CLI_OK;
+    const char *prefix = row_text(rule, "prefix");
+    const size_t end = change_set_seek(change_set, prefix, true);
     (void)time_limit_open(NULL);
-    for (size_t i = 0; i < change_set->n && code == CLI_OK && *n_refused < REFUSED_MAX; i++) {
+    for (size_t i = change_set_seek(change_set, prefix, false);
+         i < end && code == CLI_OK && *n_refused < REFUSED_MAX; i++) {
         const struct tierkv_operation *put = &change_set->operations[i];
         const struct form_key key = {.key = put->key,
                                      .key_len = put->key_len,
@@ -212,16 +215,25 @@ static int forms_try(void *context, const struct change_set *part)
 {
     const json_t *rules = rulebook_read(part->changes->cli);
     bool *is_refused = calloc(part->n, sizeof(*is_refused));
+    bool *is_tried = calloc(json_array_size(rules) + 1, sizeof(*is_tried));
     int code = CLI_OK;
-    if (is_refused == NULL) {
-        return cli_no_memory();
+    if (is_refused == NULL || is_tried == NULL) {
+        code = cli_no_memory();
+        goto done;
     }
-    for (size_t i = 0; i < json_array_size(rules) && code == CLI_OK; i++) {
-        const json_t *rule = json_array_get(rules, i);
-        if (form_syntax_named(row_text(rule, "format")) != FORM_NONE) {
-            code = form_try(part, rule, is_refused, context);
+    for (size_t i = 0; i < part->n && code == CLI_OK; i++) {
+        const struct tierkv_operation *operation = &part->operations[i];
+        struct rule_index_search search =
+            rulebook_search(part->changes->cli, operation->key, operation->key_len);
+        while (code == CLI_OK && rule_index_next(&search)) {
+            if (!is_tried[search.number] && rulebook_form(search.rule).syntax != FORM_NONE) {
+                code = form_try(part, search.rule, is_refused, context);
+            }
+            is_tried[search.number] = true;
         }
     }
+done:
+    free(is_tried);
     free(is_refused);
     return code;
 }

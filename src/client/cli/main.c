@@ -8,6 +8,7 @@
 #include "client/cli/option_modes.h"
 #include "client/cli/options.h"
 #include "client/cli/output_filter.h"
+#include "client/cli/rules/rule_index.h"
 #include "client/cli/when.h"
 #include "client/library/call.h"
 
@@ -195,6 +196,7 @@ int main(int argc, char **argv)
     code = verb_run(&cli, verb, argv + first, argc - first);
 done:
     progress_clear();
+    rule_index_free(cli.rule_index);
     json_decref(cli.rules);
     json_decref(cli.self);
     tierkv_client_close(cli.client);

@@ -1,8 +1,4 @@
-/* Builds immutable sets of rules, and finds the rules that match a key.
- *
- * The rules' prefixes form a Patricia tree. A look-up reads one byte of the key at each fork, and
- * compares the key only with the prefixes on its path.
- */
+/* Builds immutable sets of rules, and finds the rules that match a key. */
 #include "state/rules/rules.h"
 
 #include "base/form/secrecy.h"
@@ -11,13 +7,6 @@
 
 #include <assert.h>
 #include <stdlib.h>
-
-/* A node of the tree. All prefixes at and below the node share their first `depth` bytes. */
-struct rules_node {
-    uint16_t depth;
-    uint16_t first, n;                /* The slice of rules->items whose prefix ends at this node */
-    uint16_t first_child, n_children; /* A slice of rules->nodes and rules->labels */
-};
 
 static struct rules empty;
 
@@ -57,6 +46,7 @@ void rules_release(const struct rules *rules)
     for (size_t i = 0; i < rules->n; i++) {
         rule_release(rules->items[i]);
     }
+    prefix_tree_free(&without_const(rules)->tree);
     free(without_const(rules));
 }
 
@@ -103,56 +93,29 @@ static void item_insert(struct rules *rules, struct rule *rule)
     rules->has_teams |= rule_team_is_set(&rule->team);
 }
 
-/* Builds the tree over the sorted rules, breadth first. Each node starts with all rules of its
- * subtree, and passes those with longer prefixes on to its children. Every node keeps a rule or
- * forks, so n rules need fewer than 2n nodes. */
-static void tree_build(struct rules *rules)
+static const char *prefix_get(const void *rules, size_t i, size_t *ret_len)
 {
-    struct rule *const *items = rules->items;
-    uint16_t n_nodes = 1;
-    rules->nodes[0].n = (uint16_t)rules->n;
-    for (struct rules_node *node = rules->nodes; node < rules->nodes + n_nodes; node++) {
-        const uint16_t end = (uint16_t)(node->first + node->n);
-        const struct rule *low = items[node->first], *high = items[end - 1];
-        const size_t most = low->prefix_len < high->prefix_len ? low->prefix_len : high->prefix_len;
-        node->depth = (uint16_t)key_shared(low->prefix, high->prefix, most);
-        node->first_child = n_nodes;
-        for (uint16_t i = node->first; i < end; i++) {
-            if (items[i]->prefix_len == node->depth) {
-                continue;
-            }
-            const unsigned char label = (unsigned char)items[i]->prefix[node->depth];
-            if (node->n_children == 0 || rules->labels[n_nodes - 1] != label) {
-                assert(n_nodes < 2 * rules->n);
-                rules->labels[n_nodes] = label;
-                rules->nodes[n_nodes++].first = i;
-                node->n_children++;
-            }
-            rules->nodes[n_nodes - 1].n++;
-            node->n--;
-        }
-    }
+    const struct rule *rule = ((const struct rules *)rules)->items[i];
+    *ret_len = rule->prefix_len;
+    return rule->prefix;
 }
 
 const struct rules *rules_new(uint64_t version, struct rule *const *items, size_t n)
 {
     assert(n <= RULES_MAX);
-    const size_t n_nodes = 2 * n;
-    struct rules *rules = calloc(1, sizeof(*rules) + n * sizeof(struct rule *) +
-                                        n_nodes * (sizeof(struct rules_node) + 1));
+    struct rules *rules = calloc(1, sizeof(*rules) + n * sizeof(struct rule *));
     if (rules == NULL) {
         return NULL;
     }
     atomic_init(&rules->references, 1);
     rules->version = version;
     rules->items = (struct rule **)(rules + 1);
-    rules->nodes = (struct rules_node *)(rules->items + n);
-    rules->labels = (unsigned char *)(rules->nodes + n_nodes);
     for (size_t i = 0; i < n; i++) {
         item_insert(rules, items[i]);
     }
-    if (n > 0) {
-        tree_build(rules);
+    if (!prefix_tree_build(rules, n, prefix_get, &rules->tree)) {
+        rules_release(rules);
+        return NULL;
     }
     return rules;
 }
@@ -187,17 +150,14 @@ size_t rule_place(const struct rule *const *sorted, size_t n, const struct rule 
 size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
                    const struct rule *ret_matches[static RULES_MAX])
 {
-    const unsigned char *bytes = key;
     const bool is_staged = text_begins(key, key_len, FORM_STAGE);
     size_t n = 0;
     if ((rules->kinds & kinds) == 0) {
         return n;
     }
-    for (const struct rules_node *node = rules->nodes; node->depth <= key_len;) {
+    const struct prefix_tree_node *node = NULL;
+    while ((node = prefix_tree_next(&rules->tree, node, key, key_len)) != NULL) {
         struct rule *const *items = rules->items + node->first;
-        if (node->n > 0 && node->depth > 0 && memcmp(key, items[0]->prefix, node->depth) != 0) {
-            break;
-        }
         const unsigned wanted =
             is_staged && node->depth < FORM_STAGE_BYTES ? kinds & (RULE_ROOM | RULE_SECRET) : kinds;
         for (size_t i = 0; i < node->n; i++) {
@@ -207,15 +167,6 @@ size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, s
                 ret_matches[n++] = items[i];
             }
         }
-        if (node->depth == key_len) {
-            break;
-        }
-        const unsigned char *label =
-            memchr(rules->labels + node->first_child, bytes[node->depth], node->n_children);
-        if (label == NULL) {
-            break;
-        }
-        node = &rules->nodes[label - rules->labels];
     }
     return n;
 }

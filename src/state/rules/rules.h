@@ -10,6 +10,7 @@
 
 #include "base/form/form.h"
 #include "base/form/marker.h"
+#include "base/prefix_tree.h"
 #include "base/published.h"
 
 #include <stdatomic.h>
@@ -89,9 +90,8 @@ struct rules {
     unsigned kinds;   /* The union of the kinds of all rules */
     bool has_teams;   /* Some rule belongs to a team */
     size_t n;
-    struct rule **items; /* Sorted by rule_order() */
-    struct rules_node *nodes;
-    unsigned char *labels; /* For each node, the byte of the key that leads to it */
+    struct rule **items;     /* Sorted by rule_order() */
+    struct prefix_tree tree; /* The prefixes of `items` */
 };
 
 /* Returns the static empty snapshot, with version 0. Retaining or releasing it has no effect. */

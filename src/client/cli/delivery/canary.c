@@ -273,8 +273,8 @@ static bool snapshot_merge(const struct canary *canary, size_t layer, uint32_t o
                               &canary->field_types, strlen(canary->prefixes->texts[i]), omitted,
                               &merged->layers[i]);
     }
+    is_good = is_good && snapshot_secret_rules_set(merged, base->secret_rules);
     merged->position = is_good ? base->position : merged->position;
-    merged->secret_rules = json_incref(base->secret_rules);
     merged->is_cached = base->is_cached;
     return is_good;
 }

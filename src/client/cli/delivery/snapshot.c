@@ -42,13 +42,29 @@ void snapshot_free(struct snapshot *snapshot)
     }
     json_decref(snapshot->secret_rules);
     snapshot->secret_rules = NULL;
+    rule_index_free(snapshot->secret_index);
+    snapshot->secret_index = NULL;
     snapshot->position = (struct snapshot_position){0};
 }
 
-static bool any_rule_matches(const void *rules, const char *key, size_t key_len)
+bool snapshot_secret_rules_set(struct snapshot *snapshot, json_t *rules)
 {
-    for (size_t i = 0; i < json_array_size(rules); i++) {
-        if (rulebook_matches(json_array_get(rules, i), key, key_len)) {
+    struct rule_index *index = rule_index_new(rules);
+    if (index == NULL) {
+        return false;
+    }
+    rule_index_free(snapshot->secret_index);
+    json_decref(snapshot->secret_rules);
+    snapshot->secret_index = index;
+    snapshot->secret_rules = json_incref(rules);
+    return true;
+}
+
+static bool any_rule_matches(const void *index, const char *key, size_t key_len)
+{
+    struct rule_index_search search = rule_index_search(index, key, key_len);
+    while (rule_index_next(&search)) {
+        if (rulebook_matches(search.rule, key, key_len)) {
             return true;
         }
     }
@@ -65,7 +81,7 @@ bool snapshot_is_secret(const struct snapshot *snapshot, const char *prefix,
     }
     memcpy(mempcpy(key, prefix, prefix_len), setting->name, setting->name_len);
     const bool is_secret = secrecy_any_name(key, prefix_len + setting->name_len, any_rule_matches,
-                                            snapshot->secret_rules);
+                                            snapshot->secret_index);
     free(key);
     return is_secret;
 }
@@ -156,16 +172,20 @@ static int secret_rules_read(struct cli *cli, struct snapshot *snapshot)
     json_t *root = NULL;
     int status = call_write(cli->client, &call, &root);
     const json_t *rules = json_object_get(root, "rules");
-    snapshot->secret_rules = json_array();
+    json_t *secret_rules = json_array();
     for (size_t i = 0; i < json_array_size(rules) && status == 0; i++) {
         const json_t *rule = json_array_get(rules, i);
         if (json_is_true(json_object_get(rule, "secret")) &&
-            json_array_append_new(snapshot->secret_rules,
+            json_array_append_new(secret_rules,
                                   json_pack("{ss ss}", "prefix", row_text(rule, "prefix"), "suffix",
                                             row_text(rule, "suffix"))) != 0) {
             status = TIERKV_NO_MEMORY;
         }
     }
+    if (status == 0 && !snapshot_secret_rules_set(snapshot, secret_rules)) {
+        status = TIERKV_NO_MEMORY;
+    }
+    json_decref(secret_rules);
     json_decref(root);
     return status;
 }
@@ -261,10 +281,12 @@ bool snapshot_load(const char *path, const struct snapshot_prefixes *prefixes,
         const json_t *layer = json_array_get(layers, i);
         is_good = layer_load(layer, prefixes->texts[i], &snapshot->layers[i]);
     }
-    if (is_good) {
+    if (is_good && !snapshot_secret_rules_set(snapshot, json_object_get(root, "secret_rules"))) {
+        (void)cli_no_memory();
+        is_good = false;
+    } else if (is_good) {
         snapshot->position =
             (struct snapshot_position){cluster_id_of(root), row_number(root, "revision")};
-        snapshot->secret_rules = json_incref(json_object_get(root, "secret_rules"));
         snapshot->is_cached = true;
     } else {
         fprintf(stderr, "tierkv: warning: %s is damaged, or the cache of other prefixes\n", path);

@@ -27,6 +27,7 @@ struct snapshot {
     /* The sorted keys of each prefix, without the keys that Consul uses to mark folders. */
     struct settings layers[SNAPSHOT_PREFIXES_MAX];
     json_t *secret_rules; /* The rules that mark keys as secret; NULL if they were not read */
+    struct rule_index *secret_index;
     /* After a failed read: the prefix that the user may not read whole, or NULL. */
     const char *unreadable;
     bool is_cached;
@@ -37,6 +38,9 @@ struct snapshot {
  * cluster. */
 bool snapshot_position_is_before(struct snapshot_position a, struct snapshot_position b);
 
+/* Sets `secret_rules` and their index. Takes a reference to `rules`, which may be NULL. Returns
+ * false if out of memory. */
+bool snapshot_secret_rules_set(struct snapshot *snapshot, json_t *rules);
 /* Whether a rule marks the key as secret that `setting` has below `prefix`. Also true if out of
  * memory. */
 bool snapshot_is_secret(const struct snapshot *snapshot, const char *prefix,

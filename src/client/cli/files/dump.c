@@ -395,6 +395,14 @@ void dump_cursor_open(struct dump_cursor *cursor, const struct dump *dump)
         .splitter = {.depth = 1}};
 }
 
+void dump_cursor_narrow(struct dump_cursor *cursor, size_t first, uint64_t offset, uint64_t end)
+{
+    cursor->n_read = first;
+    cursor->reader.offset = offset;
+    cursor->reader.end = end;
+    cursor->splitter.needs_comma = first > 0;
+}
+
 /* Copies the key out of the entry, and renames it if dump->into is set. */
 static int key_move(struct dump_cursor *cursor, struct tierkv_row *row)
 {
@@ -418,6 +426,7 @@ static int entry_next(struct dump_cursor *cursor)
     struct item item;
     dump_entry_close(&cursor->entry);
     cursor->n_read++;
+    cursor->previous_offset = cursor->reader.offset;
     int code = item_read(&cursor->reader, &cursor->splitter, &item);
     if (code != CLI_OK) {
         return code;

@@ -66,11 +66,15 @@ struct dump_cursor {
     size_t n_read;
     bool drops_values; /* The rows get empty values, which saves memory */
     struct dump_entry entry;
-    size_t entry_bytes; /* The length of the entry's text, which ends at reader.offset */
+    size_t entry_bytes;       /* The length of the entry's text, which ends at reader.offset */
+    uint64_t previous_offset; /* Where the entry before it ends */
     struct text key;
 };
 
 void dump_cursor_open(struct dump_cursor *cursor, const struct dump *dump);
+/* Limits a new cursor to the text from the entry `first` on. `offset` is that entry's
+ * `previous_offset`, and a later entry ends at `end`. Do not read beyond that entry. */
+void dump_cursor_narrow(struct dump_cursor *cursor, size_t first, uint64_t offset, uint64_t end);
 /* Sets *ret_row to the next key, or to NULL at the end. The row is valid until the next call. */
 int dump_cursor_next(struct dump_cursor *cursor, const struct tierkv_row **ret_row);
 void dump_cursor_close(struct dump_cursor *cursor);

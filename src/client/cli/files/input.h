@@ -25,12 +25,18 @@ struct input_origin {
     bool has_stored_value;
 };
 
+/* Consecutive rows of an input. A span of zeros is empty. */
+struct input_span {
+    size_t first, end;
+    uint64_t offset, end_offset; /* Their place in the text of a dump */
+};
+
 /* Reads the rows of any input in key order. */
 struct input_cursor {
     const struct input *input;
     /* The current row, valid until the cursor moves. NULL at the end, and after a failure. */
     const struct tierkv_row *row;
-    size_t index;
+    size_t index, end;
     int code; /* The exit code of a failure, which was printed */
     struct dump_cursor in_dump;
 };
@@ -79,6 +85,11 @@ void input_free(struct input *input);
 void input_cursor_open(struct input_cursor *cursor, const struct input *input);
 /* Like input_cursor_open(), but the rows may lack their values. */
 void input_cursor_open_keys(struct input_cursor *cursor, const struct input *input);
+/* Like input_cursor_open(), for only these rows. */
+void input_cursor_open_span(struct input_cursor *cursor, const struct input *input,
+                            const struct input_span *span);
+/* Adds the current row to `span`, which is empty or ends just before that row. */
+void input_cursor_span_extend(const struct input_cursor *cursor, struct input_span *span);
 void input_cursor_next(struct input_cursor *cursor);
 /* Moves forward to the first row that does not sort before `row`. Returns whether it has that key. */
 bool input_cursor_finds(struct input_cursor *cursor, const struct tierkv_row *row);

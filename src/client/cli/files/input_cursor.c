@@ -6,31 +6,56 @@
 static void row_load(struct input_cursor *cursor)
 {
     const struct input *input = cursor->input;
-    if (input->is_dump) {
+    if (cursor->index == cursor->end) {
+        cursor->row = NULL;
+    } else if (input->is_dump) {
         cursor->code = dump_cursor_next(&cursor->in_dump, &cursor->row);
     } else {
-        cursor->row = cursor->index < input->n ? &input->rows[cursor->index] : NULL;
+        cursor->row = &input->rows[cursor->index];
     }
 }
 
-static void cursor_open(struct input_cursor *cursor, const struct input *input, bool drops_values)
+/* A `span` of NULL means all rows. */
+static void cursor_open(struct input_cursor *cursor, const struct input *input,
+                        const struct input_span *span, bool drops_values)
 {
-    *cursor = (struct input_cursor){.input = input};
+    *cursor = (struct input_cursor){.input = input,
+                                    .index = span != NULL ? span->first : 0,
+                                    .end = span != NULL ? span->end : input->n};
     if (input->is_dump) {
         dump_cursor_open(&cursor->in_dump, &input->dump);
         cursor->in_dump.drops_values = drops_values;
+    }
+    if (input->is_dump && span != NULL) {
+        dump_cursor_narrow(&cursor->in_dump, span->first, span->offset, span->end_offset);
     }
     row_load(cursor);
 }
 
 void input_cursor_open(struct input_cursor *cursor, const struct input *input)
 {
-    cursor_open(cursor, input, false);
+    cursor_open(cursor, input, NULL, false);
 }
 
 void input_cursor_open_keys(struct input_cursor *cursor, const struct input *input)
 {
-    cursor_open(cursor, input, true);
+    cursor_open(cursor, input, NULL, true);
+}
+
+void input_cursor_open_span(struct input_cursor *cursor, const struct input *input,
+                            const struct input_span *span)
+{
+    cursor_open(cursor, input, span, false);
+}
+
+void input_cursor_span_extend(const struct input_cursor *cursor, struct input_span *span)
+{
+    if (span->first == span->end) {
+        span->first = cursor->index;
+        span->offset = cursor->in_dump.previous_offset;
+    }
+    span->end = cursor->index + 1;
+    span->end_offset = cursor->in_dump.reader.offset;
 }
 
 void input_cursor_next(struct input_cursor *cursor)

@@ -13,12 +13,19 @@ struct growth {
     int64_t bytes, keys;
 };
 
-static void row_count(struct growth *growth, const json_t *rule, const struct tierkv_row *row,
-                      int64_t sign)
+static void row_count(struct quota_forecast *forecast, struct cli *cli,
+                      const struct tierkv_row *row, int64_t sign)
 {
-    if (row != NULL && rulebook_matches(rule, row->key, row->key_len)) {
-        growth->bytes += sign * (int64_t)rulebook_charge(row->key_len, row->value_len);
-        growth->keys += sign;
+    if (row == NULL) {
+        return;
+    }
+    struct rule_index_search search = rulebook_search(cli, row->key, row->key_len);
+    while (rule_index_next(&search)) {
+        if (rulebook_matches(search.rule, row->key, row->key_len)) {
+            struct growth *growth = &forecast->growths[search.number];
+            growth->bytes += sign * (int64_t)rulebook_charge(row->key_len, row->value_len);
+            growth->keys += sign;
+        }
     }
 }
 
@@ -32,10 +39,8 @@ int quota_forecast_add(struct quota_forecast *forecast, struct cli *cli,
     if (forecast->growths == NULL) {
         return cli_no_memory();
     }
-    for (size_t i = 0; i < json_array_size(rules); i++) {
-        row_count(&forecast->growths[i], json_array_get(rules, i), before, -1);
-        row_count(&forecast->growths[i], json_array_get(rules, i), after, 1);
-    }
+    row_count(forecast, cli, before, -1);
+    row_count(forecast, cli, after, 1);
     return CLI_OK;
 }
 

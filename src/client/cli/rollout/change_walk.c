@@ -19,7 +19,8 @@ static int part_walk(void *context, const struct change_set *part)
 {
     struct walk *walk = context;
     const size_t prefix_len = strlen(walk->prefix);
-    for (size_t i = 0; i < part->n && !walk->has_ended; i++) {
+    for (size_t i = change_set_seek(part, walk->prefix, false); i < part->n && !walk->has_ended;
+         i++) {
         const struct tierkv_operation *change = &part->operations[i];
         if (text_begins(change->key, change->key_len, walk->prefix)) {
             walk->result = walk->visit(walk->context, change);

@@ -26,6 +26,13 @@
 
 #define ADVICE "To store the file as one value, import its folder, or use tierkv put KEY < FILE\n"
 
+/* The rows of the input that have a rule's prefix. */
+struct reach {
+    const struct input *input;
+    struct input_span span;
+    bool may_check; /* The rule's format may apply to one of them */
+};
+
 static const char *name_of(const struct input *input)
 {
     return strcmp(input->path, "-") == 0 ? "the document on standard input" : input->path;
@@ -38,11 +45,11 @@ static bool is_document(const json_t *rule, const struct input *input, const str
 }
 
 /* Whether the schema names one of the input's keys. */
-static bool names_any(const struct form_rule *form, const struct input *input)
+static bool names_any(const struct form_rule *form, const struct reach *reach)
 {
     struct input_cursor cursor;
     bool names = false;
-    for (input_cursor_open(&cursor, input); cursor.row != NULL && !names;
+    for (input_cursor_open_span(&cursor, reach->input, &reach->span); cursor.row != NULL && !names;
          input_cursor_next(&cursor)) {
         names = form_rule_names(
             form, &(struct form_key){.key = cursor.row->key, .key_len = cursor.row->key_len});
@@ -53,22 +60,23 @@ static bool names_any(const struct form_rule *form, const struct input *input)
 
 /* Whether the import goes into a subfolder of the rule's prefix for which the schema has no
  * property. */
-static bool is_astray(const struct form_rule *form, const struct input *input)
+static bool is_astray(const struct form_rule *form, const struct reach *reach)
 {
+    const struct input *input = reach->input;
     return input->prefix != NULL &&
            form_rule_folder(form, input->prefix, input->prefix_len) < input->prefix_len &&
-           !names_any(form, input);
+           !names_any(form, reach);
 }
 
 /* Prints advice on the likely cause of a schema violation, if there is any. */
-static void print_schema_advice(const struct form_rule *form, const struct input *input,
+static void print_schema_advice(const struct form_rule *form, const struct reach *reach,
                                 const struct form_fault *fault)
 {
-    if (is_astray(form, input)) {
+    if (is_astray(form, reach)) {
         fprintf(stderr,
                 "tierkv: the schema's root is '%s', not '%s'. Set the rule on the prefix of the "
                 "import\n",
-                form->prefix, input->prefix);
+                form->prefix, reach->input->prefix);
     } else if (strstr(fault->message, "the required property") != NULL) {
         fputs("tierkv: if this prefix only overlays another, give it a schema without `required`, "
               "and try the rendered file with tierkv check\n",
@@ -78,9 +86,10 @@ static void print_schema_advice(const struct form_rule *form, const struct input
 
 /* Validates `text` against `form`, and prints a violation. The string `how` is inserted into that
  * message after the name of the input. */
-static int text_check(const json_t *rule, const struct form_rule *form, const struct input *input,
+static int text_check(const json_t *rule, const struct form_rule *form, const struct reach *reach,
                       const char *text, size_t n, const char *how)
 {
+    const struct input *input = reach->input;
     struct form_fault fault;
     const enum form_result result = form_check(form->syntax, form->schema, text, n, &fault);
     if (result == FORM_BROKEN) {
@@ -97,7 +106,7 @@ static int text_check(const json_t *rule, const struct form_rule *form, const st
                 row_text(rule, "name"));
         rulebook_fault_write(stderr, &fault);
         if (text != input->document) {
-            print_schema_advice(form, input, &fault);
+            print_schema_advice(form, reach, &fault);
         }
         return CLI_REFUSED;
     }
@@ -111,7 +120,7 @@ static int text_check(const json_t *rule, const struct form_rule *form, const st
 
 struct future {
     const struct form_rule *form;
-    const struct input *input;
+    const struct reach *reach;
     struct settings settings;
     size_t n_own;
 };
@@ -120,9 +129,10 @@ struct future {
  * prefix counts as a field. Returns an exit code. */
 static int add_input_fields(struct future *future, bool takes_all)
 {
-    const struct input *input = future->input;
+    const struct input *input = future->reach->input;
     struct input_cursor cursor;
-    for (input_cursor_open(&cursor, input); cursor.row != NULL; input_cursor_next(&cursor)) {
+    input_cursor_open_span(&cursor, input, &future->reach->span);
+    for (; cursor.row != NULL; input_cursor_next(&cursor)) {
         const struct tierkv_row *row = cursor.row;
         const size_t folder = form_rule_folder(future->form, row->key, row->key_len);
         struct form_key key = rulebook_key(row);
@@ -162,7 +172,7 @@ static int stored_add(struct cli *cli, struct future *future)
     struct rows rows;
     struct input_cursor cursor;
     int code;
-    input_cursor_open(&cursor, future->input);
+    input_cursor_open_span(&cursor, future->reach->input, &future->reach->span);
     rows_open(&rows, cli, form->prefix, strlen(form->prefix), 0);
     rows.silent = rows.takes_lost = true;
     while ((code = rows_next_if_allowed(&rows, &row)) == CLI_OK && row != NULL) {
@@ -211,9 +221,9 @@ static int unchecked_refuse(const struct cli *cli, const json_t *rule, const cha
 /* Validates the file that `tierkv render` would write after the import. `takes_all` means that the
  * imported file has the rule's suffix, so all its keys count as fields. */
 static int check_rendered_file(struct cli *cli, const json_t *rule, const struct form_rule *form,
-                               const struct input *input, bool takes_all)
+                               const struct reach *reach, bool takes_all)
 {
-    struct future future = {.form = form, .input = input};
+    struct future future = {.form = form, .reach = reach};
     struct settings_format_error error;
     char *text = NULL;
     size_t n;
@@ -235,7 +245,7 @@ static int check_rendered_file(struct cli *cli, const json_t *rule, const struct
         code = unchecked_refuse(cli, rule, error.message);
         goto done;
     }
-    code = text_check(rule, form, input, text, n,
+    code = text_check(rule, form, reach, text, n,
                       future.settings.n > future.n_own ? ", with the stored keys that stay," : "");
 done:
     free(text);
@@ -249,10 +259,11 @@ done:
  * would check such a file, so its fields must fit as if it were imported into the rule's prefix
  * itself. */
 static int check_as_root(const json_t *rule, const struct form_rule *form,
-                         const struct input *input)
+                         const struct reach *reach)
 {
+    const struct input *input = reach->input;
     const json_t *schema = json_object_get(rule, "schema");
-    if (!input->has_shapes || !is_astray(form, input) ||
+    if (!input->has_shapes || !is_astray(form, reach) ||
         json_object_size(json_object_get(schema, "additionalProperties")) > 0 ||
         json_object_size(json_object_get(schema, "patternProperties")) > 0) {
         return CLI_OK;
@@ -267,7 +278,7 @@ static int check_as_root(const json_t *rule, const struct form_rule *form,
             fprintf(stderr, "tierkv: %s breaks rule \"%s\"", name_of(input),
                     row_text(rule, "name"));
             rulebook_fault_write(stderr, &fault);
-            print_schema_advice(form, input, &fault);
+            print_schema_advice(form, reach, &fault);
             fputs("tierkv: if the schema is not about this file, add --force\n", stderr);
             return CLI_REFUSED;
         }
@@ -278,28 +289,29 @@ static int check_as_root(const json_t *rule, const struct form_rule *form,
 /* Checks the input against one rule. `key` is the key that the file would have if it were stored as
  * one value. It is NULL if the input is not a file that gets split into fields. */
 static int rule_check(struct cli *cli, const json_t *rule, const struct form_rule *form,
-                      const struct input *input, const char *key)
+                      const struct reach *reach, const char *key)
 {
+    const struct input *input = reach->input;
     const bool is_for_files = *form->suffix != '\0';
     const bool is_its_file =
         key != NULL && is_for_files && rulebook_matches(rule, key, strlen(key));
-    if (!is_its_file && is_for_files && key != NULL && names_any(form, input)) {
+    if (!is_its_file && is_for_files && key != NULL && names_any(form, reach)) {
         return unchecked_refuse(cli, rule, "the file's name lacks the rule's suffix");
     }
     if (!is_its_file && (form->schema == NULL || is_for_files)) {
         return CLI_OK;
     }
     if (!is_its_file) {
-        const int code = check_rendered_file(cli, rule, form, input, false);
+        const int code = check_rendered_file(cli, rule, form, reach, false);
         if (code != CLI_OK || cli->force) {
             return code;
         }
-        return check_as_root(rule, form, input);
+        return check_as_root(rule, form, reach);
     }
     const bool is_guarded =
         form->schema != NULL && form_rule_folder(form, key, strlen(key)) == input->prefix_len;
     const struct form_rule syntax = {.syntax = form->syntax};
-    const int code = text_check(rule, is_guarded ? &syntax : form, input, input->document,
+    const int code = text_check(rule, is_guarded ? &syntax : form, reach, input->document,
                                 input->document_len, "");
     if (code == CLI_REFUSED) {
         fprintf(stderr,
@@ -316,27 +328,62 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct form_rul
     if (code != CLI_OK || !is_guarded) {
         return code;
     }
-    return check_rendered_file(cli, rule, form, input, true);
+    return check_rendered_file(cli, rule, form, reach, true);
 }
 
-/* Warns about YAML documents in the input that common parsers would reject. Returns whether the
- * rule's format may apply to any key of the input. */
-static bool warn_about_yaml(const json_t *rule, const struct input *input)
+/* Warns about YAML documents in the input that common parsers would reject. */
+static void warn_about_yaml(const json_t *rule, const struct reach *reach)
 {
-    bool is_concerned = false;
+    const struct input *input = reach->input;
     struct input_cursor cursor;
-    for (input_cursor_open(&cursor, input); cursor.row != NULL; input_cursor_next(&cursor)) {
+    if (!reach->may_check || !row_says(rule, "format", "yaml")) {
+        return;
+    }
+    input_cursor_open_span(&cursor, input, &reach->span);
+    for (; cursor.row != NULL; input_cursor_next(&cursor)) {
         const struct tierkv_row *row = cursor.row;
         const struct form_key key = rulebook_key(row);
-        is_concerned = is_concerned || rulebook_may_check(rule, row->key, row->key_len);
-        if (row_says(rule, "format", "yaml") && is_document(rule, input, row) &&
-            !form_key_has_hint(&key)) {
+        if (is_document(rule, input, row) && !form_key_has_hint(&key)) {
             form_doubt(FORM_YAML, row->value, row->value_len, rulebook_warner(row->key));
         }
     }
-    /* If the dump cannot be read, the comparison fails too. */
+    /* If the input cannot be read, the comparison fails too. */
     (void)input_cursor_close(&cursor, CLI_OK);
-    return is_concerned;
+}
+
+/* ---- Checking the input against all rules ---- */
+
+/* Finds the reach of each rule in one pass. The caller frees *ret_reaches. Returns an exit code. */
+static int reaches_find(struct cli *cli, const struct input *input, struct reach **ret_reaches)
+{
+    const size_t n = json_array_size(rulebook_read(cli));
+    struct reach *reaches = calloc(n + 1, sizeof(*reaches));
+    struct input_cursor cursor;
+    if (reaches == NULL) {
+        (void)cli_no_memory();
+        return CLI_FAILED;
+    }
+    for (size_t i = 0; i < n; i++) {
+        reaches[i].input = input;
+    }
+    input_cursor_open_keys(&cursor, input);
+    for (; n > 0 && cursor.row != NULL; input_cursor_next(&cursor)) {
+        const struct tierkv_row *row = cursor.row;
+        struct rule_index_search search = rulebook_search(cli, row->key, row->key_len);
+        while (rule_index_next(&search)) {
+            struct reach *reach = &reaches[search.number];
+            input_cursor_span_extend(&cursor, &reach->span);
+            reach->may_check =
+                reach->may_check || rulebook_may_check(search.rule, row->key, row->key_len);
+        }
+    }
+    const int code = input_cursor_close(&cursor, CLI_OK);
+    if (code != CLI_OK) {
+        free(reaches);
+        return code;
+    }
+    *ret_reaches = reaches;
+    return CLI_OK;
 }
 
 /* How the rules classify the keys of an imported folder: as whole files, or as single fields. */
@@ -370,49 +417,72 @@ static void contents_add_stored(struct contents *contents, const struct form_rul
     contents->has_other = !is_field;
 }
 
+/* Classifies the keys in the reach of one rule. See contents_find(). */
+static int contents_add_reach(struct contents *contents, struct cli *cli, const json_t *rule,
+                              const struct reach *reach, bool of_stored)
+{
+    struct rulebook_store store = {.cli = cli};
+    struct form_rule form = {0};
+    struct input_cursor cursor;
+    const int code = rulebook_form_read(rule, &form);
+    if (code != CLI_OK) {
+        return code;
+    }
+    rulebook_store_attach(&store, &form);
+    input_cursor_open_span(&cursor, reach->input, &reach->span);
+    for (; cursor.row != NULL && !contents->has_file && !contents->has_other;
+         input_cursor_next(&cursor)) {
+        struct form_key key = rulebook_key(cursor.row);
+        key.flags = 0;
+        if (!rulebook_may_check(rule, key.key, key.key_len)) {
+            continue;
+        }
+        if (of_stored) {
+            contents_add_stored(contents, &form, &key);
+        } else {
+            contents_add(contents, &form, &key,
+                         form_rule_folder(&form, key.key, key.key_len) < reach->input->prefix_len);
+        }
+    }
+    form_schema_free(form.schema);
+    return input_cursor_close(&cursor, CLI_OK);
+}
+
 /* Classifies the input's keys by all rules. Without `of_stored`, sets `has_file` and `has_field`.
  * With it, sets `has_stored_field` and `has_other`, which takes one request for each field. */
-static struct contents contents_find(struct cli *cli, const struct input *input, bool of_stored)
+static struct contents contents_find(struct cli *cli, const struct reach *reaches, bool of_stored)
 {
     const json_t *rules = rulebook_read(cli);
     struct contents contents = {0};
-    for (size_t i = 0; i < json_array_size(rules); i++) {
-        const json_t *rule = json_array_get(rules, i);
-        struct rulebook_store store = {.cli = cli};
-        struct form_rule form = {0};
-        for (size_t k = 0; k < input->n && !contents.has_file; k++) {
-            struct form_key key = rulebook_key(&input->rows[k]);
-            key.flags = 0;
-            if (!rulebook_may_check(rule, key.key, key.key_len)) {
-                continue;
-            }
-            if (form.syntax == FORM_NONE && rulebook_form_read(rule, &form) != CLI_OK) {
-                return (struct contents){0};
-            }
-            rulebook_store_attach(&store, &form);
-            if (of_stored) {
-                contents_add_stored(&contents, &form, &key);
-            } else {
-                contents_add(&contents, &form, &key,
-                             form_rule_folder(&form, key.key, key.key_len) < input->prefix_len);
-            }
+    for (size_t i = 0; i < json_array_size(rules) && !contents.has_file && !contents.has_other;
+         i++) {
+        if (reaches[i].may_check && contents_add_reach(&contents, cli, json_array_get(rules, i),
+                                                       &reaches[i], of_stored) != CLI_OK) {
+            return (struct contents){0};
         }
-        form_schema_free(form.schema);
     }
     return contents;
 }
 
-bool document_has_files(struct cli *cli, const struct input *input)
+static bool has_files(struct cli *cli, const struct reach *reaches)
 {
-    if (!input->is_folder) {
-        return false;
-    }
-    const struct contents shown = contents_find(cli, input, false);
+    const struct contents shown = contents_find(cli, reaches, false);
     if (!shown.has_file) {
         return !shown.has_field;
     }
-    const struct contents stored = contents_find(cli, input, true);
+    const struct contents stored = contents_find(cli, reaches, true);
     return stored.has_other || !stored.has_stored_field;
+}
+
+bool document_has_files(struct cli *cli, const struct input *input)
+{
+    struct reach *reaches = NULL;
+    if (!input->is_folder || reaches_find(cli, input, &reaches) != CLI_OK) {
+        return false;
+    }
+    const bool result = has_files(cli, reaches);
+    free(reaches);
+    return result;
 }
 
 int document_check(struct cli *cli, const struct input *input)
@@ -431,18 +501,21 @@ int document_check(struct cli *cli, const struct input *input)
         return cli_no_memory();
     }
     const json_t *rules = rulebook_read(cli);
-    for (size_t i = 0; i < json_array_size(rules) && code == CLI_OK; i++) {
+    struct reach *reaches = NULL;
+    code = reaches_find(cli, input, &reaches);
+    for (size_t i = 0; code == CLI_OK && i < json_array_size(rules); i++) {
         const json_t *rule = json_array_get(rules, i);
         struct form_rule form = {0};
-        if (warn_about_yaml(rule, input) ||
-            (key != NULL && rulebook_may_check(rule, key, strlen(key)))) {
+        warn_about_yaml(rule, &reaches[i]);
+        if (reaches[i].may_check || (key != NULL && rulebook_may_check(rule, key, strlen(key)))) {
             code = rulebook_form_read(rule, &form);
             if (code == CLI_OK) {
-                code = rule_check(cli, rule, &form, input, key);
+                code = rule_check(cli, rule, &form, &reaches[i], key);
             }
         }
         form_schema_free(form.schema);
     }
+    free(reaches);
     free(key);
     return code;
 }

@@ -22,18 +22,16 @@ static bool output_has_types(const struct cli *cli)
     return format != NULL && format != format_named("env");
 }
 
-static void forms_add(struct field_types *field_types, const json_t *rules, const char *prefix,
-                      bool of_teams)
+/* Compiles the schemas that may apply to keys under `prefix`. */
+static void forms_read(struct field_types *field_types, const json_t *rules, const char *prefix)
 {
     for (size_t i = 0; i < json_array_size(rules); i++) {
         const json_t *rule = json_array_get(rules, i);
         const struct form_rule form = rulebook_form(rule);
         if (json_object_get(rule, "schema") != NULL &&
-            (json_object_get(rule, "team") != NULL) == of_teams &&
             (text_begins(prefix, strlen(prefix), form.prefix) ||
              text_begins(form.prefix, strlen(form.prefix), prefix))) {
-            field_types->n +=
-                rulebook_form_read(rule, &field_types->forms[field_types->n]) == CLI_OK;
+            (void)rulebook_form_read(rule, &field_types->forms[i]);
         }
     }
 }
@@ -49,14 +47,17 @@ int field_types_read(struct cli *cli, const char *prefix, struct field_types *fi
     if (status != 0) {
         return status == TIERKV_NOT_FOUND || status == TIERKV_REFUSED ? 0 : status;
     }
-    const json_t *rules = json_object_get(field_types->answer, "rules");
+    json_t *rules = json_object_get(field_types->answer, "rules");
     field_types->forms = calloc(json_array_size(rules) + 1, sizeof(*field_types->forms));
     if (field_types->forms == NULL) {
         return TIERKV_NO_MEMORY;
     }
-    forms_add(field_types, rules, prefix, false);
-    field_types->n_of_admins = field_types->n;
-    forms_add(field_types, rules, prefix, true);
+    field_types->n = json_array_size(rules);
+    field_types->index = rule_index_new(rules);
+    if (field_types->index == NULL) {
+        return TIERKV_NO_MEMORY;
+    }
+    forms_read(field_types, rules, prefix);
     return 0;
 }
 
@@ -66,6 +67,7 @@ void field_types_free(struct field_types *field_types)
         form_schema_free(field_types->forms[i].schema);
     }
     free(field_types->forms);
+    rule_index_free(field_types->index);
     json_decref(field_types->answer);
 }
 
@@ -76,17 +78,49 @@ void field_types_apply(const struct form_rule *form, const struct tierkv_row *ro
     fields_type_apply(form, &key, setting);
 }
 
+/* Returns the next schema of a search that belongs to a team, or to an administrator. Returns NULL
+ * at the end. */
+static const struct form_rule *form_next(const struct field_types *field_types,
+                                         struct rule_index_search *search, bool of_teams)
+{
+    while (rule_index_next(search)) {
+        const struct form_rule *form = &field_types->forms[search->number];
+        if (form->schema != NULL && (json_object_get(search->rule, "team") != NULL) == of_teams) {
+            return form;
+        }
+    }
+    return NULL;
+}
+
+static bool is_named_by_admin(const struct field_types *field_types, const struct tierkv_row *row)
+{
+    const struct form_key key = rulebook_key(row);
+    struct rule_index_search search = rule_index_search(field_types->index, row->key, row->key_len);
+    const struct form_rule *form;
+
+    while ((form = form_next(field_types, &search, false)) != NULL) {
+        if (form_rule_names(form, &key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void field_types_apply_all(const struct field_types *field_types, const struct tierkv_row *row,
                            struct setting *setting)
 {
-    const struct form_key key = rulebook_key(row);
-    size_t n = field_types->n;
+    struct rule_index_search admins = rule_index_search(field_types->index, row->key, row->key_len);
+    struct rule_index_search teams = admins;
+    const struct form_rule *form;
 
-    for (size_t i = 0; i < n; i++) {
-        field_types_apply(&field_types->forms[i], row, setting);
-        if (i < field_types->n_of_admins && n > field_types->n_of_admins &&
-            form_rule_names(&field_types->forms[i], &key)) {
-            n = field_types->n_of_admins;
-        }
+    while ((form = form_next(field_types, &admins, false)) != NULL) {
+        field_types_apply(form, row, setting);
+    }
+    form = form_next(field_types, &teams, true);
+    if (form == NULL || is_named_by_admin(field_types, row)) {
+        return;
+    }
+    for (; form != NULL; form = form_next(field_types, &teams, true)) {
+        field_types_apply(form, row, setting);
     }
 }

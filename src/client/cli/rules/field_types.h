@@ -14,8 +14,9 @@
 /* The rules whose schema may apply to keys under one prefix. Zero it before use. */
 struct field_types {
     json_t *answer;
-    struct form_rule *forms; /* Those of administrators come first, then those of teams */
-    size_t n, n_of_admins;
+    struct rule_index *index;
+    struct form_rule *forms; /* One for each rule. It has no schema if the rule cannot apply */
+    size_t n;
 };
 
 /* Fetches the rules for `prefix`, unless the output format has no types. Each call asks the server,

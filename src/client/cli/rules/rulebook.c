@@ -25,7 +25,17 @@ static int rules_ask(struct cli *cli)
     const struct call call = {
         .method = "GET", .target = "/rules", .anywhere = cli->level == TIERKV_LEVEL_STALE};
     cli->has_asked_rules = true;
-    return access_call(cli, &call, &cli->rules);
+    const int status = access_call(cli, &call, &cli->rules);
+    if (status != 0) {
+        return status;
+    }
+    cli->rule_index = rule_index_new(json_object_get(cli->rules, "rules"));
+    if (cli->rule_index == NULL) {
+        json_decref(cli->rules);
+        cli->rules = NULL;
+        return TIERKV_NO_MEMORY;
+    }
+    return 0;
 }
 
 int rulebook_require(struct cli *cli)
@@ -49,10 +59,17 @@ const json_t *rulebook_read(struct cli *cli)
     return json_object_get(cli->rules, "rules");
 }
 
-static bool matches_secret_rule(const void *rules, const char *name, size_t n)
+struct rule_index_search rulebook_search(struct cli *cli, const void *key, size_t key_len)
 {
-    for (size_t i = 0; i < json_array_size(rules); i++) {
-        const json_t *rule = json_array_get(rules, i);
+    (void)rulebook_read(cli);
+    return rule_index_search(cli->rule_index, key, key_len);
+}
+
+static bool matches_secret_rule(const void *index, const char *name, size_t n)
+{
+    struct rule_index_search search = rule_index_search(index, name, n);
+    while (rule_index_next(&search)) {
+        const json_t *rule = search.rule;
         if (json_is_true(json_object_get(rule, "secret")) && rulebook_matches(rule, name, n)) {
             return true;
         }
@@ -65,8 +82,8 @@ bool rulebook_hides(struct cli *cli, const void *key, size_t key_len)
     if (cli->show_secrets) {
         return false;
     }
-    const json_t *rules = rulebook_read(cli);
-    return rules == NULL || secrecy_any_name(key, key_len, matches_secret_rule, rules);
+    return rulebook_read(cli) == NULL ||
+           secrecy_any_name(key, key_len, matches_secret_rule, cli->rule_index);
 }
 
 bool rulebook_matches(const json_t *rule, const void *key, size_t key_len)
@@ -106,9 +123,9 @@ size_t rulebook_mark_drop(struct cli *cli, const char *key, size_t key_len, cons
     if (mark == 0) {
         return 0;
     }
-    const json_t *rules = rulebook_read(cli);
-    for (size_t i = 0; i < json_array_size(rules); i++) {
-        const json_t *rule = json_array_get(rules, i);
+    struct rule_index_search search = rulebook_search(cli, key, key_len);
+    while (rule_index_next(&search)) {
+        const json_t *rule = search.rule;
         if (rulebook_may_check(rule, key, key_len) && rulebook_matches(rule, key, key_len)) {
             fputs("tierkv: note: dropped the byte-order mark of ", stderr);
             cli_write_line(stderr, key, key_len, SIZE_MAX);

@@ -10,12 +10,15 @@
 
 #include "base/form/rule.h"
 #include "client/cli/cli.h"
+#include "client/cli/rules/rule_index.h"
 
 #include <jansson.h>
 
 /* Returns the array of rules, which `cli` owns. Returns NULL if they cannot be read; the first call
  * then prints a warning. */
 const json_t *rulebook_read(struct cli *cli);
+/* Begins a search among the rules of rulebook_read(). */
+struct rule_index_search rulebook_search(struct cli *cli, const void *key, size_t key_len);
 /* Reads the rules for a command that must not go on without them. Returns an exit code. */
 int rulebook_require(struct cli *cli);
 /* Whether the key's values must not be printed, because a rule makes them secret or the rules
