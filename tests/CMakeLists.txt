@@ -180,6 +180,7 @@ endforeach()
 target_link_options(cluster_replica_forward_client_test PRIVATE LINKER:--wrap=deduplication_check,--wrap=forward_response_encode)
 target_link_options(cluster_replica_health_agreement_test PRIVATE
                     LINKER:--wrap=replica_loop_wake,--wrap=tiers_position_applied)
+target_link_options(client_cli_formats_layers_test PRIVATE LINKER:--wrap=settings_find)
 target_link_options(tiers_mover_look_ups_test PRIVATE LINKER:--wrap=warm_find_entry)
 target_link_options(node_dns_index_test PRIVATE LINKER:--wrap=strcasecmp)
 target_link_options(state_grants_token_table_test PRIVATE LINKER:--wrap=memcmp)
