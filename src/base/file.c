@@ -3,11 +3,15 @@
  * state. */
 #include "base/file.h"
 
+#include "base/array.h"
+#include "base/number.h"
+
 #include <errno.h>
 #include <libgen.h>
 #include <limits.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -222,6 +226,72 @@ ssize_t file_load(int folder_fd, const char *name, void *buffer, size_t size)
         return -1;
     }
     return n;
+}
+
+/* Returns how many bytes a regular file claims to have after its position. Otherwise returns 0. */
+static uint64_t bytes_ahead(int fd)
+{
+    struct stat status;
+    if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) {
+        return 0;
+    }
+    const off_t position = lseek(fd, 0, SEEK_CUR);
+    return position >= 0 && position < status.st_size ? (uint64_t)(status.st_size - position) : 0;
+}
+
+/* Reads into *bytes, which grows, and has room for one more byte at the end. */
+static int read_growing(int fd, size_t expected, size_t bytes_max, char **bytes, size_t *n)
+{
+    for (size_t room = expected + 1;; room = 2 * room + BUFSIZ) {
+        room = number_least(room, bytes_max + 1);
+        if (!array_resize(bytes, room)) {
+            errno = ENOMEM;
+            return -1;
+        }
+        const ssize_t got = file_read(fd, *bytes + *n, room - *n, FILE_STREAM);
+        if (got < 0) {
+            return -1;
+        }
+        *n += (size_t)got;
+        if (*n < room) {
+            return 0;
+        }
+        if (*n > bytes_max) {
+            errno = EFBIG;
+            return -1;
+        }
+    }
+}
+
+int file_read_whole(int fd, size_t bytes_max, char **ret_bytes, size_t *ret_n)
+{
+    const uint64_t expected = bytes_ahead(fd);
+    char *bytes = NULL;
+    size_t n = 0;
+    if (expected > bytes_max) {
+        errno = EFBIG;
+        return -1;
+    }
+    if (read_growing(fd, expected, bytes_max, &bytes, &n) != 0) {
+        free(bytes);
+        return -1;
+    }
+    bytes[n] = '\0';
+    *ret_bytes = bytes;
+    *ret_n = n;
+    return 0;
+}
+
+int file_load_whole(const char *path, size_t bytes_max, char **ret_bytes, size_t *ret_n)
+{
+    const int fd = file_open(AT_FDCWD, path, O_RDONLY, 0);
+    if (fd < 0) {
+        return -1;
+    }
+    const int result = file_read_whole(fd, bytes_max, ret_bytes, ret_n);
+    /* Nothing was written, so a failure to close loses nothing. */
+    (void)file_close(fd, result);
+    return result;
 }
 
 static ssize_t write_once(const struct file_op *op, const void *from)

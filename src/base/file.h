@@ -55,6 +55,11 @@ ssize_t file_read(int fd, void *buffer, size_t n_bytes, uint64_t offset);
 /* Reads at most `size` - 1 bytes from the start of a file, and appends a NUL. Returns the number of
  * bytes read. */
 ssize_t file_load(int folder_fd, const char *name, void *buffer, size_t size);
+/* Reads an open file or pipe to its end, and appends a NUL. The caller frees *ret_bytes. Returns 0
+ * or -1. Fails with EFBIG if there are more than `bytes_max` bytes, and never holds many more. */
+int file_read_whole(int fd, size_t bytes_max, char **ret_bytes, size_t *ret_n);
+/* Like file_read_whole(), for the file at `path`. */
+int file_load_whole(const char *path, size_t bytes_max, char **ret_bytes, size_t *ret_n);
 /* Writes all bytes. Returns 0 or -1. */
 int file_write(int fd, const void *bytes, size_t n_bytes, uint64_t offset);
 int file_truncate(int fd, uint64_t bytes);

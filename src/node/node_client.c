@@ -40,6 +40,10 @@ static const char *token_read(const struct node_client *node_client, char ret_to
     while ((unsigned char)ret_token[length] >= ' ' && ret_token[length] != 0x7f) {
         length++;
     }
+    if (length == TOKEN_BYTES - 1) {
+        ret_token[0] = '\0';
+        return "its first line is longer than any token. Name a file with only the token";
+    }
     ret_token[length] = '\0';
     return length > 0 ? NULL : "its first line must be a token, as from `tierkv user token NAME`";
 }

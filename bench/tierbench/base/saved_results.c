@@ -5,14 +5,12 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-struct input {
-    FILE *file;
-    size_t bytes, bytes_max;
-    bool wide; /* The file is UTF-16, as written by a redirection in Windows PowerShell */
-    int error;
-};
+#define FILE_BYTES_MAX ((size_t)64 << 20)
+#define TOO_LARGE                                                                                  \
+    "the file has more than 64 MiB, the limit for results; save fewer runs in each file"
 
 int saved_results_refuse(const char *path, const char *why)
 {
@@ -24,34 +22,14 @@ int saved_results_refuse(const char *path, const char *why)
     return -1;
 }
 
-static size_t read_some(void *buffer, size_t room, void *context)
-{
-    struct input *input = context;
-    size_t n = fread(buffer, 1, room, input->file);
-
-    if (input->bytes == 0 && n >= 3) {
-        input->wide = memcmp(buffer, "\xff\xfe", 2) == 0 || memcmp(buffer, "\xfe\xff", 2) == 0;
-        if (memcmp(buffer, "\xef\xbb\xbf", 3) == 0) {
-            memset(buffer, ' ', 3);
-        }
-    }
-    input->bytes += n;
-    if (ferror(input->file) || input->bytes > input->bytes_max) {
-        input->error = ferror(input->file) ? errno : EFBIG;
-        return (size_t)-1;
-    }
-    return n;
-}
-
-static void tell_fault(const char *path, const struct input *input, const json_error_t *error)
+static void tell_fault(const char *path, const char *bytes, size_t n, const json_error_t *error)
 {
     char why[400];
 
-    if (input->error != 0) {
-        saved_results_refuse(path, strerror(input->error));
-    } else if (input->bytes == 0) {
+    if (n == 0) {
         saved_results_refuse(path, "the file is empty; " SAVED_RESULTS_HINT);
-    } else if (input->wide) {
+    } else if (strncmp(bytes, "\xff\xfe", 2) == 0 || strncmp(bytes, "\xfe\xff", 2) == 0) {
+        /* A redirection in Windows PowerShell writes such a file. */
         saved_results_refuse(path, "the file is UTF-16; convert it with iconv -f UTF-16 -t UTF-8");
     } else {
         text_format(why, sizeof(why), "no complete JSON (line %d: %s); " SAVED_RESULTS_HINT,
@@ -60,26 +38,50 @@ static void tell_fault(const char *path, const struct input *input, const json_e
     }
 }
 
-json_t *saved_results_read(const char *path, size_t bytes_max)
+/* Reads the file into `bytes`, which has room for FILE_BYTES_MAX + 1. Returns 0 or an errno value. */
+static int bytes_read(const char *path, char *bytes, size_t *ret_n)
 {
-    struct input input = {.file = stdin, .bytes_max = bytes_max};
-    json_error_t error;
+    FILE *file = stdin;
 
     if (strcmp(path, "-") != 0) {
-        input.file = fopen(path, "re");
+        file = fopen(path, "re");
     }
-    if (input.file == NULL) {
-        saved_results_refuse(path, strerror(errno));
+    if (file == NULL) {
+        return errno;
+    }
+    *ret_n = fread(bytes, 1, FILE_BYTES_MAX + 1, file);
+    const int error = ferror(file) ? errno : *ret_n > FILE_BYTES_MAX ? EFBIG : 0;
+    if (file != stdin) {
+        fclose(file);
+    }
+    return error;
+}
+
+json_t *saved_results_read(const char *path)
+{
+    /* Only the pages that are written take memory. */
+    char *bytes = calloc(1, FILE_BYTES_MAX + 1);
+    json_t *results = NULL;
+    json_error_t error;
+    size_t n = 0;
+
+    if (bytes == NULL) {
+        saved_results_refuse(path, strerror(ENOMEM));
         return NULL;
     }
-    json_t *results = json_load_callback(read_some, &input, 0, &error);
-    if (input.file != stdin) {
-        fclose(input.file);
+    const int cause = bytes_read(path, bytes, &n);
+    if (cause != 0) {
+        saved_results_refuse(path, cause == EFBIG ? TOO_LARGE : strerror(cause));
+        goto done;
     }
-    if (results == NULL || input.error != 0) {
-        json_decref(results);
-        tell_fault(path, &input, &error);
-        return NULL;
+    if (strncmp(bytes, "\xef\xbb\xbf", 3) == 0) {
+        memset(bytes, ' ', 3);
     }
+    results = json_loadb(bytes, n, 0, &error);
+    if (results == NULL) {
+        tell_fault(path, bytes, n, &error);
+    }
+done:
+    free(bytes);
     return results;
 }

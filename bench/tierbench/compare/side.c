@@ -14,7 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FILE_BYTES_MAX ((size_t)256 << 20)
 /* Largest accepted value: above any measurement, but its square is still finite. */
 #define VALUE_MAX 1e30
 
@@ -166,7 +165,7 @@ static int find_entries(struct compare_side *side)
 
 int compare_side_open(struct compare_side *side, const char *file)
 {
-    *side = (struct compare_side){.file = file, .root = saved_results_read(file, FILE_BYTES_MAX)};
+    *side = (struct compare_side){.file = file, .root = saved_results_read(file)};
     if (side->root == NULL || recognize(side) != 0) {
         return -1;
     }

@@ -8,7 +8,6 @@
 #include <stdio.h>
 
 /* Size limit for a result file: four times the size of the largest real results. */
-#define RESULTS_BYTES_MAX ((size_t)64 << 20)
 
 struct saved_options {
     const char *report;
@@ -45,7 +44,7 @@ int page_main(int argc, char **argv)
         page_check(options.report) != 0) {
         return 2;
     }
-    json_t *results = saved_results_read(path, RESULTS_BYTES_MAX);
+    json_t *results = saved_results_read(path);
     if (results == NULL) {
         return 1;
     }

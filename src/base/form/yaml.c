@@ -10,8 +10,6 @@
 #include <stdlib.h>
 #include <yaml.h>
 
-/* Limits the total size of %TAG directives, because libyaml needs quadratic time for them. */
-#define DIRECTIVES_BYTES_MAX 1024
 /* A mapping key counts against TREE_NODES_MAX as one extra node per NAME_NODE_BYTES of its length.
  * Aliases and merge keys can repeat a long key in a few bytes of input, but each repetition costs
  * time when the keys are sorted. */
@@ -449,20 +447,6 @@ static bool stream_read(struct reader *reader)
     return false;
 }
 
-static bool directives_check(struct tree *tree, const char *text)
-{
-    size_t bytes = 0;
-
-    for (const char *at = text; (at = strchr(at, '%')) != NULL; at++) {
-        if (strncmp(at, "%TAG", 4) == 0 && at[4 + strspn(at + 4, " \t")] == '!' &&
-            (bytes += strcspn(at, "\n")) > DIRECTIVES_BYTES_MAX) {
-            return tree_fail(tree, syntax_line_at(text, (size_t)(at - text)), 0,
-                             "the %%TAG directives have more than %d bytes", DIRECTIVES_BYTES_MAX);
-        }
-    }
-    return true;
-}
-
 static bool text_read(struct tree *tree, const char *text)
 {
     struct reader reader = {.tree = tree, .text = text, .seen = text};
@@ -484,8 +468,9 @@ bool tree_read_yaml(struct tree *tree, const char *bytes, size_t n)
     struct text text = {0};
     bool ok;
 
-    if (syntax_file_decode(bytes, n, false, &text, &error)) {
-        ok = directives_check(tree, text.bytes) && text_read(tree, text.bytes);
+    if (syntax_file_decode(bytes, n, false, &text, &error) &&
+        syntax_check_yaml_directives(text.bytes, &error)) {
+        ok = text_read(tree, text.bytes);
     } else {
         ok = tree_fail_syntax(tree, &error, 0);
     }

@@ -337,6 +337,9 @@ const struct parse_tree_node *parse_tree_from_yaml(struct parse_tree *parse_tree
     struct reader reader = {.parse_tree = parse_tree, .cursor = parse_tree->cursor};
     const char *text = reader.cursor->at;
 
+    if (!syntax_check_yaml_directives(text, reader.cursor->error)) {
+        return NULL;
+    }
     if (!yaml_parser_initialize(&reader.parser)) {
         syntax_fail_memory(reader.cursor->error);
         return NULL;

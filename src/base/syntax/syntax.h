@@ -68,6 +68,9 @@ bool syntax_fail_yaml(struct settings_format_error *error, const struct yaml_par
 /* Returns false, and fills in `error`, if an unquoted YAML scalar has debris where it would change
  * the document's structure. See syntax_check_debris(). */
 bool syntax_check_yaml_scalar(const char *text, size_t line, struct settings_format_error *error);
+/* Returns false, and fills in `error`, if a YAML text has so many %TAG directives that libyaml,
+ * which needs quadratic time for them, must not see it. */
+bool syntax_check_yaml_directives(const char *text, struct settings_format_error *error);
 
 #define SYNTAX_DESCRIPTION_BYTES 576
 /* Writes the error as "line 2, column 5: MESSAGE", without the parts that are unknown. Returns

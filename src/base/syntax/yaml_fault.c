@@ -4,6 +4,8 @@
 
 #include <yaml.h>
 
+#define DIRECTIVES_BYTES_MAX 1024
+
 /* Returns the character that one of libyaml's marks points at, or the end of the text. */
 static const char *character_find(const char *text, const yaml_mark_t *mark)
 {
@@ -49,4 +51,24 @@ bool syntax_check_yaml_scalar(const char *text, size_t line, struct settings_for
 
     return syntax_check_debris(
         &(struct syntax_cursor){colon != NULL ? colon + 1 : text + (*text == '-'), line, error});
+}
+
+bool syntax_check_yaml_directives(const char *text, struct settings_format_error *error)
+{
+    size_t bytes = 0;
+
+    for (const char *at = text; (at = strchr(at, '%')) != NULL; at++) {
+        if (strncmp(at, "%TAG", 4) != 0 || at[4 + strspn(at + 4, " \t")] != '!') {
+            continue;
+        }
+        bytes += strcspn(at, "\n");
+        if (bytes > DIRECTIVES_BYTES_MAX) {
+            return syntax_fail(
+                error, syntax_line_at(text, (size_t)(at - text)),
+                "the %%TAG directives have more than %d bytes; remove them, and write "
+                "each tag in full",
+                DIRECTIVES_BYTES_MAX);
+        }
+    }
+    return true;
 }

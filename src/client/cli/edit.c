@@ -4,6 +4,7 @@
 #include "base/file.h"
 #include "base/utf8.h"
 #include "client/cli/descriptors.h"
+#include "client/cli/input_file.h"
 #include "client/cli/key.h"
 #include "client/cli/output_filter.h"
 #include "client/cli/plain_command.h"
@@ -241,7 +242,7 @@ static int draft_edit(struct cli *cli, struct draft *draft)
     char *text;
     size_t n;
 
-    int code = cli_file_read(draft->path, CLI_VALUE_BYTES_MAX, &text, &n);
+    int code = input_file_read(draft->path, INPUT_FILE_VALUE, &text, &n);
     if (code != CLI_OK) {
         draft->has_unsaved_edits = access(draft->path, F_OK) == 0;
         return code;

@@ -7,6 +7,7 @@
 
 #include "base/progress.h"
 #include "base/utf8.h"
+#include "client/cli/input_file.h"
 #include "client/cli/options.h"
 #include "client/cli/secret.h"
 #include "client/library/call.h"
@@ -185,6 +186,11 @@ int identity_read(struct cli *cli, bool may_ask)
     }
     if (security->key != NULL && security->certificate == NULL) {
         return cli_usage_error("--key is the key file of a --certificate, which is missing", "");
+    }
+    if (input_file_pem_admit(&security->authority) != CLI_OK ||
+        input_file_pem_admit(&security->certificate) != CLI_OK ||
+        input_file_pem_admit(&security->key) != CLI_OK) {
+        return CLI_FAILED;
     }
     if (security->user != NULL && *security->user != '\0') {
         return password_complete(cli, may_ask);

@@ -5,9 +5,6 @@
 
 #include "client/cli/cli.h"
 
-/* No server accepts a longer value: this is the upper bound of the setting max-value-bytes. */
-#define CLI_VALUE_BYTES_MAX ((size_t)16 << 20)
-
 struct cli_key_write {
     const char *key, *query; /* `query` is empty, or begins with "?" */
     const char *body;

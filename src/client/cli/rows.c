@@ -1,5 +1,4 @@
-/* Reads the keys of a prefix page by page, and converts, compares and prints them. Also reads input
- * files.
+/* Reads the keys of a prefix page by page, and converts, compares and prints them.
  *
  * A row is a key with its value and metadata. A value is lost if the cluster cannot read it because
  * of damage. Format flags are bits of a key's flags in which an import has recorded the key's type
@@ -10,7 +9,6 @@
 #include "base/array.h"
 #include "base/format/fields.h"
 #include "base/key.h"
-#include "base/syntax/unicode.h"
 
 #include "client/cli/formats/shape.h"
 #include "client/cli/line_diff.h"
@@ -233,7 +231,7 @@ bool row_equal(const struct tierkv_row *a, const struct tierkv_row *b, bool with
            memcmp(a->value, b->value, a->value_len) == 0 && (!with_flags || a->flags == b->flags);
 }
 
-/* ---- Reading input files ---- */
+/* ---- Reporting a fault of a file ---- */
 
 int cli_file_fail(const char *path, const char *format, ...)
 {
@@ -244,69 +242,6 @@ int cli_file_fail(const char *path, const char *format, ...)
     va_end(arguments);
     fputc('\n', stderr);
     return CLI_FAILED;
-}
-
-int cli_file_read(const char *path, size_t bytes_max, char **ret_text, size_t *ret_n)
-{
-    FILE *in = stdin;
-    if (strcmp(path, "-") != 0) {
-        in = fopen(path, "re");
-    }
-    size_t capacity = 0, n = 0;
-    char *text = NULL;
-    bool has_room = false;
-    if (in == NULL) {
-        return cli_file_fail(path, "%s", strerror(errno));
-    }
-    do {
-        has_room = array_reserve(&text, &capacity, n + (1 << 16));
-        if (has_room) {
-            n += fread(text + n, 1, capacity - 1 - n, in);
-        }
-    } while (has_room && n == capacity - 1 && n <= bytes_max);
-    int cause = !has_room ? ENOMEM : ferror(in) ? errno : 0;
-    if (in != stdin) {
-        fclose(in);
-    }
-    int code = CLI_OK;
-    if (cause != 0) {
-        code = cli_file_fail(path, "%s", strerror(cause));
-        goto done;
-    }
-    if (n > bytes_max) {
-        (void)cli_file_fail(path, "has more than %zu bytes", bytes_max);
-        code = CLI_REFUSED;
-        goto done;
-    }
-    text[n] = '\0';
-    *ret_text = text;
-    *ret_n = n;
-    text = NULL;
-done:
-    free(text);
-    return code;
-}
-
-int cli_file_read_text(const char *path, size_t bytes_max, char **ret_text, size_t *ret_n)
-{
-    char *bytes = NULL;
-    size_t n = 0;
-    const int code = cli_file_read(path, bytes_max, &bytes, &n);
-    if (code != CLI_OK) {
-        return code;
-    }
-    struct text text = {0};
-    struct settings_format_error error = {0};
-    const bool is_decoded = unicode_decode(bytes, n, false, &text, &error);
-    free(bytes);
-    if (!is_decoded) {
-        free(text.bytes);
-        char description[SYNTAX_DESCRIPTION_BYTES];
-        return cli_file_fail(path, "%s", syntax_error_describe(&error, description));
-    }
-    *ret_text = text.bytes;
-    *ret_n = text.n;
-    return CLI_OK;
 }
 
 /* ---- Printing rows as diffs and as JSON ---- */

@@ -64,12 +64,6 @@ int rows_to_settings(struct cli *cli, const char *prefix, bool peeks, uint64_t *
  * of memory. */
 bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *settings);
 
-/* Reads a whole file, or standard input if `path` is "-". *ret_text is NUL-terminated, and the
- * caller must free() it. Returns an exit code, which is CLI_REFUSED if the file has more than
- * `bytes_max` bytes. */
-int cli_file_read(const char *path, size_t bytes_max, char **ret_text, size_t *ret_n);
-/* Like cli_file_read(), for a text that must be UTF-8. Drops a leading byte-order mark. */
-int cli_file_read_text(const char *path, size_t bytes_max, char **ret_text, size_t *ret_n);
 /* Prints an error message about a file on standard error. Returns CLI_FAILED. */
 int cli_file_fail(const char *path, const char *format, ...) __attribute__((format(printf, 2, 3)));
 

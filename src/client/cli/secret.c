@@ -47,7 +47,7 @@ static int line_read(int fd, const char *source, char **ret_secret)
     if (got < 0) {
         fault = strerror(errno);
     } else if (too_long) {
-        fault = "the line is too long for a secret";
+        fault = "the line is too long for a secret, which has at most 4 KiB. Give only the secret";
     } else if (!plain_text_check(line, n, &place)) {
         snprintf(not_text, sizeof(not_text), "line %zu, column %zu: " PLAIN_TEXT_NOT_UTF8,
                  place.line, place.column);

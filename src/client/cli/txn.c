@@ -1,4 +1,5 @@
 /* tierkv txn and tierkv lease. Each command sends one request, and prints its result. */
+#include "client/cli/input_file.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
 
@@ -10,7 +11,7 @@ int cli_run_txn(struct cli *cli, char **arguments, int n)
 {
     char *body = NULL, *answer = NULL;
     size_t length;
-    int code = cli_file_read(n > 0 ? arguments[0] : "-", SIZE_MAX, &body, &length);
+    int code = input_file_read(n > 0 ? arguments[0] : "-", INPUT_FILE_TRANSACTION, &body, &length);
     if (code != CLI_OK) {
         return code;
     }

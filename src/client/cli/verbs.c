@@ -2,6 +2,7 @@
  * of libtierkv, and print its result. */
 #include "client/cli/cluster/replace.h"
 #include "client/cli/cluster/survey.h"
+#include "client/cli/input_file.h"
 #include "client/cli/key.h"
 #include "client/cli/options.h"
 #include "client/cli/rollout/rollout.h"
@@ -63,7 +64,7 @@ static int write_run(struct cli *cli, char **arguments, int n, bool is_patch)
         write.body = arguments[1];
         write.body_len = strlen(arguments[1]);
     } else {
-        code = cli_file_read("-", CLI_VALUE_BYTES_MAX, &input, &write.body_len);
+        code = input_file_read("-", INPUT_FILE_VALUE, &input, &write.body_len);
         if (code != CLI_OK) {
             goto done;
         }

@@ -19,7 +19,8 @@
 static const char *token_extract(const char *text, size_t n, char ret_token[static ID_TOKEN_BYTES])
 {
     if (n >= ID_TOKEN_BYTES - 1) {
-        return "it is too long for a token";
+        return "it is too long for a token, which has less than 16 KiB. Name a file with only the "
+               "JWT";
     }
     struct plain_text_place place;
     if (!plain_text_check(text, n, &place)) {

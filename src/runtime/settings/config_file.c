@@ -2,6 +2,7 @@
  * through the same parser as a flag. */
 #include "runtime/settings/config_file.h"
 
+#include "base/file.h"
 #include "base/nearest.h"
 #include "base/syntax/syntax.h"
 #include "runtime/settings/config_name.h"
@@ -226,50 +227,29 @@ static int documents_read(struct reading *reading, yaml_parser_t *parser)
     return result;
 }
 
-/* Reads the whole file into memory that the caller frees, with room for a NUL. Returns NULL and
- * sets errno on failure, EFBIG if the file is too large. */
-static unsigned char *read_whole(const char *path, size_t *ret_size)
-{
-    FILE *in = fopen(path, "re");
-    if (in == NULL) {
-        return NULL;
-    }
-    int error = ENOMEM;
-    unsigned char *bytes = malloc(FILE_BYTES_MAX + 1);
-    if (bytes != NULL) {
-        size_t size = fread(bytes, 1, FILE_BYTES_MAX + 1, in);
-        error = ferror(in) ? errno : size > FILE_BYTES_MAX ? EFBIG : 0;
-        *ret_size = size;
-    }
-    fclose(in);
-    if (error != 0) {
-        free(bytes);
-        bytes = NULL;
-    }
-    errno = error;
-    return bytes;
-}
-
 int config_file_load(const char *path, struct config_file **ret_file, char *error_text,
                      size_t error_text_size)
 {
     struct reading reading = {
         .path = path, .error_text = error_text, .error_text_size = error_text_size};
-    unsigned char *bytes = read_whole(path, &reading.size);
-    if (bytes == NULL) {
+    char *bytes;
+    if (file_load_whole(path, FILE_BYTES_MAX, &bytes, &reading.size) != 0) {
         snprintf(error_text, error_text_size, "cannot read the configuration file %s: %s", path,
-                 strerror(errno));
+                 errno == EFBIG ? "it has more than 1 MiB. Name a file with only the settings"
+                                : strerror(errno));
         return -1;
     }
     yaml_parser_t parser;
+    struct settings_format_error error = {0};
     int result;
-    bytes[reading.size] = '\0';
-    reading.bytes = (const char *)bytes;
+    reading.bytes = bytes;
     reading.file = calloc(1, sizeof(*reading.file));
-    if (reading.file == NULL || !yaml_parser_initialize(&parser)) {
+    if (!syntax_check_yaml_directives(bytes, &error)) {
+        result = fail_at(&reading, error.line, "%s", error.message);
+    } else if (reading.file == NULL || !yaml_parser_initialize(&parser)) {
         result = fail_reading_memory(&reading);
     } else {
-        yaml_parser_set_input_string(&parser, bytes, reading.size);
+        yaml_parser_set_input_string(&parser, (const unsigned char *)bytes, reading.size);
         result = documents_read(&reading, &parser);
         yaml_parser_delete(&parser);
     }

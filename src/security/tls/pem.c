@@ -42,7 +42,8 @@ static BIO *descriptor_read(int fd, const char *path, struct tls_problem *proble
         if (n < 0 || (n > 0 && BIO_write(content, piece, (int)n) != n)) {
             cause = strerror(errno);
         } else if (BIO_ctrl_pending(content) > (size_t)FILE_MIB_MAX << 20) {
-            cause = "the file is too large for certificates or a key";
+            cause = "the file has more than 16 MiB, the limit for certificates or a key. Name a "
+                    "file with only these";
         }
     }
     OPENSSL_cleanse(piece, sizeof(piece));

@@ -2,6 +2,7 @@
  * docs/operating/sign-in.md). A client secret is never passed as an argument, because other users
  * of the machine could see it. */
 #include "client/cli/access/access.h"
+#include "client/cli/input_file.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
 #include "client/cli/secret.h"
@@ -9,9 +10,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* The largest file of --keys or --authority that is read. The server has its own limits. */
-#define FILE_BYTES_MAX ((size_t)1 << 20)
 
 /* Each setting's name on the command line, and its JSON member. The first TEXTS_N are plain
  * strings. */
@@ -195,7 +193,7 @@ static int authority_set(const struct cli *cli, json_t *body)
     }
     char *text = NULL;
     size_t n = 0;
-    int code = cli_file_read_text(path, FILE_BYTES_MAX, &text, &n);
+    int code = input_file_read_text(path, INPUT_FILE_ISSUER, &text, &n);
     if (code != CLI_OK) {
         return code;
     }
@@ -216,7 +214,7 @@ static int keys_set(const struct cli *cli, json_t *body)
     }
     char *text = NULL;
     size_t n = 0;
-    const int code = cli_file_read_text(path, FILE_BYTES_MAX, &text, &n);
+    const int code = input_file_read_text(path, INPUT_FILE_ISSUER, &text, &n);
     if (code != CLI_OK) {
         return code;
     }

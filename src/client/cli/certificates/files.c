@@ -4,6 +4,7 @@
 
 #include "base/file.h"
 #include "client/cli/cli.h"
+#include "client/cli/input_file.h"
 
 #include <errno.h>
 #include <openssl/pem.h>
@@ -44,28 +45,48 @@ const char *certificates_pair_existing(const struct certificates_pair_paths *pat
     return NULL;
 }
 
+/* Reads a PEM file into a BIO whose memory OpenSSL wipes. Returns NULL, and prints why, on failure. */
+static BIO *pem_read(const char *path)
+{
+    char *bytes = NULL;
+    size_t n = 0;
+    (void)input_file_read(path, INPUT_FILE_PEM, &bytes, &n);
+    if (bytes == NULL) {
+        return NULL;
+    }
+    BIO *content = BIO_new(BIO_s_secmem());
+    if (content == NULL || BIO_write(content, bytes, (int)n) != (int)n) {
+        (void)cli_no_memory();
+        BIO_free(content);
+        content = NULL;
+    }
+    explicit_bzero(bytes, n);
+    free(bytes);
+    return content;
+}
+
 int certificates_pair_read(const struct certificates_pair_paths *paths, bool with_key,
                            struct issue_key_pair *ret_pair)
 {
     *ret_pair = (struct issue_key_pair){0};
-    FILE *file = fopen(paths->certificate, "re");
-    if (file == NULL) {
-        return file_fail(paths->certificate, strerror(errno));
+    BIO *content = pem_read(paths->certificate);
+    if (content == NULL) {
+        return CLI_FAILED;
     }
-    ret_pair->certificate = PEM_read_X509(file, NULL, NULL, NULL);
-    fclose(file);
+    ret_pair->certificate = PEM_read_bio_X509(content, NULL, NULL, NULL);
+    BIO_free(content);
     if (ret_pair->certificate == NULL) {
         return file_fail(paths->certificate, "this is no certificate in the format PEM");
     }
     if (!with_key) {
         return CLI_OK;
     }
-    file = fopen(paths->key, "re");
-    if (file == NULL) {
-        return file_fail(paths->key, strerror(errno));
+    content = pem_read(paths->key);
+    if (content == NULL) {
+        return CLI_FAILED;
     }
-    ret_pair->key = PEM_read_PrivateKey(file, NULL, NULL, NULL);
-    fclose(file);
+    ret_pair->key = PEM_read_bio_PrivateKey(content, NULL, NULL, NULL);
+    BIO_free(content);
     if (ret_pair->key == NULL) {
         return file_fail(paths->key, "this is no key in the format PEM");
     }

@@ -4,6 +4,7 @@
 #include "client/cli/certificates/revoke.h"
 
 #include "base/file.h"
+#include "client/cli/input_file.h"
 #include "client/cli/rows.h"
 
 #include <openssl/pem.h>
@@ -11,8 +12,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#define FILE_BYTES_MAX ((size_t)16 << 20)
-#define LIST_BEGIN     "-----BEGIN " PEM_STRING_X509_CRL "-----"
+#define LIST_BEGIN "-----BEGIN " PEM_STRING_X509_CRL "-----"
 
 /* The new revocation list, while it is being built. */
 struct successor {
@@ -171,7 +171,7 @@ int revoke_certificates(const struct certificates_pair_paths *paths,
         code = cli_report_errno(paths->folder);
         goto done;
     }
-    code = cli_file_read(paths->certificate, FILE_BYTES_MAX, &text, &n);
+    code = input_file_read(paths->certificate, INPUT_FILE_PEM, &text, &n);
     if (text == NULL) {
         goto done;
     }

@@ -13,6 +13,7 @@
 #include "client/cli/formats/formats.h"
 #include "client/cli/formats/layers.h"
 #include "client/cli/formats/warning.h"
+#include "client/cli/input_file.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
 
@@ -135,7 +136,7 @@ static int candidate_fetch(const struct render *render, const char *path)
     }
     char *text = NULL;
     size_t n = 0;
-    int code = cli_file_read(candidate, SIZE_MAX, &text, &n);
+    int code = input_file_read(candidate, INPUT_FILE_RENDERED, &text, &n);
     if (code != CLI_OK) {
         return code;
     }
@@ -346,7 +347,7 @@ static void render_keep(struct delivery_output *output)
     free(render->kept);
     render->kept = NULL;
     if (access(output->path, F_OK) == 0) {
-        (void)cli_file_read(output->path, SIZE_MAX, &render->kept, &render->kept_len);
+        (void)input_file_read(output->path, INPUT_FILE_RENDERED, &render->kept, &render->kept_len);
     }
 }
 

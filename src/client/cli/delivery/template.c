@@ -1,13 +1,12 @@
 /* Fills in the templates of tierkv render, line by line. A field is {{key}} or {{key:-default}}. */
 #include "client/cli/delivery/template.h"
 
+#include "client/cli/input_file.h"
 #include "client/cli/rows.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define TEMPLATE_BYTES_MAX (16u << 20)
 
 /* Finds the two-byte string `pair` between `at` and `end`. Returns `end` if it is absent. */
 static const char *pair_find(const char *at, const char *end, const char *pair)
@@ -94,7 +93,7 @@ char *template_read(const char *path)
 {
     char *text = NULL;
     size_t n = 0;
-    if (cli_file_read(path, TEMPLATE_BYTES_MAX, &text, &n) != CLI_OK) {
+    if (input_file_read(path, INPUT_FILE_TEMPLATE, &text, &n) != CLI_OK) {
         return NULL;
     }
     if (n == 0 || strlen(text) < n) {

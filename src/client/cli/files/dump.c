@@ -3,6 +3,9 @@
  * Members after the list of keys may decide whether the text is a dump at all. But the list's place
  * tells which kind it can be: Consul's list is the root, TierKV's is "keys", and etcd's is "kvs".
  * So the first pass checks the entries as that kind, and only notes what it finds.
+ *
+ * A file that is too large for settings can only be a dump. Its first pass ends as soon as it cannot
+ * be one, so that a wrong file or an endless pipe is not read to its end.
  */
 #include "client/cli/files/dump.h"
 
@@ -10,6 +13,7 @@
 #include "base/number.h"
 #include "base/utf8.h"
 #include "client/cli/files/pace.h"
+#include "client/cli/input_file.h"
 #include "client/cli/rows.h"
 
 #include <stdlib.h>
@@ -23,8 +27,16 @@
 #define CUT_BYTES  16
 #define NAME_BYTES 128
 
-/* This file's own functions may return this in place of an exit code. It is not printed. */
-#define NOT_JSON (-2)
+/* The most text that a large dump has before its list, and after it. */
+#define FRAME_BYTES_MAX (1u << 20)
+/* An entry holds the largest value in base64. It may be longer by its escapes, such as \u0001. */
+#define PLAIN_BYTES_MAX (24u << 20)
+#define ESCAPE_BYTES    6
+#define ENTRY_BYTES_MAX (97u << 20)
+
+/* This file's own functions may return these in place of an exit code. They are not printed. */
+#define NOT_JSON  (-2)
+#define TOO_LARGE (-3)
 
 /* ---- Feeding a splitter from a spool ---- */
 
@@ -91,6 +103,15 @@ static bool is_hopeless(const char *bytes, size_t n)
     return is_broken && at + CUT_BYTES < n && bytes[at] != '"';
 }
 
+static bool outgrows_any_entry(const char *bytes, size_t n)
+{
+    size_t allowed = PLAIN_BYTES_MAX;
+    for (size_t i = 0; i < n && allowed < n; i++) {
+        allowed += bytes[i] == '\\' ? ESCAPE_BYTES - 1 : 0;
+    }
+    return n > allowed;
+}
+
 /* Takes the value of an item. It is valid until the next read. */
 static int value_read(struct spool_reader *reader, struct splitter *splitter,
                       struct body_range *ret_value)
@@ -99,6 +120,9 @@ static int value_read(struct spool_reader *reader, struct splitter *splitter,
     while (!splitter_take(splitter, unread(reader), spool_available(reader), ret_value)) {
         if (spool_available(reader) > 4 * checked) {
             checked = spool_available(reader);
+            if (outgrows_any_entry(unread(reader), checked)) {
+                return TOO_LARGE;
+            }
             if (is_hopeless(unread(reader), checked)) {
                 return NOT_JSON;
             }
@@ -120,7 +144,22 @@ struct scan {
     struct splitter splitter;
     struct dump_entry entry;
     struct pace pace;
+    bool is_large; /* The file is too large for settings */
 };
+
+/* Lets the reader of a large file go `n` bytes further, and no more. */
+static int window_move(struct scan *scan, size_t n)
+{
+    struct spool_reader *reader = &scan->reader;
+    struct spool *file = scan->dump->text;
+    if (!scan->is_large) {
+        return CLI_OK;
+    }
+    const uint64_t end = reader->offset + number_most(n, spool_available(reader));
+    const int code = spool_extend(file, end);
+    reader->end = number_least(end, file->n);
+    return code;
+}
 
 static void keys_forget(struct dump_keys *keys)
 {
@@ -197,7 +236,7 @@ static int entry_scan(struct scan *scan, json_t *sketch)
         return CLI_OK;
     }
     dump->has_values |= scan->entry.has_value;
-    pace_show(&scan->pace, dump->n, scan->reader.offset, scan->reader.end);
+    pace_show(&scan->pace, dump->n, scan->reader.offset, dump->text->n);
     return key_note(&dump->keys, row);
 }
 
@@ -214,14 +253,26 @@ static int list_scan(struct scan *scan, enum dump_kind kind, json_t *sketch)
     keys_forget(&dump->keys);
     dump->has_values = false;
     *dump->unfit = '\0';
-    int code;
-    while ((code = item_read(&scan->reader, &scan->splitter, &item)) == CLI_OK && item.exists) {
+    for (;;) {
+        int code = window_move(scan, ENTRY_BYTES_MAX);
+        if (code != CLI_OK) {
+            return code;
+        }
+        code = item_read(&scan->reader, &scan->splitter, &item);
+        if (code != CLI_OK) {
+            return code;
+        }
+        if (!item.exists) {
+            return window_move(scan, FRAME_BYTES_MAX);
+        }
         code = entry_scan(scan, sketch);
         if (code != CLI_OK) {
-            break;
+            return code;
+        }
+        if (scan->is_large && *dump->unfit != '\0') {
+            return TOO_LARGE;
         }
     }
-    return code;
 }
 
 /* Decodes a member's name. All names that mean nothing in a dump become "". */
@@ -313,7 +364,7 @@ static int root_scan(struct scan *scan)
     }
     /* Only white space may follow. Then the search for a further item fails at the very end. */
     code = item_read(&scan->reader, &scan->splitter, &item);
-    if (code == NOT_JSON && scan->reader.offset == scan->reader.end) {
+    if (code == NOT_JSON && scan->reader.offset == dump->text->n) {
         return CLI_OK;
     }
     return code == CLI_OK ? NOT_JSON : code;
@@ -333,19 +384,28 @@ static int mark_skip(struct spool_reader *reader)
 
 int dump_scan(struct dump *dump, const char *path, struct spool *file)
 {
-    struct scan scan = {
-        .dump = dump, .reader = {.spool = file, .end = file->n}, .pace = pace_begin("check", 0)};
+    struct scan scan = {.dump = dump,
+                        .reader = {.spool = file, .end = file->n},
+                        .pace = pace_begin("check", 0),
+                        .is_large = file->n > input_file_bytes_max(INPUT_FILE_SETTINGS)};
     *dump = (struct dump){.path = path, .text = file};
     int code = mark_skip(&scan.reader);
+    if (code == CLI_OK) {
+        code = window_move(&scan, FRAME_BYTES_MAX);
+    }
     if (code == CLI_OK) {
         code = root_scan(&scan);
     }
     pace_end();
-    dump->is_broken = code == NOT_JSON;
+    const bool has_left_window =
+        scan.reader.end < file->n &&
+        scan.reader.offset + spool_available(&scan.reader) == scan.reader.end;
+    dump->is_abandoned = code == TOO_LARGE || (code == NOT_JSON && has_left_window);
+    dump->is_broken = code == NOT_JSON && !dump->is_abandoned;
     dump->broken_offset = scan.reader.offset;
     dump_entry_close(&scan.entry);
     free(scan.reader.buffer.bytes);
-    return code == NOT_JSON ? CLI_OK : code;
+    return dump->is_broken || dump->is_abandoned ? CLI_OK : code;
 }
 
 /* Reports a fault with the line of the byte at `at`. */
@@ -370,6 +430,14 @@ int dump_break_report(const struct dump *dump)
 {
     return fault_report(dump, dump->broken_offset,
                         "the dump is cut off, has a syntax error, or is not UTF-8 here");
+}
+
+int dump_size_report(const struct dump *dump)
+{
+    (void)fault_report(dump, dump->broken_offset,
+                       "the dump has more here than a key with a value of 16 MiB, the limit for a "
+                       "value. Split that value into several keys");
+    return CLI_REFUSED;
 }
 
 int dump_unfit_report(const struct dump *dump)
@@ -460,7 +528,7 @@ int dump_cursor_next(struct dump_cursor *cursor, const struct tierkv_row **ret_r
         return CLI_OK;
     }
     const int code = entry_next(cursor);
-    if (code == NOT_JSON) {
+    if (code == NOT_JSON || code == TOO_LARGE) {
         return cli_file_fail(cursor->dump->path, "has changed while it was read");
     }
     if (code == CLI_OK) {

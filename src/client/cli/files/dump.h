@@ -29,6 +29,9 @@ struct dump {
     json_t *sketch;
     /* The text is not JSON from this offset on. The sketch then has what came before. */
     bool is_broken;
+    /* The pass has ended at that offset, because the text cannot be imported as a dump: it has too
+     * much in one place, or is large and has an unfit entry. */
+    bool is_abandoned;
     uint64_t broken_offset;
 
     /* The list of keys. These fields mean something only if the sketch is that of a dump. */
@@ -48,13 +51,16 @@ struct dump {
     bool cuts_slash;
 };
 
-/* Makes the first pass over a file, which may be anything. Borrows `path` and `file`. Call
- * dump_close() even after a failure. */
+/* Makes the first pass over a file, which may be anything. Borrows `path` and `file`. The spool
+ * must have all of a stream, or more than settings may have. Call dump_close() even after a failure.
+ */
 int dump_scan(struct dump *dump, const char *path, struct spool *file);
 /* Renames the keys: sets `into`, `cut` and `cuts_slash`, and learns their order again. */
 int dump_move(struct dump *dump, const char *into, size_t cut, bool cuts_slash);
 /* Reports where a dump with `is_broken` stops being JSON. Never returns CLI_OK. */
 int dump_break_report(const struct dump *dump);
+/* Reports where a dump with `is_abandoned` has too much text. Never returns CLI_OK. */
+int dump_size_report(const struct dump *dump);
 /* Reports the entry that `unfit` describes. Never returns CLI_OK. */
 int dump_unfit_report(const struct dump *dump);
 void dump_close(struct dump *dump);

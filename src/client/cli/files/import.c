@@ -5,7 +5,7 @@
  *
  * Without options, the output of `tierkv export` is written in steps, with no comparison.
  *
- * A dump may be larger than memory. So its changes go into a "schedule", and into the change set
+ * A dump or folder may be larger than memory. So its changes go into a "schedule", and into the change set
  * only as long as one transaction may take them.
  */
 #include "client/cli/import/import.h"
@@ -31,8 +31,9 @@
 #include <string.h>
 
 #define HOTFIXES_NAMED_MAX 20
-/* An import that cannot be one transaction stops counting its changes here. */
-#define COUNTED_MAX 100000
+/* An import that cannot be one transaction stops counting its changes at either limit. */
+#define COUNTED_MAX       100000
+#define COUNTED_BYTES_MAX (64u << 20)
 /* Above the default of max-body-bytes. A larger change set is held only if the server would take
  * it. */
 #define HELD_BYTES (5u << 20)
@@ -43,7 +44,7 @@ struct comparison {
     struct change_set *change_set;
     struct schedule *schedule;
     struct leftovers leftovers;
-    size_t n;          /* All changes */
+    size_t n, bytes;   /* All changes */
     size_t held_bytes; /* The server is asked again when the change set passes this size */
     bool is_too_large; /* The change set has stopped growing, as no transaction could take it */
     char refusal[CALL_ERROR_TEXT_BYTES]; /* The server's error, if it has said so */
@@ -100,7 +101,8 @@ static int change_add(struct comparison *comparison, const struct tierkv_operati
     struct change_set *change_set = comparison->change_set;
     const struct cli *cli = change_set->changes->cli;
     comparison->n++;
-    if (!comparison->input->is_dump) {
+    comparison->bytes += operation->key_len + operation->value_len;
+    if (!input_is_streamed(comparison->input)) {
         return change_set_add(change_set, *operation, present);
     }
     if (change_set->in_steps &&
@@ -116,7 +118,8 @@ static int change_add(struct comparison *comparison, const struct tierkv_operati
     if (!comparison->is_too_large) {
         return change_set_add(change_set, *operation, present);
     }
-    if (!change_set->in_steps && !cli->dry_run && comparison->n == COUNTED_MAX) {
+    if (!change_set->in_steps && !cli->dry_run &&
+        (comparison->n == COUNTED_MAX || comparison->bytes > COUNTED_BYTES_MAX)) {
         return size_refuse(comparison, false);
     }
     return CLI_OK;
@@ -172,7 +175,7 @@ static int keys_check(const char *path, const struct input *input)
     size_t previous_len = 0;
     struct input_cursor cursor;
     int code = CLI_OK;
-    for (input_cursor_open(&cursor, input); cursor.row != NULL && code == CLI_OK;
+    for (input_cursor_open_keys(&cursor, input); cursor.row != NULL && code == CLI_OK;
          input_cursor_next(&cursor)) {
         const struct tierkv_row *row = cursor.row;
         if (row->key_len == 0 || row->key_len > TIERKV_LONG_KEY_BYTES_MAX) {
@@ -303,7 +306,7 @@ static int differences_write(struct cli *cli, const char *path, const struct inp
 {
     struct change_set change_set = {.changes = changes,
                                     .in_steps = cli_import_options.in_steps,
-                                    .copies_values = input->is_dump};
+                                    .copies_values = input_is_streamed(input)};
     struct schedule schedule = {.input = input};
     /* Compare with a linearizable read, because the transaction has no conditions on the keys that
      * seem unchanged. */

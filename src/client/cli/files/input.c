@@ -16,6 +16,7 @@
 #include "client/cli/files/tree.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/formats/shape.h"
+#include "client/cli/input_file.h"
 #include "client/cli/options.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/row.h"
@@ -116,6 +117,12 @@ static int dump_try(const struct cli *cli, const char *path, const struct format
             return dump_break_report(dump);
         }
         return CLI_OK;
+    }
+    if (is_dump && dump->is_abandoned) {
+        if (*dump->unfit != '\0') {
+            return dump_unfit_report(dump);
+        }
+        return dump_size_report(dump);
     }
     if (!is_dump) {
         if (cli->format == NULL && dump_kind_is_error(dump->sketch)) {
@@ -219,21 +226,12 @@ static int file_parse(const char *path, const struct format *format, const char 
                       struct settings *settings, struct input *input)
 {
     struct settings_format_error error;
-    if (n >= SNAPSHOT_MAGIC_AT + 4 && memcmp(bytes + SNAPSHOT_MAGIC_AT, SNAPSHOT_MAGIC, 4) == 0) {
-        return cli_file_fail(path, "is a snapshot of etcd. Restore it with etcdutl snapshot "
-                                   "restore, start etcd, and run tierkv import --from-etcd URL");
-    }
     if (format == NULL && format_stays_whole(path)) {
         fprintf(stderr, "tierkv: %s: a TOML or INI file is one value, under its own name\n", path);
         if (settings_add(settings, basename(path), strlen(basename(path)), bytes, n) == NULL) {
             return cli_no_memory();
         }
         return CLI_OK;
-    }
-    const char *unpacker = unpacker_of(bytes, n);
-    if (unpacker != NULL) {
-        return cli_file_fail(path, "is compressed. Pipe it in, as in: %s FILE | tierkv import -",
-                             unpacker);
     }
     if (format == NULL && format_guess(path, bytes, n, &format) != CLI_OK) {
         return CLI_FAILED;
@@ -256,6 +254,11 @@ static int settings_read(const char *path, const struct format *format, struct s
                          struct input *input)
 {
     const size_t n = input->file.n;
+    const enum input_file_kind kind =
+        format == NULL && format_stays_whole(path) ? INPUT_FILE_VALUE : INPUT_FILE_SETTINGS;
+    if (n > input_file_bytes_max(kind)) {
+        return input_file_refuse(path, kind);
+    }
     char *bytes = calloc(1, n + 1);
     if (bytes == NULL) {
         return cli_no_memory();
@@ -277,16 +280,28 @@ static int settings_read(const char *path, const struct format *format, struct s
     return code;
 }
 
-/* Fails if input->file is a backup, which may be too large to read into memory. */
-static int backup_refuse(const char *path, struct input *input)
+/* Fails if the first bytes of input->file are those of a backup, a snapshot or an archive. */
+static int binary_refuse(const char *path, struct input *input)
 {
-    unsigned char head[BACKUP_HEAD_BYTES];
-    if (input->file.n < sizeof(head)) {
-        return CLI_OK;
-    }
-    const int code = spool_read(&input->file, 0, head, sizeof(head));
-    if (code != CLI_OK || backup_head_decode(head, &(struct backup_head){0}) != NULL) {
+    char bytes[BACKUP_HEAD_BYTES];
+    static_assert(sizeof(bytes) >= SNAPSHOT_MAGIC_AT + 4);
+    const size_t n = number_least(sizeof(bytes), input->file.n);
+    const int code = spool_read(&input->file, 0, bytes, n);
+    if (code != CLI_OK) {
         return code;
+    }
+    if (n >= SNAPSHOT_MAGIC_AT + 4 && memcmp(bytes + SNAPSHOT_MAGIC_AT, SNAPSHOT_MAGIC, 4) == 0) {
+        return cli_file_fail(path, "is a snapshot of etcd. Restore it with etcdutl snapshot "
+                                   "restore, start etcd, and run tierkv import --from-etcd URL");
+    }
+    const char *unpacker = unpacker_of(bytes, n);
+    if (unpacker != NULL) {
+        return cli_file_fail(path, "is compressed. Pipe it in, as in: %s FILE | tierkv import -",
+                             unpacker);
+    }
+    if (n < sizeof(bytes) ||
+        backup_head_decode((const unsigned char *)bytes, &(struct backup_head){0}) != NULL) {
+        return CLI_OK;
     }
     return cli_file_fail(path,
                          "is a backup. Start a spare node with tierkvd --restore FILE, export "
@@ -306,13 +321,17 @@ static int path_read(const struct cli *cli, const char *path, struct settings *s
         }
         const struct tree_choice choice = {.takes_hidden = cli_item(cli, "include-hidden") != NULL,
                                            .skips = cli_copy_options.skip};
-        return tree_read(path, choice, settings, &input->skipped);
+        return tree_list(path, choice, settings, &input->skipped);
     }
     int code = spool_open(&input->file, path);
     if (code != CLI_OK) {
         return code;
     }
-    code = backup_refuse(path, input);
+    code = spool_extend(&input->file, input_file_bytes_max(INPUT_FILE_SETTINGS));
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = binary_refuse(path, input);
     if (code != CLI_OK) {
         return code;
     }

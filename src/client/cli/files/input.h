@@ -38,13 +38,16 @@ struct input_cursor {
     const struct tierkv_row *row;
     size_t index, end;
     int code; /* The exit code of a failure, which was printed */
+    bool drops_values;
+    struct tierkv_row of_file; /* The current row of a folder. The cursor owns its value */
     struct dump_cursor in_dump;
 };
 
 /* It must not move after input_read(). */
 struct input {
     /* Sorted by key. The keys already include the folder of --into. NULL for a dump, whose rows
-     * only a cursor gives. */
+     * only a cursor gives. For a folder, only a cursor gives the values: these are the stamps of
+     * tree_list(). */
     struct tierkv_row *rows;
     size_t n;
     /* The input claims to be the complete set of keys with this prefix, so a stored key that it
@@ -81,6 +84,11 @@ struct input {
  * Prints any error, and returns an exit code. Call input_free() even after a failure. */
 int input_read(const struct cli *cli, const char *path, struct input *input);
 void input_free(struct input *input);
+/* Whether the input may be larger than memory. A value then lasts only until its cursor moves. */
+static inline bool input_is_streamed(const struct input *input)
+{
+    return input->is_dump || input->is_folder;
+}
 
 void input_cursor_open(struct input_cursor *cursor, const struct input *input);
 /* Like input_cursor_open(), but the rows may lack their values. */

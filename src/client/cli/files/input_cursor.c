@@ -1,7 +1,22 @@
-/* Walks the rows of an input, whether they are in memory or in a dump. See input.h. */
+/* Walks the rows of an input, whether they are in memory, in a folder or in a dump. See input.h. */
 #include "client/cli/files/input.h"
 
 #include "base/key.h"
+#include "client/cli/files/tree.h"
+
+#include <stdlib.h>
+
+static void file_row_load(struct input_cursor *cursor)
+{
+    const struct input *input = cursor->input;
+    const struct tierkv_row *listed = &input->rows[cursor->index];
+    struct tierkv_row *row = &cursor->of_file;
+    free(row->value);
+    *row = (struct tierkv_row){.key = listed->key, .key_len = listed->key_len};
+    cursor->code = tree_file_read(input->path, listed->key + input->prefix_len, listed->value,
+                                  &row->value, &row->value_len);
+    cursor->row = cursor->code == CLI_OK ? row : NULL;
+}
 
 static void row_load(struct input_cursor *cursor)
 {
@@ -10,6 +25,8 @@ static void row_load(struct input_cursor *cursor)
         cursor->row = NULL;
     } else if (input->is_dump) {
         cursor->code = dump_cursor_next(&cursor->in_dump, &cursor->row);
+    } else if (input->is_folder && !cursor->drops_values) {
+        file_row_load(cursor);
     } else {
         cursor->row = &input->rows[cursor->index];
     }
@@ -21,7 +38,8 @@ static void cursor_open(struct input_cursor *cursor, const struct input *input,
 {
     *cursor = (struct input_cursor){.input = input,
                                     .index = span != NULL ? span->first : 0,
-                                    .end = span != NULL ? span->end : input->n};
+                                    .end = span != NULL ? span->end : input->n,
+                                    .drops_values = drops_values};
     if (input->is_dump) {
         dump_cursor_open(&cursor->in_dump, &input->dump);
         cursor->in_dump.drops_values = drops_values;
@@ -77,6 +95,7 @@ bool input_cursor_finds(struct input_cursor *cursor, const struct tierkv_row *ro
 int input_cursor_close(struct input_cursor *cursor, int code)
 {
     dump_cursor_close(&cursor->in_dump);
+    free(cursor->of_file.value);
     return code != CLI_OK ? code : cursor->code;
 }
 

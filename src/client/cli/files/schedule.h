@@ -1,5 +1,5 @@
-/* A schedule records the changes that the import of a dump has decided on, however many they are.
- * It refers to the dump for the keys and values of puts. Consecutive puts with the same condition
+/* A schedule records the changes that the import of a dump or folder has decided on, however many.
+ * It refers to the input for the keys and values of puts. Consecutive puts with the same condition
  * and TTL take one record, so a schedule is usually tiny.
  *
  * Functions of type int return an exit code, and print their errors.

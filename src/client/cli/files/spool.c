@@ -4,6 +4,7 @@
 #include "base/file.h"
 #include "base/number.h"
 #include "base/progress.h"
+#include "client/cli/input_file.h"
 #include "client/cli/rows.h"
 
 #include <assert.h>
@@ -103,19 +104,32 @@ int spool_add(struct spool *spool, const void *bytes, size_t n)
     return CLI_OK;
 }
 
-static int stream_copy(struct spool *spool, const char *path, int fd)
+static void stream_close(struct spool *spool)
+{
+    if (spool->stream != NULL) {
+        close(spool->stream_fd);
+        spool->stream = NULL;
+    }
+}
+
+int spool_extend(struct spool *spool, uint64_t n)
 {
     char block[BLOCK_BYTES];
-    for (;;) {
-        const ssize_t n = read(fd, block, sizeof(block));
-        if (n < 0) {
-            return cli_file_fail(path, "%s", strerror(errno));
+    while (spool->stream != NULL && spool->n <= n) {
+        const ssize_t got = read(spool->stream_fd, block, sizeof(block));
+        if (got < 0) {
+            return cli_file_fail(spool->stream, "%s", strerror(errno));
         }
-        if (n == 0) {
+        if (got == 0) {
             progress_clear();
-            return CLI_OK;
+            stream_close(spool);
+            break;
         }
-        const int code = spool_add(spool, block, (size_t)n);
+        if (spool->n + (uint64_t)got > input_file_bytes_max(INPUT_FILE_PIPED_DUMP)) {
+            progress_clear();
+            return input_file_refuse(spool->stream, INPUT_FILE_PIPED_DUMP);
+        }
+        const int code = spool_add(spool, block, (size_t)got);
         if (code != CLI_OK) {
             return code;
         }
@@ -123,6 +137,7 @@ static int stream_copy(struct spool *spool, const char *path, int fd)
             progress_show(0, 0, "read: %.1f MiB", PROGRESS_MIB(spool->n));
         }
     }
+    return CLI_OK;
 }
 
 int spool_open(struct spool *spool, const char *path)
@@ -140,9 +155,8 @@ int spool_open(struct spool *spool, const char *path)
             .n = (uint64_t)status.st_size, .fd = fd, .path = path, .changed = status.st_mtim};
         return CLI_OK;
     }
-    const int code = stream_copy(spool, path, fd);
-    close(fd);
-    return code;
+    *spool = (struct spool){.stream = path, .stream_fd = fd};
+    return CLI_OK;
 }
 
 static bool has_changed(const struct spool *spool)
@@ -183,6 +197,7 @@ int spool_read(const struct spool *spool, uint64_t offset, void *ret_bytes, size
 
 void spool_close(struct spool *spool)
 {
+    stream_close(spool);
     if (has_file(spool)) {
         close(spool->fd);
     }

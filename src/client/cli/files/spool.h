@@ -20,11 +20,17 @@ struct spool {
     /* The name of the user's file, if that is read in place, and the time of its last change. */
     const char *path;
     struct timespec changed;
+    /* The name of a stream that has not ended yet, or NULL, and its descriptor. */
+    const char *stream;
+    int stream_fd;
 };
 
-/* Fills an empty spool with a file; "-" is standard input. A regular file is read in place, and
- * anything else is copied. `path` is borrowed. Call spool_close() even after a failure. */
+/* Opens a file in an empty spool; "-" is standard input. A regular file is read in place. Anything
+ * else is a "stream", which spool_extend() copies. `path` is borrowed. Call spool_close() even after
+ * a failure. */
 int spool_open(struct spool *spool, const char *path);
+/* Copies from the stream, if there is one, until the spool has more than `n` bytes or all. */
+int spool_extend(struct spool *spool, uint64_t n);
 int spool_add(struct spool *spool, const void *bytes, size_t n);
 /* Reads exactly `n` bytes, which must exist. Fails if the user's file has changed. */
 int spool_read(const struct spool *spool, uint64_t offset, void *ret_bytes, size_t n);

@@ -3,9 +3,11 @@
 #include "client/cli/files/tree.h"
 
 #include "base/file.h"
+#include "client/cli/input_file.h"
 #include "client/cli/output_filter.h"
 #include "client/cli/rows.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fts.h>
 #include <limits.h>
@@ -14,22 +16,85 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The size limit of a file. No server accepts a larger value. */
-#define FILE_BYTES_MAX (16u << 20)
-#define NAMED_MAX      100
+#define NAMED_MAX   100
+#define ENTRIES_MAX 200000 /* The files and folders of a tree, whose names are held in memory */
 
 /* ---- Reading a directory tree as keys ---- */
 
-static int file_add(const char *path, const char *name, struct settings *settings)
+/* What tells that a file is still the one that was listed. */
+struct stamp {
+    uint64_t inode, bytes;
+    struct timespec changed;
+};
+
+static struct stamp stamp_of(const struct stat *status)
 {
-    char *value = NULL;
-    size_t n = 0;
-    int code = cli_file_read(path, FILE_BYTES_MAX, &value, &n);
-    if (code == CLI_OK && settings_add(settings, name, strlen(name), value, n) == NULL) {
-        code = cli_no_memory();
+    return (struct stamp){status->st_ino, (uint64_t)status->st_size, status->st_mtim};
+}
+
+static int file_add(const FTSENT *entry, const char *name, struct settings *files)
+{
+    const struct stamp stamp = stamp_of(entry->fts_statp);
+    if (stamp.bytes > input_file_bytes_max(INPUT_FILE_VALUE)) {
+        return input_file_refuse(entry->fts_path, INPUT_FILE_VALUE);
     }
-    free(value);
+    if (settings_add(files, name, strlen(name), &stamp, sizeof(stamp)) == NULL) {
+        return cli_no_memory();
+    }
+    return CLI_OK;
+}
+
+int tree_file_read(const char *root, const char *name, const void *stamp, char **ret_bytes,
+                   size_t *ret_n)
+{
+    char *path = NULL, *bytes = NULL;
+    size_t n = 0;
+    struct stat status;
+    if (asprintf(&path, "%s%s%s", root, root[strlen(root) - 1] == '/' ? "" : "/", name) < 0) {
+        return cli_no_memory();
+    }
+    int code = input_file_read(path, INPUT_FILE_VALUE, &bytes, &n);
+    if (code != CLI_OK) {
+        goto done;
+    }
+    if (stat(path, &status) != 0) {
+        code = cli_report_errno(path);
+        goto done;
+    }
+    const struct stamp now = stamp_of(&status);
+    if (memcmp(&now, stamp, sizeof(now)) != 0) {
+        code = cli_file_fail(path, "has changed while it was read");
+        goto done;
+    }
+    *ret_bytes = bytes;
+    *ret_n = n;
+    bytes = NULL;
+done:
+    free(bytes);
+    free(path);
     return code;
+}
+
+/* Adds a folder's entries to *n_entries, and fails if the tree at `root` has too many. This precedes
+ * the walk, because fts_read() holds all entries of a folder in memory. */
+static int entries_count(const char *root, const char *folder, size_t *n_entries)
+{
+    DIR *entries = opendir(folder);
+    if (entries == NULL) {
+        return cli_report_errno(folder);
+    }
+    for (const struct dirent *one; *n_entries <= ENTRIES_MAX && (one = readdir(entries)) != NULL;) {
+        *n_entries += strcmp(one->d_name, ".") != 0 && strcmp(one->d_name, "..") != 0;
+    }
+    closedir(entries);
+    if (*n_entries > ENTRIES_MAX) {
+        (void)cli_file_fail(root,
+                            "has more than %d files and folders, the limit for a folder. Take its "
+                            "subfolders one by one, or a dump",
+                            ENTRIES_MAX);
+        return CLI_REFUSED;
+    }
+    return CLI_OK;
 }
 
 static int skipped_add(const char *name, struct settings *skipped)
@@ -90,7 +155,7 @@ static int obstacles_refuse(const char *path, size_t n, struct tree_choice choic
         choice.takes_hidden ? "" : ", or --include-hidden to read dot files and follow links");
 }
 
-int tree_read(const char *path, struct tree_choice choice, struct settings *settings,
+int tree_list(const char *path, struct tree_choice choice, struct settings *files,
               struct settings *skipped)
 {
     char *roots[] = {(char *)(uintptr_t)path, NULL};
@@ -100,7 +165,7 @@ int tree_read(const char *path, struct tree_choice choice, struct settings *sett
         return cli_report_errno(path);
     }
     const size_t name_at = strlen(path) + (path[strlen(path) - 1] != '/');
-    size_t n_obstacles = 0;
+    size_t n_obstacles = 0, n_entries = 0;
     int code = CLI_OK;
     for (FTSENT *entry; code == CLI_OK && (entry = fts_read(walk)) != NULL;) {
         const int kind = entry->fts_info;
@@ -116,8 +181,10 @@ int tree_read(const char *path, struct tree_choice choice, struct settings *sett
             fts_set(walk, entry, FTS_SKIP);
             code = skipped_add(entry->fts_path + name_at, skipped);
         } else if (kind == FTS_F) {
-            code = file_add(entry->fts_path, entry->fts_path + name_at, settings);
-        } else if (kind != FTS_D) {
+            code = file_add(entry, entry->fts_path + name_at, files);
+        } else if (kind == FTS_D) {
+            code = entries_count(path, entry->fts_path, &n_entries);
+        } else {
             errno = entry->fts_errno;
             code = cli_report_errno(entry->fts_path);
         }

@@ -14,10 +14,15 @@ struct tree_choice {
     bool skips;        /* Leave out what is not read, instead of failing */
 };
 
-/* Adds the files below `path` to `settings`, unsorted. Adds the names of the entries that are left
- * out to `skipped`, sorted. Only git's own files are left out without choice.skips. */
-int tree_read(const char *path, struct tree_choice choice, struct settings *settings,
+/* Adds the names of the files below `path` to `files`, unsorted, and reads none of them. Each name's
+ * value is a "stamp" for tree_file_read(). Adds the names of the entries that are left out to
+ * `skipped`, sorted. Only git's own files are left out without choice.skips. */
+int tree_list(const char *path, struct tree_choice choice, struct settings *files,
               struct settings *skipped);
+/* Reads a file that tree_list() has found below `root`. Fails if it has changed since. The caller
+ * frees *ret_bytes. */
+int tree_file_read(const char *root, const char *name, const void *stamp, char **ret_bytes,
+                   size_t *ret_n);
 /* Whether a part of the relative path is one of git's own files, such as .git or .gitignore. */
 bool tree_belongs_to_git(const char *name);
 /* Returns the reason why `setting` cannot be a file, or NULL if it can. `settings` is the sorted

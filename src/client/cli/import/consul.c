@@ -10,6 +10,7 @@
  */
 #include "client/cli/import/retry.h"
 #include "client/cli/import/source.h"
+#include "client/cli/input_file.h"
 #include "client/cli/rows.h"
 
 #include "base/base64.h"
@@ -389,7 +390,7 @@ static int token_read(struct consul *consul)
     size_t n;
     int code = CLI_OK;
     if (path != NULL) {
-        code = cli_file_read_text(path, sizeof(consul->token), &text, &n);
+        code = input_file_read_text(path, INPUT_FILE_SECRET, &text, &n);
     }
     const char *token = text != NULL ? text : source_variable("CONSUL_HTTP_TOKEN");
     if (code == CLI_OK && token != NULL &&
@@ -424,6 +425,9 @@ static int prepare_requests(struct consul *consul, const struct fetch_options *o
 
 int source_consul_open(const struct cli *cli, struct source **ret_source)
 {
+    if (source_pems_admit("CONSUL_CACERT", "CONSUL_CLIENT_CERT", "CONSUL_CLIENT_KEY") != CLI_OK) {
+        return CLI_FAILED;
+    }
     const char *prefix = cli_copy_options.only != NULL ? cli_copy_options.only : "";
     /* No Consul key begins with a slash, and Consul's own CLI strips it too. */
     prefix += strspn(prefix, "/");

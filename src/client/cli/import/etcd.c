@@ -2,6 +2,7 @@
  * sends requests, and translates etcd's errors into an enum source_status. */
 #include "client/cli/import/etcd.h"
 
+#include "client/cli/input_file.h"
 #include "client/cli/rows.h"
 
 #include "base/base64.h"
@@ -12,8 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PASSWORD_VARIABLE  "ETCDCTL_PASSWORD"
-#define PASSWORD_BYTES_MAX 4096
+#define PASSWORD_VARIABLE "ETCDCTL_PASSWORD"
 /* The base paths of the JSON API, tried in turn after a 404. etcd before 3.4 uses the last two. */
 static const char *const apis[] = {"/v3/", "/v3beta/", "/v3alpha/"};
 #define APIS_N (sizeof(apis) / sizeof(apis[0]))
@@ -301,8 +301,8 @@ static int password_read(struct etcd *etcd)
                                                "the environment variable " PASSWORD_VARIABLE);
     }
     if (cli_copy_options.etcd_password_file != NULL) {
-        int code = cli_file_read_text(cli_copy_options.etcd_password_file, PASSWORD_BYTES_MAX,
-                                      &etcd->password, &n);
+        int code = input_file_read_text(cli_copy_options.etcd_password_file, INPUT_FILE_SECRET,
+                                        &etcd->password, &n);
         if (code == CLI_OK) {
             etcd->password[strcspn(etcd->password, "\r\n")] = '\0';
         }
@@ -377,6 +377,9 @@ static int open_connections(struct etcd *etcd, const struct fetch_options *optio
 
 int source_etcd_open(const struct cli *cli, struct source **ret_source)
 {
+    if (source_pems_admit("ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY") != CLI_OK) {
+        return CLI_FAILED;
+    }
     const char *prefix = cli_copy_options.only != NULL ? cli_copy_options.only : "";
     const struct fetch_options options = options_make(
         cli_copy_options.to_etcd != NULL ? cli_copy_options.to_etcd : cli_copy_options.from_etcd);

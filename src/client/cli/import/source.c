@@ -4,6 +4,7 @@
 
 #include "base/progress.h"
 #include "client/cli/import/target.h"
+#include "client/cli/input_file.h"
 #include "client/cli/options.h"
 
 #include <stdarg.h>
@@ -14,6 +15,22 @@ const char *source_variable(const char *name)
 {
     const char *value = getenv(name);
     return value != NULL && *value != '\0' ? value : NULL;
+}
+
+int source_pems_admit(const char *authority, const char *certificate, const char *key)
+{
+    const char *const variables[] = {authority, certificate, key};
+    for (size_t i = 0; i < sizeof(variables) / sizeof(*variables); i++) {
+        const char *given = source_variable(variables[i]), *path = given;
+        const int code = input_file_pem_admit(&path);
+        if (code != CLI_OK) {
+            return code;
+        }
+        if (path != given && setenv(variables[i], path, 1) != 0) {
+            return cli_no_memory();
+        }
+    }
+    return CLI_OK;
 }
 
 enum source_status source_fail(struct source *source, enum source_status status, const char *format,

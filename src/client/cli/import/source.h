@@ -98,6 +98,9 @@ static inline void source_close(struct source *source)
 uint64_t source_hash(const void *text, size_t n);
 /* Returns the value of an environment variable, or NULL if it is unset or empty. */
 const char *source_variable(const char *name);
+/* Applies input_file_pem_admit() to the files that these environment variables name. Returns an
+ * exit code. */
+int source_pems_admit(const char *authority, const char *certificate, const char *key);
 /* Formats an error message into source->error. Returns `status`. */
 __attribute__((format(printf, 3, 4))) enum source_status
 source_fail(struct source *source, enum source_status status, const char *format, ...);

@@ -12,6 +12,7 @@
 #include "base/form/schema_source.h"
 #include "base/form/uri.h"
 #include "base/json/exact.h"
+#include "client/cli/input_file.h"
 #include "client/cli/rows.h"
 #include "client/library/row.h"
 
@@ -20,9 +21,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define FILE_BYTES_MAX (16u << 20)
-#define FILES_MAX      256
-#define EXTENSION      ".json"
+#define FILES_MAX 256
+#define EXTENSION ".json"
 
 struct file {
     char *path;
@@ -52,7 +52,7 @@ static int file_add(struct bundle *bundle, char *path, const struct stat *status
     if (path == NULL) {
         return cli_no_memory();
     }
-    if (cli_file_read_text(path, FILE_BYTES_MAX, &text, &n) != CLI_OK) {
+    if (input_file_read_text(path, INPUT_FILE_SCHEMA, &text, &n) != CLI_OK) {
         return CLI_FAILED;
     }
     file->schema = json_exact_load(text, n, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error);

@@ -2,6 +2,7 @@
  * as the value of a key. The cluster's *rules* may demand a format, such as JSON, and a schema for
  * the keys under a prefix. */
 #include "client/cli/changes.h"
+#include "client/cli/input_file.h"
 #include "client/cli/key.h"
 #include "client/cli/rows.h"
 #include "client/cli/rules/rulebook.h"
@@ -77,7 +78,7 @@ int cli_run_check(struct cli *cli, char **arguments, int n)
     uint64_t revision;
 
     (void)n;
-    int code = cli_file_read(arguments[1], CLI_VALUE_BYTES_MAX, &value, &put.value_len);
+    int code = input_file_read(arguments[1], INPUT_FILE_VALUE, &value, &put.value_len);
     if (code != CLI_OK) {
         goto done;
     }

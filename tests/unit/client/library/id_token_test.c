@@ -47,6 +47,8 @@ IN_FOLDER(other_contents_are_refused_with_their_cause)
     assert_string_equal(id_token_read(temp_folder, token), "Is a directory");
     static char large[ID_TOKEN_BYTES];
     memset(large, 'x', sizeof(large));
-    assert_string_equal(bytes_read(large, sizeof(large)), "it is too long for a token");
+    assert_string_equal(
+        bytes_read(large, sizeof(large)),
+        "it is too long for a token, which has less than 16 KiB. Name a file with only the JWT");
     assert_null(bytes_read(large, sizeof(large) - 2));
 }
