@@ -1,5 +1,6 @@
 /* Builds and sends transactions, and rolls a key back to an earlier value. Also has the wrappers of
  * call_run() that return the response as a string or as JSON. */
+#include "base/text.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -103,17 +104,19 @@ static bool is_read_only(const json_t *root)
            !has_member(json_object_get(root, "if"), "token");
 }
 
-/* `n_operations` matters only together with `options`. */
+/* What the client must know about a transaction to send it. */
+struct traits {
+    bool is_read_only, is_remembered;
+    size_t n_operations; /* Matters only together with the options of call_txn() */
+};
+
 static int body_send(struct tierkv_client *client, const char *body, enum tierkv_level level,
-                     unsigned options, size_t n_operations, char **ret_json)
+                     unsigned options, struct traits traits, char **ret_json)
 {
     const bool is_dry = (options & CALL_DRY) != 0;
-    json_t *root = row_json_load(body, strlen(body));
-    const bool writes = !is_dry && (root == NULL || !is_read_only(root));
-    const bool remembered = is_remembered(root);
+    const bool writes = !is_dry && !traits.is_read_only;
     char target[32];
 
-    json_decref(root);
     if ((unsigned)level > TIERKV_LEVEL_STALE) {
         return call_fail(client, TIERKV_INVALID, "no such level");
     }
@@ -129,24 +132,28 @@ static int body_send(struct tierkv_client *client, const char *body, enum tierkv
                        .body = body,
                        .body_len = strlen(body),
                        .content_type = "application/json",
-                       .checks_values = n_operations > 0,
-                       .may_split = (options & CALL_MAY_SPLIT) != 0 && n_operations > 1,
+                       .checks_values = traits.n_operations > 0,
+                       .may_split = (options & CALL_MAY_SPLIT) != 0 && traits.n_operations > 1,
                        .anywhere = level == TIERKV_LEVEL_STALE,
                        .write = writes,
-                       .once = writes && remembered,
-                       .fragile = writes && !remembered},
+                       .once = writes && traits.is_remembered,
+                       .fragile = writes && !traits.is_remembered},
         ret_json);
 }
 
 int tierkv_txn_json(struct tierkv_client *client, const char *body, char **ret_json)
 {
-    return body_send(client, body, TIERKV_LEVEL_DEFAULT, 0, 0, ret_json);
+    return tierkv_txn_read_json(client, body, TIERKV_LEVEL_DEFAULT, ret_json);
 }
 
 int tierkv_txn_read_json(struct tierkv_client *client, const char *body, enum tierkv_level level,
                          char **ret_json)
 {
-    return body_send(client, body, level, 0, 0, ret_json);
+    json_t *root = row_json_load(body, strlen(body));
+    const struct traits traits = {.is_read_only = root != NULL && is_read_only(root),
+                                  .is_remembered = is_remembered(root)};
+    json_decref(root);
+    return body_send(client, body, level, 0, traits, ret_json);
 }
 
 /* ---- Building the request body ---- */
@@ -243,34 +250,58 @@ static json_t *operation_make(const struct tierkv_operation *operation, bool kee
     return object;
 }
 
+static int text_append(const char *bytes, size_t n, void *text)
+{
+    text_add(text, bytes, n);
+    return 0;
+}
+
+/* Appends item number `i` of an array to the body, and frees the item. */
+static void item_write(struct text *body, size_t i, json_t *item)
+{
+    if (i > 0) {
+        text_add_string(body, ",");
+    }
+    if (item == NULL || json_dump_callback(item, text_append, body, JSON_COMPACT) != 0) {
+        body->failed = true;
+    }
+    json_decref(item);
+}
+
+/* Writes one item at a time. A tree of all items would scatter tens of thousands of small blocks over
+ * the heap, which slows every later allocation. Returns NULL if out of memory. */
 static char *body_make(const struct tierkv_condition *conditions, size_t n_conditions,
                        const struct tierkv_operation *operations, size_t n_operations, bool keeps)
 {
-    json_t *all = json_array(), *then = json_array(), *root = json_object();
-    char *body = NULL;
+    struct text body = {0};
 
-    if (all == NULL || then == NULL || root == NULL) {
-        goto done;
-    }
+    text_add_string(&body, "{\"if\":[");
     for (size_t i = 0; i < n_conditions; i++) {
-        if (json_array_append_new(all, condition_make(&conditions[i])) != 0) {
-            goto done;
-        }
+        item_write(&body, i, condition_make(&conditions[i]));
     }
+    text_add_string(&body, "],\"then\":[");
     for (size_t i = 0; i < n_operations; i++) {
-        if (json_array_append_new(then, operation_make(&operations[i], keeps)) != 0) {
-            goto done;
-        }
+        item_write(&body, i, operation_make(&operations[i], keeps));
     }
-    if (json_object_set(root, "if", all) != 0 || json_object_set(root, "then", then) != 0) {
-        goto done;
+    text_add(&body, "]}", sizeof("]}"));
+    if (body.failed) {
+        free(body.bytes);
+        return NULL;
     }
-    body = json_dumps(root, JSON_COMPACT);
-done:
-    json_decref(all);
-    json_decref(then);
-    json_decref(root);
-    return body;
+    return body.bytes;
+}
+
+/* Gives what is_read_only() and is_remembered() would find in the body. */
+static struct traits traits_of(const struct tierkv_condition *conditions, size_t n_conditions,
+                               size_t n_operations)
+{
+    struct traits traits = {
+        .is_read_only = n_operations == 0, .is_remembered = true, .n_operations = n_operations};
+    for (size_t i = 0; i < n_conditions; i++) {
+        traits.is_read_only &= conditions[i].field != TIERKV_FIELD_TOKEN;
+        traits.is_remembered &= conditions[i].field != TIERKV_FIELD_VALUE;
+    }
+    return traits;
 }
 
 int call_txn(struct tierkv_client *client, const struct tierkv_condition *conditions,
@@ -283,7 +314,8 @@ int call_txn(struct tierkv_client *client, const struct tierkv_condition *condit
     if (body == NULL) {
         return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
     }
-    int status = body_send(client, body, TIERKV_LEVEL_DEFAULT, options, n_operations, &answer);
+    int status = body_send(client, body, TIERKV_LEVEL_DEFAULT, options,
+                           traits_of(conditions, n_conditions, n_operations), &answer);
     free(body);
     if (status != 0) {
         return status;

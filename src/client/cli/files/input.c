@@ -359,9 +359,11 @@ static char *joined(const char *before, const char *bytes, size_t n)
     return text;
 }
 
-/* Copies the settings into input->rows and input->origins. Returns false if out of memory. */
+/* Copies the settings into input->rows and input->origins. Puts input->prefix before each key.
+ * Returns false if out of memory. */
 static bool settings_take(const struct settings *settings, struct input *input)
 {
+    const char *folder = input->prefix != NULL ? input->prefix : "";
     input->rows = calloc(settings->n + 1, sizeof(*input->rows));
     input->n = 0;
     input->origins = calloc(settings->n + 1, sizeof(*input->origins));
@@ -373,29 +375,13 @@ static bool settings_take(const struct settings *settings, struct input *input)
                                                          .shape = setting->shape,
                                                          .loss = setting->loss};
         struct tierkv_row *row = &input->rows[input->n++];
-        *row = (struct tierkv_row){.key = joined("", setting->name, setting->name_len),
-                                   .key_len = setting->name_len,
+        *row = (struct tierkv_row){.key = joined(folder, setting->name, setting->name_len),
+                                   .key_len = strlen(folder) + setting->name_len,
                                    .value = joined("", setting->value, setting->value_len),
                                    .value_len = setting->value_len};
         good = row->key != NULL && row->value != NULL;
     }
     return good;
-}
-
-/* Puts the folder input->prefix before each key of a file or directory. */
-static int settings_move(struct input *input)
-{
-    for (size_t i = 0; i < input->n; i++) {
-        struct tierkv_row *row = &input->rows[i];
-        char *key = joined(input->prefix, row->key, row->key_len);
-        if (key == NULL) {
-            return cli_no_memory();
-        }
-        free(row->key);
-        row->key = key;
-        row->key_len += input->prefix_len;
-    }
-    return CLI_OK;
 }
 
 /* Gives whether any key of a dump begins with `folder`. Fails if only some of them do. */
@@ -451,13 +437,11 @@ static int into_apply(const char *into, struct input *input)
     free(input->prefix);
     input->prefix = cli_folder(into);
     input->prefix_len = input->prefix != NULL ? strlen(input->prefix) : 0;
-    int code;
+    int code = CLI_OK;
     if (old == NULL || input->prefix == NULL) {
         code = cli_no_memory();
     } else if (input->is_dump) {
         code = keys_move(input, has_own ? old : NULL);
-    } else {
-        code = settings_move(input);
     }
     free(old);
     return code;
@@ -490,15 +474,15 @@ int input_read(const struct cli *cli, const char *path, struct input *input)
     if (code != CLI_OK) {
         goto done;
     }
-    if (!input->is_dump && !settings_take(&settings, input)) {
-        code = cli_no_memory();
-        goto done;
-    }
     if (cli_import_options.into != NULL) {
         code = into_apply(cli_import_options.into, input);
         if (code != CLI_OK) {
             goto done;
         }
+    }
+    if (!input->is_dump && !settings_take(&settings, input)) {
+        code = cli_no_memory();
+        goto done;
     }
     if (input->is_dump) {
         code = dump_order(input);

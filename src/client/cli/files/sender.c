@@ -30,8 +30,8 @@ static void put_write(struct text *body, const struct tierkv_operation *put, boo
     }
 }
 
-/* Writes the transaction that call_txn() would. That function builds and parses a tree of jansson,
- * which costs more than the server's whole work. */
+/* Writes the transaction that call_txn() would. That function goes through jansson, which is
+ * several times slower. */
 static void body_write(struct text *body, const struct change_set *step, bool keeps)
 {
     body->n = 0;
