@@ -57,6 +57,7 @@ struct merger {
     /* The documents of the result that may be partners: Spring's by their conditions, and objects by
      * their identities. */
     struct document_index partners;
+    unsigned listed_sets; /* A bit for each set of identifying fields that `partners` has */
     /* For Spring: the documents of the result by their normalized names, and by their directives. */
     struct document_index properties, directives;
     struct settings_format_error *error;
@@ -388,32 +389,36 @@ static struct text identity_term(const struct document *document, unsigned asked
     return term;
 }
 
-/* Indexes the objects of the result anew, for each set of fields that an overlay may give. Returns
- * false if out of memory. */
-static bool objects_list(struct merger *merger)
+/* Indexes the objects of the result by a set of fields, once for each layer. Returns false if out of
+ * memory. */
+static bool objects_list(struct merger *merger, unsigned asked)
 {
     bool ok = true;
 
-    document_index_free(&merger->partners);
+    if ((merger->listed_sets & 1u << asked) != 0) {
+        return true;
+    }
+    merger->listed_sets |= 1u << asked;
     for (size_t i = 0; ok && i < merger->result.n; i++) {
         const struct document *document = &merger->result.list[i];
-        const unsigned fields = identity_fields_of(document);
-        for (unsigned asked = 1; ok && asked < IDENTITY_SETS; asked++) {
-            const struct text term = identity_term(document, asked, asked & fields);
-            ok = !term.failed && document_index_set(&merger->partners, term.bytes, term.n, i, true);
-            free(term.bytes);
-        }
+        const unsigned present = asked & identity_fields_of(document);
+        const struct text term = identity_term(document, asked, present);
+        ok = !term.failed && document_index_set(&merger->partners, term.bytes, term.n, i, true);
+        free(term.bytes);
     }
     return ok;
 }
 
 /* Counts the objects that are not taken, and agree with `upper` on the identity. Sets *match to one
  * of them. Returns false if out of memory. */
-static bool objects_match(const struct merger *merger, const struct document *upper,
+static bool objects_match(struct merger *merger, const struct document *upper,
                           struct document **match, size_t *n_matches)
 {
     const unsigned asked = identity_fields_of(upper);
 
+    if (!objects_list(merger, asked)) {
+        return false;
+    }
     for (unsigned present = 0; present < IDENTITY_SETS; present++) {
         if ((present & ~asked) != 0) {
             continue;
@@ -450,8 +455,8 @@ static bool agree_on_identity(const struct document *a, const struct document *b
 /* Finds the partner of a Kubernetes object: the earlier object with the same kind, name and
  * namespace. If several objects match, or none, the document number decides. `is_alone` says that
  * `upper` is its layer's only document. Sets *ret_partner to NULL for a new object. */
-static bool object_partner_find(const struct merger *merger, const struct document *upper,
-                                bool is_alone, struct document **ret_partner)
+static bool object_partner_find(struct merger *merger, const struct document *upper, bool is_alone,
+                                struct document **ret_partner)
 {
     struct document *numbered = document_numbered(&merger->result, upper->number), *match = NULL;
     size_t n_matches = 0;
@@ -609,7 +614,7 @@ static bool document_dot(struct document *document, struct settings_format_error
     return ok;
 }
 
-static bool partner_find(const struct merger *merger, const struct document *upper, bool is_alone,
+static bool partner_find(struct merger *merger, const struct document *upper, bool is_alone,
                          struct document **ret_partner)
 {
     if (merger->pairing == PAIRING_CONDITION) {
@@ -627,8 +632,9 @@ static bool layer_add_by_document(struct merger *merger, const struct settings *
     for (size_t i = 0; i < merger->result.n; i++) {
         merger->result.list[i].is_taken = false;
     }
-    if (ok && merger->pairing == PAIRING_OBJECT && !objects_list(merger)) {
-        ok = syntax_fail_memory(merger->error);
+    if (merger->pairing == PAIRING_OBJECT) {
+        document_index_free(&merger->partners);
+        merger->listed_sets = 0;
     }
     for (size_t i = 0; ok && i < uppers.n; i++) {
         struct document *upper = &uppers.list[i], *partner = NULL;
