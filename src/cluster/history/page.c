@@ -256,6 +256,45 @@ static int firsts_merge(struct page *page, struct walk *walk, uint64_t after)
     return error;
 }
 
+/* Returns how many rows of the volume being written lie in the query's key range. */
+static size_t range_rows_count(const struct history_changes *changes, const struct walk *walk)
+{
+    const struct rows *rows = &walk->place.series->writer.rows;
+    const size_t first =
+        rows_seek(rows, walk->order, walk->n, changes->from, changes->from_len, UINT64_MAX);
+    if (changes->to_len == 0) {
+        return walk->n - first;
+    }
+    return rows_seek(rows, walk->order + first, walk->n - first, changes->to, changes->to_len,
+                     UINT64_MAX);
+}
+
+/* Like firsts_merge, which passes every row of the key range. The volume being written also has its
+ * rows by revision. If the query's revisions have fewer rows there, only those are passed. They are
+ * sorted for each page, so they must fit into one. */
+static int firsts_find(struct page *page, struct walk *walk, uint64_t after)
+{
+    if (walk->order == NULL) {
+        return firsts_merge(page, walk, after);
+    }
+    const struct rows *rows = &walk->place.series->writer.rows;
+    const uint64_t last =
+        number_least(page->revision, walk->place.series->writer.volume.last_revision);
+    const size_t first = rows_before(rows, after + 1),
+                 end = rows_before(rows, number_most(after, last) + 1);
+    if (end - first > page->keys_max || end - first >= range_rows_count(page->changes, walk)) {
+        return firsts_merge(page, walk, after);
+    }
+    uint32_t *order = rows_order_part(rows, first, end, &walk->n);
+    if (order == NULL) {
+        return -ENOMEM;
+    }
+    walk->order = order;
+    const int error = firsts_merge(page, walk, after);
+    free(order);
+    return error;
+}
+
 /* Calls `visit` for the next volume with changes of the query, or goes on to the next stretch. */
 static int stretch_advance(struct page *page,
                            int (*visit)(struct page *page, struct walk *walk, uint64_t after))
@@ -667,7 +706,7 @@ static int source_begin(struct page *page)
 static int keys_advance(struct page *page)
 {
     if (page->source < page->n_stretches) {
-        return stretch_advance(page, firsts_merge);
+        return stretch_advance(page, firsts_find);
     }
     const int error = answer_begin(page);
     if (error != 0) {

@@ -235,6 +235,20 @@ uint32_t *rows_order(const struct rows *rows, size_t *ret_n, size_t *ret_n_keys)
     return order;
 }
 
+uint32_t *rows_order_part(const struct rows *rows, size_t first, size_t end, size_t *ret_n)
+{
+    assert(first <= end && end <= rows->n);
+    struct rows part = *rows;
+    size_t n_keys;
+    part.rows = first > 0 ? rows->rows + first : rows->rows;
+    part.n = end - first;
+    uint32_t *order = rows_order(&part, ret_n, &n_keys);
+    for (size_t i = 0; order != NULL && i < *ret_n; i++) {
+        order[i] += (uint32_t)first;
+    }
+    return order;
+}
+
 size_t rows_seek(const struct rows *rows, const uint32_t *order, size_t n, const void *key,
                  size_t key_len, uint64_t revision)
 {
@@ -255,21 +269,18 @@ size_t rows_seek(const struct rows *rows, const uint32_t *order, size_t n, const
 const uint32_t *rows_sorted(struct rows *rows, size_t *ret_n)
 {
     assert(rows->n_sorted <= rows->n_seen && rows->n_seen <= rows->n);
-    struct rows added = *rows;
-    size_t n_added, n_keys, n_older = rows->n_sorted;
-    added.rows = rows->n_seen > 0 ? rows->rows + rows->n_seen : rows->rows;
-    added.n -= rows->n_seen;
-    uint32_t *order = rows_order(&added, &n_added, &n_keys);
+    size_t n_added, n_older = rows->n_sorted;
+    uint32_t *order = rows_order_part(rows, rows->n_seen, rows->n, &n_added);
     if (order == NULL || !array_resize(&rows->order, n_older + n_added + 1)) {
         free(order);
         return NULL;
     }
     for (size_t i = n_added; i > 0; i--) {
         struct tree_row row;
-        rows_get(&added, order[i - 1], &row);
+        rows_get(rows, order[i - 1], &row);
         const size_t at = rows_seek(rows, rows->order, n_older, row.key, row.key_len, row.revision);
         memmove(rows->order + at + i, rows->order + at, (n_older - at) * sizeof(*order));
-        rows->order[at + i - 1] = (uint32_t)rows->n_seen + order[i - 1];
+        rows->order[at + i - 1] = order[i - 1];
         n_older = at;
     }
     free(order);

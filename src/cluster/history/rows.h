@@ -54,6 +54,8 @@ __attribute__((always_inline)) static inline void rows_prefetch(const struct row
  * The caller frees them. A command that changes a key twice gets one row. Sets *ret_n_keys to the
  * number of distinct keys. */
 uint32_t *rows_order(const struct rows *rows, size_t *ret_n, size_t *ret_n_keys);
+/* Like rows_order, for the rows from `first` up to `end`, which is excluded. */
+uint32_t *rows_order_part(const struct rows *rows, size_t first, size_t end, size_t *ret_n);
 /* Like rows_order, but caches the result, and sorts only the rows added since. The result is valid
  * until the rows change. */
 const uint32_t *rows_sorted(struct rows *rows, size_t *ret_n);

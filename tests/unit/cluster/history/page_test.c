@@ -249,6 +249,35 @@ TEST_WITH(a_page_reads_each_entry_once_and_no_other, all_open, all_close)
     }
 }
 
+/* The index by key is spoilt, so a page that passed its rows would find no change. */
+TEST_WITH(a_page_of_few_changes_passes_no_other_row, all_open, all_close)
+{
+    static char texts[ENTRY_KEYS][40];
+    static struct command_op ops[ENTRY_KEYS];
+    keeper_open(&keeper, &story, "history", 64u << 20);
+    story_go_on(&story);
+    for (unsigned i = 0; i < ENTRY_KEYS; i++) {
+        const int n = snprintf(texts[i], 40, "many/%05u/0", i);
+        ops[i] = (struct command_op){
+            .type = COMMAND_OP_PUT, .key = texts[i], .key_len = (size_t)n, .value = ""};
+    }
+    story_tell(&story, COMMAND_WRITE, ops, 1, ENTRY_KEYS);
+    keeper_follow(&keeper);
+    const uint64_t after = period_end(&keeper.period);
+    story_tell(&story, COMMAND_WRITE, &ops[ENTRY_KEYS / 2], 1, 1);
+    keeper_follow(&keeper);
+
+    struct rows *rows = &keeper.period.journal.writer.rows;
+    size_t n;
+    assert_non_null(rows_sorted(rows, &n));
+    memset(rows->order, 0, n * sizeof(*rows->order));
+    ask("", "", after, after + 1, ENTRY_KEYS, 1u << 20, HISTORY_EXISTENCE);
+    assert_int_equal(answer.n, 1);
+    assert_int_equal(answer.changes[0].key_len, strlen(texts[ENTRY_KEYS / 2]));
+    assert_memory_equal(answer.changes[0].key, texts[ENTRY_KEYS / 2], answer.changes[0].key_len);
+    assert_true(answer.changes[0].existed);
+}
+
 /* ---- Versions that the engine keeps ---- */
 
 static void version_keep(void *context, const struct tiers_record *by, uint64_t revision,
