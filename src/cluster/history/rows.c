@@ -1,6 +1,6 @@
 /* The in-memory index of the volume being written (rows.h). Adding only appends, since most rows
- * are never asked for. A lookup scans the keys' hashes. The rows are sorted by key only on demand,
- * with a radix sort.
+ * are never asked for. The rows are sorted by key only on demand, with a radix sort. A lookup
+ * scans the hashes of the unsorted rows, until the scans have cost as much as sorting them.
  *
  * history.h defines the terms.
  */
@@ -22,6 +22,7 @@
 void rows_clear(struct rows *rows)
 {
     rows->n = rows->keys_used = rows->n_sorted = rows->n_seen = 0;
+    rows->n_scanned = 0;
 }
 
 void rows_free(struct rows *rows)
@@ -102,13 +103,15 @@ static bool stride_has(const uint32_t hashes[static STRIDE], uint32_t hash)
     return equal > 0;
 }
 
-size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_t n)
+/* Returns the key's last row from `low` up to `n`, which is excluded, or SIZE_MAX. */
+static size_t hashes_scan(const struct rows *rows, const void *key, size_t key_len, size_t low,
+                          size_t n)
 {
     assert(n <= rows->n);
     uint32_t hash = (uint32_t)filter_hash(key, key_len);
-    while (n > 0) {
-        size_t first = n > STRIDE ? n - STRIDE : 0;
-        bool may_have = n < STRIDE || stride_has(rows->hashes + first, hash);
+    while (n > low) {
+        size_t first = n - low > STRIDE ? n - STRIDE : low;
+        bool may_have = n - first < STRIDE || stride_has(rows->hashes + first, hash);
         for (size_t i = n; may_have && i > first; i--) {
             if (rows->hashes[i - 1] == hash && has_key(rows, i - 1, key, key_len)) {
                 return i - 1;
@@ -117,6 +120,37 @@ size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_
         n = first;
     }
     return SIZE_MAX;
+}
+
+size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_t n)
+{
+    return hashes_scan(rows, key, key_len, 0, n);
+}
+
+/* Sorting one row costs about as much as scanning so many hashes. */
+#define SORT_COST 1024
+
+size_t rows_find_before(struct rows *rows, const void *key, size_t key_len, uint64_t revision)
+{
+    const size_t n = rows_before(rows, revision);
+    if (n > rows->n_seen) {
+        const size_t found = hashes_scan(rows, key, key_len, rows->n_seen, n);
+        rows->n_scanned += n - (found != SIZE_MAX ? found : rows->n_seen);
+        /* The sorting also moves the rows that are sorted already. If it fails, scans go on. */
+        if (rows->n_scanned > SORT_COST * (uint64_t)(rows->n - rows->n_seen) + rows->n_sorted) {
+            size_t n_sorted;
+            (void)rows_sorted(rows, &n_sorted);
+        }
+        if (found != SIZE_MAX) {
+            return found;
+        }
+    }
+    if (n == 0) {
+        return SIZE_MAX;
+    }
+    const size_t at = rows_seek(rows, rows->order, rows->n_sorted, key, key_len, revision - 1);
+    return at < rows->n_sorted && has_key(rows, rows->order[at], key, key_len) ? rows->order[at]
+                                                                               : SIZE_MAX;
 }
 
 /* ---- Sorting rows by key ---- */
@@ -285,6 +319,7 @@ const uint32_t *rows_sorted(struct rows *rows, size_t *ret_n)
     }
     free(order);
     rows->n_seen = rows->n;
+    rows->n_scanned = 0;
     *ret_n = rows->n_sorted += n_added;
     return rows->order;
 }

@@ -27,6 +27,7 @@ struct rows {
      * n_seen rows. */
     uint32_t *order;
     size_t n_sorted, n_seen;
+    uint64_t n_scanned; /* The hashes that rows_find_before() has passed since the last sorting */
 };
 
 void rows_clear(struct rows *rows);
@@ -37,6 +38,8 @@ int rows_add(struct rows *rows, const struct tree_row *row);
 /* Returns the number of the key's last row among the first `n` rows, or SIZE_MAX if there is none.
  */
 size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_t n);
+/* Like rows_find, among the rows before `revision`. Many calls make it sort the rows. */
+size_t rows_find_before(struct rows *rows, const void *key, size_t key_len, uint64_t revision);
 /* Returns how many rows come before `revision`. */
 size_t rows_before(const struct rows *rows, uint64_t revision);
 void rows_get(const struct rows *rows, size_t i, struct tree_row *ret_row);

@@ -89,14 +89,14 @@ static int lookup_run(struct volume_series *series, struct lookup *lookup)
     struct writer *writer = &series->writer;
     uint64_t hash = filter_hash(key, key_len);
     int error = 0;
-    const struct rows *rows = &writer->rows;
-    size_t found = rows_find(rows, key, key_len, rows_before(rows, before));
+    struct rows *rows = &writer->rows;
+    size_t found = rows_find_before(rows, key, key_len, before);
     while (found != SIZE_MAX && error == 0) {
         struct tree_row row;
         rows_get(rows, found, &row);
         error = lookup_visit(series, &writer->volume, &row, lookup);
         if (error == 0) {
-            found = rows_find(rows, key, key_len, rows_before(rows, row.revision));
+            found = rows_find_before(rows, key, key_len, row.revision);
         }
     }
     for (size_t i = series->n_volumes; i > 0 && error == 0; i--) {

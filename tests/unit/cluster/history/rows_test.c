@@ -46,3 +46,38 @@ TEST(rows_are_ordered_by_key_and_then_from_the_newest_on)
         rows_free(&rows);
     }
 }
+
+/* Rows keep arriving between the lookups, so a key's rows are partly sorted and partly not. */
+TEST(a_lookup_finds_what_a_scan_finds_and_many_lookups_sort_the_rows)
+{
+    struct random random = random_new();
+    struct rows rows = {0};
+    for (uint64_t revision = 1; revision <= 3000; revision++) {
+        uint16_t key = (uint16_t)random_below(&random, 500);
+        const struct tree_row row = {
+            .key = (const unsigned char *)&key, .key_len = sizeof(key), .revision = revision};
+        for (uint64_t n = 1 + random_below(&random, 2); n > 0; n--) {
+            assert_int_equal(rows_add(&rows, &row), 0);
+        }
+        for (unsigned i = 0; i < 100; i++) {
+            const uint64_t before = i % 2 == 0 ? UINT64_MAX : random_below(&random, revision + 2);
+            key = (uint16_t)random_below(&random, 600);
+            assert_int_equal(rows_find_before(&rows, &key, sizeof(key), before),
+                             rows_find(&rows, &key, sizeof(key), rows_before(&rows, before)));
+        }
+    }
+    assert_in_range(rows.n - rows.n_seen, 0, rows.n / 10);
+    rows_free(&rows);
+}
+
+TEST(a_few_lookups_sort_nothing)
+{
+    struct random random = random_new();
+    struct rows rows = {0};
+    rows_invent(&rows, &random, 5000);
+    for (unsigned i = 0; i < 100; i++) {
+        assert_int_equal(rows_find_before(&rows, "absent", 6, UINT64_MAX), SIZE_MAX);
+    }
+    assert_int_equal(rows.n_seen, 0);
+    rows_free(&rows);
+}
