@@ -179,8 +179,7 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
     ("rule: list", 200, "rules", JOB, commands.names("team", native.add_quotas, "rule", "list")),
     ("user: list", 100, "users", JOB, commands.names("user", native.add_users, "user", "list")),
 
-    # A folder's names may be read before its refusal, but not its files.
-    ("refusal: a folder", 1, "times 400 MiB", JOB, commands.huge_folder),
+    ("refusal: a folder", 1, "times 400 MiB", ONE, commands.huge_folder),
     ("refusal: properties", 1, "times 400 MiB", ONE,
      commands.huge_file("a.properties", "import", "a.properties", "--into", "app/")),
     ("refusal: JSON", 1, "times 400 MiB", ONE,
