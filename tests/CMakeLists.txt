@@ -183,7 +183,7 @@ target_link_options(cluster_replica_health_agreement_test PRIVATE
 target_link_options(client_cli_formats_layers_test PRIVATE LINKER:--wrap=settings_find)
 target_link_options(tiers_mover_look_ups_test PRIVATE LINKER:--wrap=warm_find_entry)
 target_link_options(node_dns_index_test PRIVATE LINKER:--wrap=strcasecmp)
-target_link_options(state_grants_token_table_test PRIVATE LINKER:--wrap=memcmp)
+target_link_options(state_grants_token_table_test PRIVATE LINKER:--wrap=memcmp,--wrap=strcmp)
 target_link_options(tiers_warm_moves_test PRIVATE LINKER:--wrap=mdb_txn_id)
 target_link_options(cluster_replica_preload_test PRIVATE LINKER:--wrap=LZ4_decompress_safe)
 target_link_options(cluster_history_scheduler_test PRIVATE LINKER:--wrap=kept_fetch_step)

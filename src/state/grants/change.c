@@ -20,6 +20,7 @@
 #include "state/grants/rows.h"
 #include "state/grants/user_sessions.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -357,14 +358,24 @@ bool grants_is_local_admin(const struct grants *grants, const struct grants_user
            grants_is_admin(grants, user);
 }
 
-bool grants_has_admin(const struct grants *grants)
+/* Returns any local administrator, or NULL. */
+static const struct grants_user *admin_find(const struct grants *grants)
 {
+    const struct grants_user *known = grants_user(grants, grants->admin);
+    if (known != NULL && grants_is_local_admin(grants, known)) {
+        return known;
+    }
     for (size_t i = 0; i < grants->users.n; i++) {
         if (grants_is_local_admin(grants, grants_user_at(grants, i))) {
-            return true;
+            return grants_user_at(grants, i);
         }
     }
-    return false;
+    return NULL;
+}
+
+bool grants_has_admin(const struct grants *grants)
+{
+    return admin_find(grants) != NULL;
 }
 
 /* Applies the change to the draft, validates the draft as a whole, and decides whether access
@@ -406,7 +417,9 @@ static int edit_apply(const struct edit *edit, const struct grants *before)
     if (draft->has_token_twice) {
         return GRANTS_TOKEN_EXISTS;
     }
-    const bool has_one = grants_has_admin(draft);
+    const struct grants_user *admin = admin_find(draft);
+    const bool has_one = admin != NULL;
+    snprintf(draft->admin, sizeof(draft->admin), "%s", has_one ? admin->item.name : "");
     draft->enabled =
         edit->verb != GRANTS_DISABLE && (draft->enabled || edit->verb == GRANTS_ENABLE ||
                                          (edit->enables && has_one && !grants_has_admin(before)));

@@ -204,6 +204,7 @@ struct grants *grants_draft(const struct grants *grants)
     draft->version = grants->version;
     draft->enabled = grants->enabled;
     draft->session_salt = grants->session_salt;
+    memcpy(draft->admin, grants->admin, sizeof(draft->admin));
     if (!items_copy(&grants->users, &draft->users) || !items_copy(&grants->roles, &draft->roles) ||
         !items_copy(&grants->issuers, &draft->issuers)) {
         grants_release(draft);

@@ -132,6 +132,9 @@ struct grants {
     struct grants_token_place *tokens; /* The tokens of all users, sorted by digest */
     uint64_t first_expiry_ms;          /* The earliest expiry of a token; 0 if none expires */
     bool has_token_twice; /* The last change has added a token with the id of another */
+    /* A user who was an administrator after the last change, or "". Searches for one try this user
+     * first, which never changes their result. It is not stored. */
+    char admin[GRANTS_NAME_BYTES_MAX + 1];
     /* The user whom the last change has removed to make room, or "". It is not stored. */
     char evicted[GRANTS_NAME_BYTES_MAX + 1];
 };

@@ -19,13 +19,22 @@ static size_t lasting_tokens_count(const struct grants_user *user)
     return n;
 }
 
+static bool is_way_in(const struct grants *grants, const struct grants_user *user,
+                      const char *certified)
+{
+    const bool is_certified = certified != NULL && strcmp(user->item.name, certified) == 0;
+    return (is_certified || has_password(user) || lasting_tokens_count(user) > 0) &&
+           grants_is_local_admin(grants, user);
+}
+
 static bool has_way_in(const struct grants *grants, const char *certified)
 {
+    const struct grants_user *known = grants_user(grants, grants->admin);
+    if (known != NULL && is_way_in(grants, known, certified)) {
+        return true;
+    }
     for (size_t i = 0; i < grants->users.n; i++) {
-        const struct grants_user *user = grants_user_at(grants, i);
-        const bool is_certified = certified != NULL && strcmp(user->item.name, certified) == 0;
-        if ((is_certified || has_password(user) || lasting_tokens_count(user) > 0) &&
-            grants_is_local_admin(grants, user)) {
+        if (is_way_in(grants, grants_user_at(grants, i), certified)) {
             return true;
         }
     }

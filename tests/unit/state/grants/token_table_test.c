@@ -1,4 +1,4 @@
-/* The table of tokens follows the changes of users, and a change compares few digests. */
+/* The table of tokens follows the changes of users, and a change compares few digests and names. */
 #include "unit/state/grants/story.h"
 
 #include "lib/random.h"
@@ -15,6 +15,16 @@ int compare_counted(const void *a, const void *b, size_t n)
     return compare_real(a, b, n);
 }
 
+static size_t n_name_comparisons;
+
+int names_real(const char *a, const char *b) __asm__("__real_strcmp");
+int names_counted(const char *a, const char *b) __asm__("__wrap_strcmp");
+int names_counted(const char *a, const char *b)
+{
+    n_name_comparisons++;
+    return names_real(a, b);
+}
+
 /* Adds users with a token each. Returns the comparisons of digests for the last one. */
 static size_t users_add(struct random *random, unsigned from, unsigned to)
 {
@@ -23,8 +33,8 @@ static size_t users_add(struct random *random, unsigned from, unsigned to)
         char name[32];
         snprintf(name, sizeof(name), "user%u", i);
         random_fill(random, token.digest, sizeof(token.digest));
-        n_comparisons = 0;
-        CHANGE(GRANTS_USER_ADD, name);
+        n_comparisons = n_name_comparisons = 0;
+        CHANGE(GRANTS_USER_ADD, name, ROLE("app"));
         CHANGE(GRANTS_TOKEN_ADD, name, .token = &token);
     }
     return n_comparisons;
@@ -34,7 +44,11 @@ STORY(a_new_token_costs_little_more_among_ten_times_the_users)
 {
     struct random random;
     random_init(&random, random_seed());
-    const size_t few = users_add(&random, 0, 100), many = users_add(&random, 100, 1000);
+    CHANGE(GRANTS_ROLE_ADD, "app");
+    CHANGE(GRANTS_USER_ADD, "zoe", ROLE(GRANTS_ROOT), .password = "hash", .enables = true);
+    const size_t few = users_add(&random, 0, 100), few_names = n_name_comparisons;
+    const size_t many = users_add(&random, 100, 1000);
+    assert_in_range(n_name_comparisons, 1, 2 * few_names);
     assert_in_range(few, 1, 20);
     assert_in_range(many, 1, 2 * few);
 }
