@@ -16,6 +16,8 @@
 #include <yaml.h>
 
 #define FILE_BYTES_MAX (1 << 20)
+#define DEPTH_MAX      32
+#define ANCHORS_MAX    1000
 
 struct config_file {
     char *texts[CONFIG_SETTINGS_N];
@@ -227,6 +229,40 @@ static int documents_read(struct reading *reading, yaml_parser_t *parser)
     return result;
 }
 
+/* Fails for a text on which libyaml would spend quadratic time: one with many directives, levels or
+ * anchors. Leaves syntax errors to documents_read(). */
+static int effort_check(const struct reading *reading)
+{
+    struct settings_format_error error = {0};
+    yaml_parser_t parser;
+    yaml_event_t event;
+    size_t depth = 0, n_anchors = 0;
+    int result = 0;
+    if (!syntax_check_yaml_directives(reading->bytes, &error)) {
+        return fail_at(reading, error.line, "%s", error.message);
+    }
+    if (!yaml_parser_initialize(&parser)) {
+        return fail_reading_memory(reading);
+    }
+    yaml_parser_set_input_string(&parser, (const unsigned char *)reading->bytes, reading->size);
+    while (result == 0 && yaml_parser_parse(&parser, &event) && event.type != YAML_NO_EVENT) {
+        const bool opens =
+            event.type == YAML_MAPPING_START_EVENT || event.type == YAML_SEQUENCE_START_EVENT;
+        depth += opens;
+        depth -= event.type == YAML_MAPPING_END_EVENT || event.type == YAML_SEQUENCE_END_EVENT;
+        /* The events of all three kinds of nodes begin with the anchor. */
+        n_anchors += (opens || event.type == YAML_SCALAR_EVENT) && event.data.scalar.anchor != NULL;
+        if (depth > DEPTH_MAX || n_anchors > ANCHORS_MAX) {
+            result = fail_at(reading, event.start_mark.line + 1,
+                             "more than %d levels or %d anchors; write settings as \"name: value\"",
+                             DEPTH_MAX, ANCHORS_MAX);
+        }
+        yaml_event_delete(&event);
+    }
+    yaml_parser_delete(&parser);
+    return result;
+}
+
 int config_file_load(const char *path, struct config_file **ret_file, char *error_text,
                      size_t error_text_size)
 {
@@ -240,12 +276,11 @@ int config_file_load(const char *path, struct config_file **ret_file, char *erro
         return -1;
     }
     yaml_parser_t parser;
-    struct settings_format_error error = {0};
     int result;
     reading.bytes = bytes;
     reading.file = calloc(1, sizeof(*reading.file));
-    if (!syntax_check_yaml_directives(bytes, &error)) {
-        result = fail_at(&reading, error.line, "%s", error.message);
+    if (effort_check(&reading) != 0) {
+        result = -1;
     } else if (reading.file == NULL || !yaml_parser_initialize(&parser)) {
         result = fail_reading_memory(&reading);
     } else {

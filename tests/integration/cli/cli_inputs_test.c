@@ -89,6 +89,19 @@ TEST(many_tag_directives_are_refused)
            "more than 1024 bytes");
 }
 
+TEST(a_node_refuses_a_configuration_file_beyond_its_limits)
+{
+    setenv("NODE", TIERKVD_PATH, 1);
+    expect("\"$NODE\" --print-config --config /dev/zero", 2, "more than 1 MiB");
+    expect("seq -f '%%TAG !a%g! b' 40000 >node.yaml; \"$NODE\" --print-config --config node.yaml",
+           2, "more than 1024 bytes");
+    expect("head -c 1000000 /dev/zero | tr '\\0' [ >node.yaml;"
+           "\"$NODE\" --print-config --config node.yaml",
+           2, "more than 32 levels");
+    expect("seq -f '- &a%g b' 1001 >node.yaml; \"$NODE\" --print-config --config node.yaml", 2,
+           "1000 anchors");
+}
+
 TEST(a_folder_is_read_one_file_at_a_time)
 {
     expect("mkdir site; truncate -s 1M site/{1..400}; t import site --into site/", 4, "--in-steps");
