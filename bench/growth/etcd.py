@@ -4,7 +4,7 @@ import json
 from typing import Any
 
 from harness import expect
-from native import add_leases, team
+from native import add_leases, displace_recent_changes, team
 from rig import PAGE, Rig, Run, document, documents, key, page_start
 
 
@@ -91,6 +91,7 @@ def delete_range(rig: Rig, size: int) -> None:
 def catch_up(rig: Rig, size: int) -> None:
     first = rig.put(documents(size)) + 1
     rig.put(documents(size, version=2))
+    displace_recent_changes(rig)
     request, events = {**prefix_range(), "start_revision": first, "prev_kv": True}, 0
     with rig.timed():
         stream = rig.begin("POST", "/v3/watch", {"create_request": request}).getresponse()

@@ -38,6 +38,11 @@ def add_users(rig: Rig, count: int) -> list[str]:
     return [answer["token"] for answer in answers]
 
 
+def displace_recent_changes(rig: Rig) -> None:
+    """A node has its last 4,096 changes in memory. After this, watches of both sizes read the history."""
+    rig.put(documents(5000, "later/"))
+
+
 def await_watchers(rig: Rig, count: int, query: str = "prefix=app/") -> None:
     rig.wait("all watch", lambda: rig.get(f"/watchers?{query}")["total"] >= count)
 
@@ -198,6 +203,7 @@ def past_value(rig: Rig, size: int) -> None:
 def catch_up(rig: Rig, size: int) -> None:
     after = rig.put({"other": "1"})
     last, events = rig.put(documents(size)), 0
+    displace_recent_changes(rig)
     with rig.timed():
         while after < last:
             answer = rig.get(f"/watch?prefix=app/&after={after}")

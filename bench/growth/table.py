@@ -44,8 +44,7 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
     ("native: a page of a prefix's history", 200, "revisions", ONE,
      native.history_page("/history?prefix=app/", "revisions")),
     ("native: get an earlier value", 200, "versions", ONE, native.past_value),
-    # A node has its last 4,096 changes in memory, so both sizes of a watch that catches up exceed that.
-    ("native: a watch catches up", 6000, "changes", JOB, native.catch_up),
+    ("native: a watch catches up", 4000, "changes", JOB, native.catch_up),
     ("native: a watch of many prefixes", 500, "prefixes", JOB, native.watch_prefixes),
     ("native: wake all watchers", 200, "watchers", JOB, native.wake_watchers),
     ("native: put beside watchers", 200, "watchers", ONE, native.put_beside(native.add_watchers)),
@@ -90,7 +89,7 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
     ("etcd: transaction", 400, "keys", JOB, etcd.transaction),
     ("etcd: transaction that replaces prefixes", 200, "prefixes", JOB, etcd.replace_prefixes),
     ("etcd: delete a range", 3000, "keys", JOB, etcd.delete_range),
-    ("etcd: a watch catches up", 6000, "changes", JOB, etcd.catch_up),
+    ("etcd: a watch catches up", 4000, "changes", JOB, etcd.catch_up),
     ("etcd: list leases", 200, "leases", JOB, etcd.list_leases),
     ("etcd: serve all waiters of a lock", 150, "waiters", JOB, etcd.lock_queue),
     ("etcd: a further waiter of a lock", 150, "waiters", ONE, etcd.further_waiter),
