@@ -7,6 +7,7 @@
 #include "lib/process.h"
 #include "lib/relay.h"
 #include "lib/rights.h"
+#include "lib/tap.h"
 #include "lib/watch_stream.h"
 #include "lib/websocket.h"
 #include "lib/whole_file.h"
@@ -580,6 +581,28 @@ TEST_WITH(the_last_step_finds_differences_and_undoes_no_write, set_up, tear_down
     expect(AT(own), "GET /key/job/9", 404, "");
     RUN(CLI_OK, "", IMPORT, "--overwrite");
     expect(AT(own), "GET /key/mode", 200, "{'mode':'v'}");
+}
+
+/* etcd 3.7 omits the leases from a list without values. A tap imitates that by spoiling the field's
+ * name. */
+TEST_WITH(the_last_step_reads_no_values_if_etcd_omits_leases, set_up, tear_down)
+{
+    if (!has_etcd) {
+        skip();
+    }
+    grant(HOLDER);
+    put(etcd.address, "job/9", HOLDER);
+    put(etcd.address, "mode", 0);
+    struct tap *leases = tap_open(etcd.address, "\"lease");
+    struct tap *values = tap_open(tap_address(leases), "\"value");
+    const pid_t pid = FOLLOW("import", "--from-etcd", tap_address(values), "--revisions", "keep");
+    assert_true(tap_take_count(values) >= 2);
+    tap_damage(leases);
+    follow_end(pid, "without leases");
+    assert_int_equal(tap_take_count(values), 0);
+    expect(AT(own), "POST /v3/kv/range {'key':'%s'}", 200, "~\"lease\":\"9\"", coded("job/9").text);
+    tap_close(values);
+    tap_close(leases);
 }
 
 static void busy_write(void)

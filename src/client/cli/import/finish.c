@@ -219,7 +219,10 @@ static int head_reach(struct copy *copy)
 /* ---- The final comparison of all keys ---- */
 
 /* Scans both stores side by side. Returns TARGET_ANEW at the first difference in a key, a revision
- * or a lease, or if the source fails. */
+ * or a lease, or if the source fails.
+ *
+ * From 3.7 on, etcd omits the leases from a list without values. The revision then suffices: only a
+ * put changes a key's lease, and the target got the lease together with that put's revision. */
 static int scan_for_difference(struct source *source, struct target *target)
 {
     if (source_scan(source) != SOURCE_OK) {
@@ -241,8 +244,8 @@ static int scan_for_difference(struct source *source, struct target *target)
         if (there == NULL || here == NULL) {
             return there == here ? CLI_OK : TARGET_ANEW;
         }
-        if (row_compare(there, here) != 0 || there->lease != here->lease ||
-            there->revision != here->revision) {
+        if (row_compare(there, here) != 0 || there->revision != here->revision ||
+            (there->lease != 0 && there->lease != here->lease)) {
             return TARGET_ANEW;
         }
     }
