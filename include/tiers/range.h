@@ -62,6 +62,9 @@ struct tiers_range_options {
      * maximum length of a key. */
     struct tiers_key separator;
     size_t prefix_len;
+    /* If not 0, the page begins this many keys before the end of the range, or at its first key if
+     * it has fewer. The keys before that point are not read. */
+    size_t last;
 };
 
 /* The request and the result for one page: the first keys of a range, in order, from one consistent

@@ -15,6 +15,7 @@
 #include "damage.h"
 #include "hot/dirty_view.h"
 #include "mover/mover.h"
+#include "reader/last_keys.h"
 #include "reader/letter_case.h"
 #include "reader/rows.h"
 
@@ -424,6 +425,9 @@ static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
                         .to = {query->to, query->to_len}};
     int error = rows_begin_first(&rows, query->tiers, false,
                                  (struct tiers_key){query->from, query->from_len}, start, &found);
+    if (error == 0 && options->last > 0) {
+        error = last_keys_seek(&rows, options->last, bound, &found);
+    }
     while (error == 0) {
         struct tiers_row row;
         rows_describe(found, &row);
