@@ -181,6 +181,10 @@ target_link_options(cluster_replica_forward_client_test PRIVATE LINKER:--wrap=de
 target_link_options(cluster_replica_health_agreement_test PRIVATE
                     LINKER:--wrap=replica_loop_wake,--wrap=tiers_position_applied)
 target_link_options(client_cli_formats_layers_test PRIVATE LINKER:--wrap=settings_find)
+foreach(name api_etcd_range_cost core_kv_call core_kv_fetch core_kv_lease_permit core_kv_scan core_kv_secret
+             core_kv_view core_kv_write)
+    target_link_options(${name}_test PRIVATE LINKER:--wrap=replica_status)
+endforeach()
 target_link_options(tiers_mover_look_ups_test PRIVATE LINKER:--wrap=warm_find_entry)
 target_link_options(node_dns_index_test PRIVATE LINKER:--wrap=strcasecmp)
 target_link_options(state_grants_token_table_test PRIVATE LINKER:--wrap=memcmp,--wrap=strcmp)

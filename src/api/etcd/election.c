@@ -2,9 +2,11 @@
  *
  * 1. Grant a lease, unless the request names one.
  * 2. Put the candidate's key NAME/LEASE with that lease, unless the key exists.
- * 3. Read all keys below NAME/. The candidate has won if its key is the oldest.
- * 4. Otherwise watch the key that was created just before its own, and repeat step 3. So a release
- *    wakes only one waiter.
+ * 3. Search below NAME/ for the "predecessor": the key that was created last before the candidate's.
+ *    The core answers such a search without reading the other keys (core/kv/order_cache.h).
+ * 4. Read the candidate's key again. If it is still there, and has no predecessor, it has won. No
+ *    older key can appear later.
+ * 5. Otherwise watch the predecessor, and repeat from step 3. So a release wakes only one waiter.
  *
  * The call fails if the candidate's key has disappeared, for example with its lease. If the client
  * disconnects while it waits, its key is deleted.
@@ -142,29 +144,80 @@ static enum kv_step proclaimed(struct kv_call *call)
     return KV_STEP_DONE;
 }
 
-/* ---- Reading the keys of all candidates, and waiting for them to change ---- */
-
-static enum kv_step candidates_fetched(struct kv_call *call);
+/* ---- Reading single candidates, and waiting for them to change ---- */
 
 static enum kv_step candidates_read(struct kv_call *call);
 
-static enum kv_step candidates_fetch(struct kv_call *call, uint64_t at)
-{
-    const struct election *election = election_of(call);
+static enum kv_step leader_fetched(struct kv_call *call);
 
+static enum kv_step own_fetched(struct kv_call *call);
+
+static enum kv_step predecessor_fetched(struct kv_call *call);
+
+/* Reads the one candidate that election->search selects, at the revision `at`. */
+static enum kv_step candidate_search(struct kv_call *call, uint64_t at, bool values,
+                                     kv_resume *then)
+{
+    struct election *election = election_of(call);
+
+    election->search.limit = 1;
+    election->search.sort_target = KV_SORT_CREATE;
     kv_attempt(call, candidates_read);
     call->fetch = (struct fetch){.span = election->candidates,
                                  .at = at,
-                                 .values = election->verb != ELECTION_LOCK,
+                                 .values = values,
+                                 .keep = SIZE_MAX,
+                                 .search = &election->search,
+                                 .bytes_max = SIZE_MAX,
+                                 .then = then};
+    return fetch_begin(call);
+}
+
+static enum kv_step leader_fetch(struct kv_call *call, uint64_t at)
+{
+    election_of(call)->search = (struct kv_range){.sort_order = KV_SORT_ASCEND};
+    return candidate_search(call, at, true, leader_fetched);
+}
+
+static enum kv_step predecessor_fetch(struct kv_call *call)
+{
+    struct election *election = election_of(call);
+
+    /* The bound 0 would mean that there is no bound. */
+    election->search = (struct kv_range){.sort_order = KV_SORT_DESCEND,
+                                         .max_create_revision =
+                                             election->revision > 1 ? election->revision - 1 : -1};
+    return candidate_search(call, 0, false, predecessor_fetched);
+}
+
+/* Reads the caller's key. The rows that this attempt has read before stay valid. */
+static enum kv_step own_fetch(struct kv_call *call)
+{
+    const struct election *election = election_of(call);
+
+    call->fetch = (struct fetch){.values = election->verb == ELECTION_CAMPAIGN,
+                                 .peeks = true,
                                  .keep = SIZE_MAX,
                                  .bytes_max = SIZE_MAX,
-                                 .then = candidates_fetched};
+                                 .then = own_fetched};
+    if (!span_make(&call->work, election->key, (struct kv_bytes){0}, &call->fetch.span)) {
+        return kv_fail_memory(call);
+    }
     return fetch_begin(call);
 }
 
 static enum kv_step candidates_confirmed(struct kv_call *call)
 {
-    return candidates_fetch(call, 0);
+    struct election *election = election_of(call);
+
+    if (election->verb == ELECTION_LEADER || election->verb == ELECTION_OBSERVE) {
+        return leader_fetch(call, 0);
+    }
+    if (election->searched_at != 0) {
+        return predecessor_fetch(call);
+    }
+    kv_attempt(call, candidates_read);
+    return own_fetch(call);
 }
 
 static enum kv_step candidates_read(struct kv_call *call)
@@ -187,7 +240,7 @@ static enum kv_step candidates_changed(struct kv_call *call)
         return candidates_permit(call) ? KV_STEP_WATCH : KV_STEP_DONE;
     case KV_WATCH_CHANGED:
         if (election_of(call)->verb == ELECTION_OBSERVE) {
-            return candidates_fetch(call, call->watch.after);
+            return leader_fetch(call, call->watch.after);
         }
         return candidates_read(call);
     default:
@@ -209,7 +262,7 @@ static bool bounds_reserve(struct kv_call *call, size_t n)
 }
 
 /* Waits for a change of this candidate's key, or of any candidate's if `candidate` is NULL. Frees
- * the list of candidates first: otherwise each of many waiters would hold a copy of it. */
+ * the rows that were read, so that a waiter holds little memory. */
 static enum kv_step candidate_watch(struct kv_call *call, const struct kv_row *candidate)
 {
     struct election *election = election_of(call);
@@ -221,10 +274,10 @@ static enum kv_step candidate_watch(struct kv_call *call, const struct kv_row *c
             !bounds_reserve(call, span->from.n + span->to.n)) {
             return kv_fail_memory(call);
         }
-        span->from.at = memcpy(election->bounds, span->from.at, span->from.n);
-        span->to.at = memcpy(election->bounds + span->from.n, span->to.at, span->to.n);
+        *span = span_copy(span, election->bounds);
     }
     kv_attempt(call, NULL);
+    call->losses = 0;
     election->view = (struct kv_view){span, 1};
     call->watch = (struct kv_watch){&election->view, call->revision, UINT64_MAX, KV_WATCH_FAILED};
     return kv_go(call, candidates_changed, KV_STEP_WATCH);
@@ -235,17 +288,42 @@ static enum kv_step leader_watch(struct kv_call *call)
     return candidate_watch(call, &election_of(call)->leader);
 }
 
+/* Checks the rights again after a read, and repeats a read that was lost. Returns true if the read's
+ * result can be used. Otherwise sets *ret_step. */
+static bool read_accept(struct kv_call *call, enum kv_step *ret_step)
+{
+    (void)kv_grants_changed(call);
+    if (!candidates_permit(call)) {
+        *ret_step = KV_STEP_DONE;
+        return false;
+    }
+    if (!call->fetch.is_lost) {
+        call->revision = call->fetch.revision;
+        return true;
+    }
+    if (call->fetch.at != 0) {
+        *ret_step = candidates_read(call);
+    } else {
+        *ret_step = fetch_lost(call, candidates_read);
+    }
+    return false;
+}
+
+static const struct kv_row *row_fetched(const struct kv_call *call)
+{
+    return call->fetch.rows.n > 0 ? call->fetch.rows.rows : NULL;
+}
+
 /* Finishes Leader or Observe with the oldest candidate. If there is none, or the client already
  * knows it, Observe waits for a change. */
-static enum kv_step leader_tell(struct kv_call *call, const struct kv_rows *kvs)
+static enum kv_step leader_fetched(struct kv_call *call)
 {
     struct election *election = election_of(call);
-    const struct kv_row *first = NULL;
+    const struct kv_row *first = row_fetched(call);
+    enum kv_step step;
 
-    for (size_t i = 0; i < kvs->n; i++) {
-        if (first == NULL || kvs->rows[i].create_revision < first->create_revision) {
-            first = &kvs->rows[i];
-        }
+    if (!read_accept(call, &step)) {
+        return step;
     }
     if (first == NULL || first->mod_revision == election->leader.mod_revision) {
         if (election->verb == ELECTION_OBSERVE) {
@@ -258,14 +336,31 @@ static enum kv_step leader_tell(struct kv_call *call, const struct kv_rows *kvs)
     return KV_STEP_DONE;
 }
 
-/* Takes the next step of Lock or Campaign, given the keys of all candidates: puts the caller's key,
- * waits for its predecessor, or finishes because the caller has won. */
-static enum kv_step turn_wait(struct kv_call *call, const struct kv_rows *kvs)
+static enum kv_step predecessor_fetched(struct kv_call *call)
 {
     struct election *election = election_of(call);
-    const struct kv_row *own = kv_rows_find(kvs->rows, kvs->n, election->key), *before = NULL;
-    bool entered = election->entered;
+    enum kv_step step;
 
+    if (!read_accept(call, &step)) {
+        return step;
+    }
+    election->predecessor = row_fetched(call);
+    election->searched_at = call->fetch.revision;
+    return own_fetch(call);
+}
+
+/* Takes the next step of Lock or Campaign, given the caller's key: puts that key, searches or waits
+ * for its predecessor, or finishes because the caller has won. */
+static enum kv_step own_fetched(struct kv_call *call)
+{
+    struct election *election = election_of(call);
+    const struct kv_row *own = row_fetched(call);
+    const bool entered = election->entered;
+    enum kv_step step;
+
+    if (!read_accept(call, &step)) {
+        return step;
+    }
     election->entered = true;
     if (own == NULL) {
         call->abandoned = election->key;
@@ -281,45 +376,23 @@ static enum kv_step turn_wait(struct kv_call *call, const struct kv_rows *kvs)
         call->abandoned.n = 0;
         return KV_STEP_DONE;
     }
+    const bool knows_place =
+        election->searched_at != 0 && election->revision == (int64_t)own->create_revision;
     election->revision = (int64_t)own->create_revision;
     if (!entered && election->verb == ELECTION_CAMPAIGN &&
         kv_bytes_compare(own->value, election->value) != 0) {
         return key_write(call, KV_PUT, candidates_read);
     }
-    for (size_t i = 0; i < kvs->n; i++) {
-        uint64_t created = kvs->rows[i].create_revision;
-        if (created < own->create_revision &&
-            (before == NULL || created > before->create_revision)) {
-            before = &kvs->rows[i];
-        }
+    if (!knows_place) {
+        return predecessor_fetch(call);
     }
-    if (before == NULL) {
+    if (election->predecessor == NULL) {
         call->abandoned = (struct kv_bytes){0};
         return KV_STEP_DONE;
     }
     call->abandoned = election->key;
-    return candidate_watch(call, before);
-}
-
-static enum kv_step candidates_fetched(struct kv_call *call)
-{
-    enum election_verb verb = election_of(call)->verb;
-
-    (void)kv_grants_changed(call);
-    if (!candidates_permit(call)) {
-        return KV_STEP_DONE;
-    }
-    if (call->fetch.is_lost) {
-        if (call->fetch.at != 0) {
-            return candidates_read(call);
-        }
-        return fetch_lost(call, candidates_read);
-    }
-    call->revision = call->fetch.revision;
-    if (verb == ELECTION_LEADER || verb == ELECTION_OBSERVE) {
-        return leader_tell(call, &call->fetch.rows);
-    }
-    return turn_wait(call, &call->fetch.rows);
+    call->revision = election->searched_at; /* The predecessor may have gone since */
+    return candidate_watch(call, election->predecessor);
 }
 
 /* ---- Starting a call ---- */
@@ -376,6 +449,7 @@ void etcd_call_election(struct kv_call *call, enum election_verb verb, struct el
 {
     election->verb = verb;
     election->bounds_bytes = 0;
+    election->searched_at = 0;
     call->context = election;
     call->resume = election_begin;
 }

@@ -32,6 +32,11 @@ struct election {
     } verb;
     bool entered; /* The caller's own key has been put, or was found to exist */
     struct kv_span candidates, watched;
+    struct kv_range search; /* Selects the leader, or the caller's predecessor */
+    /* The caller's predecessor or NULL, as found at the revision `searched_at`. That revision is 0
+     * before the first search. The row is valid until the call waits. */
+    const struct kv_row *predecessor;
+    uint64_t searched_at;
     /* Describes the key range `watched` for the core's watch (call->watch). The call waits until a
      * key in that range changes. */
     struct kv_view view;

@@ -16,6 +16,10 @@
 #include "core/kv/select.h"
 
 #include <assert.h>
+#include <stdckdint.h>
+
+/* A search reads its whole range if it follows more writes into that range than this. */
+#define SEARCH_WRITES_MAX 16
 
 /* ---- Rights: they depend only on the request, so a denial reveals nothing about the keys ---- */
 
@@ -200,18 +204,61 @@ static bool request_compare_reads(struct kv_call *call)
     return true;
 }
 
+static bool may_change(const struct branch_op *op, const struct branch_op *reader)
+{
+    return branch_op_writes(op) && (span_contains(&reader->span, op->span.from) ||
+                                    span_contains(&op->span, reader->span.from));
+}
+
 /* Returns whether an operation that runs before `reader` may change one of the keys that `reader`
  * reads. */
 static bool follows_change(const struct kv_branching *branching, const struct branch_op *reader)
 {
     for (const struct branch_op *op = branching->ops; op < reader; op++) {
-        if (op->runs && branch_op_writes(op) &&
-            (span_contains(&reader->span, op->span.from) ||
-             span_contains(&op->span, reader->span.from))) {
+        if (op->runs && may_change(op, reader)) {
             return true;
         }
     }
     return false;
+}
+
+/* Spares a search with a limit from reading its whole range after a few writes of single keys, as
+ * in a lock's "put my key, and get the oldest". Each write can displace at most one row. So `need`
+ * asks for that many more rows, and the written keys are read singly. Leaves `need` unchanged if
+ * there are other writes. Returns false if out of memory. */
+static bool search_widen(struct kv_call *call, struct branch_op *reader, struct kv_read *need)
+{
+    struct branch_op *const ops = call->branching->ops;
+    struct kv_range range = reader->request->range;
+    int64_t n_writes = 0;
+
+    /* Count the writes that do not run too, so that every decision asks for the same read. */
+    for (const struct branch_op *op = ops; op < reader; op++) {
+        if (may_change(op, reader) && (!op->span.single || ++n_writes > SEARCH_WRITES_MAX)) {
+            return true;
+        }
+    }
+    if (ckd_add(&range.limit, range.limit, n_writes)) {
+        return true;
+    }
+    if (reader->widened == NULL) {
+        reader->widened = arena_copy(&call->arena, &range, sizeof(range));
+    }
+    need->search = reader->widened;
+    for (struct branch_op *op = ops; op < reader; op++) {
+        if (!op->runs || !may_change(op, reader)) {
+            continue;
+        }
+        op->stored = kv_txn_read(call, &(struct kv_read){.span = op->span,
+                                                         .keep = SIZE_MAX,
+                                                         .values = need->values,
+                                                         .is_shown = true,
+                                                         .is_written = true});
+        if (op->stored == NULL) {
+            return false;
+        }
+    }
+    return reader->widened != NULL;
 }
 
 /* Requests the read that an operation needs, if any, and stores it in op->read. Returns false if
@@ -238,6 +285,9 @@ static bool request_op_read(struct kv_call *call, struct branch_op *op)
             need.keep = select_keep(&request->range);
             need.search =
                 select_is_search(&request->range) && !op->span.single ? &request->range : NULL;
+        } else if (request->range.limit > 0 && !op->span.single &&
+                   select_is_search(&request->range) && !search_widen(call, op, &need)) {
+            return false;
         }
         break;
     case KV_PUT:

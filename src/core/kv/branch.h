@@ -28,6 +28,12 @@ struct branch_op {
     struct kv_read *read; /* NULL if the operation reads nothing */
     size_t change;        /* For a put or delete, its index among the changes in the Raft command */
 
+    /* For a search that follows writes of a few keys in its range: the request with one more row for
+     * each of these writes. Otherwise NULL. Each such write that runs has its key in `stored`. */
+    struct kv_range *widened;
+    struct kv_read *stored;
+    size_t n_stored_rows; /* How many stored keys the operation's result was built from */
+
     /* The fields below are used only by a KV_BRANCH operation. */
     struct branch_op *failure, *end;
     struct branch_compare *compares;

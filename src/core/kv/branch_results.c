@@ -39,14 +39,30 @@ static bool apply_put(struct kv_call *call, struct kv_rows *rows, size_t n_sorte
     return old != NULL || kv_rows_add(&call->work, rows, row);
 }
 
+/* Adds the stored rows of the keys that were written before a widened search, where its own rows
+ * lack them. Returns false if out of memory. */
+static bool written_add(struct kv_call *call, const struct branch_op *reader, struct kv_rows *rows)
+{
+    for (const struct branch_op *op = call->branching->ops; op < reader; op++) {
+        if (!op->runs || !branch_op_writes(op) || !span_contains(&reader->span, op->span.from) ||
+            op->stored->rows.n == 0 || kv_rows_find(rows->rows, rows->n, op->span.from) != NULL) {
+            continue;
+        }
+        if (!kv_rows_add(&call->work, rows, op->stored->rows.rows[0])) {
+            return false;
+        }
+        kv_rows_sort(rows);
+    }
+    return true;
+}
+
 /* Sets *rows to the keys that `reader` sees: the rows that were read, with the changes of the
  * preceding operations applied. Returns false if out of memory.
  *
  * For a single key, the changes are applied in order. For a range, all deletes are applied first.
  * That is correct because ranges are read only in transactions that write no key twice.
  */
-static bool build_visible_rows(struct kv_call *call, const struct branch_op *reader,
-                               struct kv_rows *rows)
+static bool build_visible_rows(struct kv_call *call, struct branch_op *reader, struct kv_rows *rows)
 {
     const struct kv_branching *branching = call->branching;
     const struct kv_read *read = reader->read;
@@ -58,6 +74,11 @@ static bool build_visible_rows(struct kv_call *call, const struct branch_op *rea
         reader->request->type == KV_PUT) {
         return rows->rows != NULL;
     }
+    if (reader->widened != NULL && read->search == reader->widened &&
+        !written_add(call, reader, rows)) {
+        return false;
+    }
+    reader->n_stored_rows = rows->n;
     for (const struct branch_op *op = branching->ops; op < reader && !is_single; op++) {
         if (op->runs && op->request->type == KV_DELETE) {
             apply_delete(rows, &op->span);
@@ -106,13 +127,14 @@ static bool op_result(struct kv_call *call, struct branch_op *op, uint64_t *revi
     case KV_RANGE:
         break;
     }
+    op->n_stored_rows = op->read->rows.n;
     if (!call->txn.writes && !select_changes_rows(&request->range)) {
         result->kvs = op->read->rows; /* Nothing changes these rows, so they need no copy */
     } else if (!build_visible_rows(call, op, &result->kvs)) {
         return false;
     }
     result->revision = *revision;
-    select_keys(&request->range, result->kvs, op->read->count - op->read->rows.n + result->kvs.n,
+    select_keys(&request->range, result->kvs, op->read->count - op->n_stored_rows + result->kvs.n,
                 op->read->is_cut, result);
     return true;
 }

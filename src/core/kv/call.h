@@ -15,6 +15,8 @@
 #include "core/kv/txn.h"
 
 struct access_lane;
+struct count_cache;
+struct order_cache;
 struct rules;
 
 /* Synchronous callbacks that the runner provides to a call. */
@@ -61,6 +63,9 @@ struct kv_call {
     /* The sizes of recent range reads. They decide whether such a read counts as an access of each
      * key. Required if `reader` is set. */
     struct list_sizes *list_sizes;
+    /* These two caches spare range reads from visiting all keys of their range. Each may be NULL. */
+    struct count_cache *count_cache;
+    struct order_cache *order_cache;
     struct access_lane *trace; /* Gets the keys that are reported to the engine; may be NULL */
     const struct replica *replica;
     const struct grants_identity *identity;

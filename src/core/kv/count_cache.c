@@ -1,72 +1,113 @@
-/* A small per-thread LRU cache of how many keys a range had at a revision. Paginated lists use it
- * to avoid counting again for each page. A cache entry is called a mark. */
+/* Keeps the marks of count_cache.h in a small array under one mutex. */
 #include "core/kv/count_cache.h"
 
-#include "tiers/tiers.h"
+#include <pthread.h>
+#include <stdlib.h>
 
-#include <string.h>
+/* Each client that is paging through a range needs two marks. */
+#define MARKS_MAX 256
+/* Correcting a count by one revision costs about as much as counting this many keys. */
+#define REVISION_KEYS 2
 
-#define MARKS_MAX 16
-
-struct mark {
-    uint64_t revision, count;
-    uint64_t used; /* The counter `uses` when the mark was last set; 0 if the mark is free */
-    size_t from_len, to_len;
-    /* The range's upper bound, followed by its lower bound. A range with longer bounds is not
-     * cached. */
-    char bounds[2 * TIERS_KEY_BYTES_MAX];
+struct slot {
+    struct count_mark mark;
+    char *bounds; /* Holds the bounds of the mark's span; NULL if the slot is free */
+    uint64_t set; /* The cache's `sets` when the mark was stored; 0 if the slot is free */
 };
 
-static thread_local struct mark marks[MARKS_MAX];
-static thread_local uint64_t uses;
+struct count_cache {
+    pthread_mutex_t mutex;
+    uint64_t sets;
+    struct slot slots[MARKS_MAX];
+};
 
-static bool mark_fits(const struct mark *mark, uint64_t revision, const struct kv_span *span)
+struct count_cache *count_cache_new(void)
 {
-    return mark->used != 0 && mark->revision == revision &&
-           kv_bytes_compare((struct kv_bytes){mark->bounds, mark->to_len}, span->to) == 0;
-}
+    struct count_cache *cache = calloc(1, sizeof(*cache));
 
-/* Returns the mark with this revision and upper bound. If there is none, returns the least recently
- * set mark. */
-static struct mark *mark_choose(uint64_t revision, const struct kv_span *span)
-{
-    struct mark *oldest = &marks[0];
-
-    for (size_t i = 0; i < MARKS_MAX; i++) {
-        if (mark_fits(&marks[i], revision, span)) {
-            return &marks[i];
-        }
-        oldest = marks[i].used < oldest->used ? &marks[i] : oldest;
+    if (cache != NULL) {
+        pthread_mutex_init(&cache->mutex, NULL);
     }
-    return oldest;
+    return cache;
 }
 
-void count_cache_set(uint64_t revision, const struct kv_span *span, uint64_t count)
+void count_cache_free(struct count_cache *cache)
 {
-    struct mark *mark = mark_choose(revision, span);
-
-    if (span->from.n + span->to.n > sizeof(mark->bounds)) {
+    if (cache == NULL) {
         return;
     }
-    *mark = (struct mark){.revision = revision,
-                          .count = count,
-                          .used = ++uses,
-                          .from_len = span->from.n,
-                          .to_len = span->to.n};
-    memcpy(mark->bounds + span->to.n, span->from.at, span->from.n);
-    memcpy(mark->bounds, span->to.at, span->to.n);
+    for (size_t i = 0; i < MARKS_MAX; i++) {
+        free(cache->slots[i].bounds);
+    }
+    pthread_mutex_destroy(&cache->mutex);
+    free(cache);
 }
 
-bool count_cache_find(uint64_t revision, const struct kv_span *span, struct kv_bytes *ret_from,
-                      uint64_t *ret_count)
+void count_cache_set(struct count_cache *cache, const struct count_mark *mark)
 {
-    const struct mark *mark = mark_choose(revision, span);
-    const struct kv_bytes from = {mark->bounds + mark->to_len, mark->from_len};
+    struct slot made = {*mark, .bounds = malloc(mark->span.from.n + mark->span.to.n + 1)};
+    struct slot *chosen = cache->slots;
 
-    if (!mark_fits(mark, revision, span) || kv_bytes_compare(from, span->from) > 0) {
-        return false;
+    if (made.bounds == NULL) {
+        return;
     }
-    *ret_from = from;
-    *ret_count = mark->count;
-    return true;
+    made.mark.span = span_copy(&mark->span, made.bounds);
+    pthread_mutex_lock(&cache->mutex);
+    for (struct slot *slot = cache->slots; slot < cache->slots + MARKS_MAX; slot++) {
+        if (slot->bounds != NULL && span_equals(&slot->mark.span, &mark->span)) {
+            chosen = slot;
+            break;
+        }
+        chosen = slot->set < chosen->set ? slot : chosen;
+    }
+    free(chosen->bounds);
+    made.set = ++cache->sets;
+    *chosen = made;
+    pthread_mutex_unlock(&cache->mutex);
+}
+
+/* Returns whether `outer` contains `inner`, and shares at least one bound with it. */
+static bool extends(const struct kv_span *outer, const struct kv_span *inner)
+{
+    const int from = kv_bytes_compare(outer->from, inner->from);
+    const int to = kv_bytes_compare(outer->to, inner->to);
+
+    if (to == 0) {
+        return from <= 0;
+    }
+    return from == 0 && inner->to.n > 0 && (outer->to.n == 0 || to > 0);
+}
+
+static bool is_near(const struct count_mark *mark, uint64_t revision)
+{
+    const uint64_t distance =
+        mark->revision < revision ? revision - mark->revision : mark->revision - revision;
+
+    return distance <= mark->count / REVISION_KEYS;
+}
+
+bool count_cache_find(struct count_cache *cache, const struct kv_span *span, uint64_t revision,
+                      struct arena *arena, struct count_mark *ret_mark)
+{
+    const struct count_mark *best = NULL;
+    char *bounds = NULL;
+
+    pthread_mutex_lock(&cache->mutex);
+    for (const struct slot *slot = cache->slots; slot < cache->slots + MARKS_MAX; slot++) {
+        const struct count_mark *mark = &slot->mark;
+        if (slot->bounds != NULL && is_near(mark, revision) && extends(&mark->span, span) &&
+            (best == NULL || extends(&best->span, &mark->span) ||
+             (!extends(&mark->span, &best->span) && mark->count < best->count))) {
+            best = mark;
+        }
+    }
+    if (best != NULL) {
+        bounds = arena_take(arena, best->span.from.n + best->span.to.n + 1);
+    }
+    if (bounds != NULL) {
+        *ret_mark = *best;
+        ret_mark->span = span_copy(&best->span, bounds);
+    }
+    pthread_mutex_unlock(&cache->mutex);
+    return bounds != NULL;
 }

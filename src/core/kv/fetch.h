@@ -66,20 +66,28 @@ struct fetch {
 
     kv_resume *then_cached; /* Private to cached_rows.c, which saves `then` here */
 
-    /* Private to fetch.c and fetch_key.c. */
+    /* Private to the files fetch*.c. */
     kv_resume *found;
     bool describes;      /* The next KV_STEP_GET needs no value. versions.c sets this too */
     struct kv_span rest; /* The range that remains to be read or counted */
     struct kv_rows page; /* The page that is being rebased back, in call->scratch */
-    struct kv_rows best; /* With `search`: the candidates for the result so far, in call->scratch */
-    size_t best_bytes;   /* Size of call->scratch after `best` was last trimmed */
-    uint64_t asked_at;   /* Saves `at` while the value of a row of `best` is looked up */
     size_t n_pages;
     size_t n_read;    /* Number of rows of call->range that are used */
     bool is_page_cut; /* The last page was used only in part */
-    /* `count` began as the cached number of keys in a range that starts before `span`. `rest` is
-     * the part of that range before `span`, and the keys counted there are subtracted. */
-    bool subtracts;
+
+    /* Private to fetch_search.c. */
+    struct kv_rows best; /* The candidates for the result so far, in call->scratch */
+    size_t best_bytes;   /* Size of call->scratch after `best` was last trimmed */
+    bool has_only_keys;  /* The rows of `best` came from the order cache */
+    /* These two save `span` and `at` while a row of `best` is looked up. */
+    struct kv_span asked_span;
+    uint64_t asked_at;
+    struct kv_span below; /* For a descending read, the keys before the current window */
+    unsigned n_rounds;    /* Windows begun, or waits for the order cache */
+    uint64_t order_id;    /* The order that this read is building, or 0 */
+
+    /* Private to fetch_count.c. */
+    struct fetch_marked *marked; /* Set while the count builds on a cached one */
 };
 
 /* Starts the read that call->fetch describes. Its input fields must be set, and all others must be

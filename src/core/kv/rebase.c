@@ -53,7 +53,7 @@ bool rebase_lacks_history(struct kv_call *call)
 
 static enum kv_step history_failed(struct kv_call *call)
 {
-    if (rebase_lacks_history(call)) {
+    if (call->rebase.is_optional || rebase_lacks_history(call)) {
         return rebase_end(call, true);
     }
     return kv_fail(call, KV_REPLICA);
@@ -306,10 +306,11 @@ static enum kv_step changes_ask(struct kv_call *call, uint64_t after, bool delet
         /* On its first attempt, a list at the current revision uses only changes that are in
          * memory. If these do not suffice, the list restarts, and may then wait for the history on
          * the cold disk. */
-        operation->changes->spares_disk = call->fetch.at == 0 && call->losses == 0 &&
-                                          rebase->way != REBASE_COUNT && call->listing != NULL;
-        operation->changes->is_of_present =
-            rebase->way == REBASE_FORWARD || call->fetch.at == 0 || call->fetch.is_at_own;
+        operation->changes->spares_disk =
+            rebase->is_optional || (call->fetch.at == 0 && call->losses == 0 &&
+                                    rebase->way != REBASE_COUNT && call->listing != NULL);
+        operation->changes->is_of_present = rebase->is_optional || rebase->way == REBASE_FORWARD ||
+                                            call->fetch.at == 0 || call->fetch.is_at_own;
     }
     return kv_submit(call, operation, changes_taken);
 }

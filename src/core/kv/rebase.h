@@ -33,6 +33,8 @@ struct rebase {
     /* For REBASE_BACK, limits for the number of changed keys and the bytes of their values. At a
      * limit the span may be shortened; see `is_cut`. */
     size_t keys_enough, bytes_enough;
+    /* The rebase only saves other work. It is lost unless the changes are at hand in memory. */
+    bool is_optional;
     kv_resume *then;
 
     /* Output. */

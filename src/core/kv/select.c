@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-static bool is_filtered(const struct kv_range *request)
+bool select_is_filtered(const struct kv_range *request)
 {
     return (request->min_mod_revision | request->max_mod_revision | request->min_create_revision |
             request->max_create_revision) != 0;
@@ -32,19 +32,19 @@ size_t select_keep(const struct kv_range *request)
     if (request->count_only) {
         return 0;
     }
-    return request->limit > 0 && select_keeps_order(request) && !is_filtered(request)
+    return request->limit > 0 && select_keeps_order(request) && !select_is_filtered(request)
                ? (size_t)request->limit
                : SIZE_MAX;
 }
 
 bool select_is_search(const struct kv_range *request)
 {
-    return (request->limit > 0 || is_filtered(request)) && select_keep(request) == SIZE_MAX;
+    return (request->limit > 0 || select_is_filtered(request)) && select_keep(request) == SIZE_MAX;
 }
 
 bool select_changes_rows(const struct kv_range *request)
 {
-    return is_filtered(request) || !select_keeps_order(request) || request->keys_only;
+    return select_is_filtered(request) || !select_keeps_order(request) || request->keys_only;
 }
 
 /* Returns whether `revision` is between `min` and `max`, inclusive. A bound of 0 is ignored. */
@@ -121,7 +121,7 @@ size_t select_best(const struct kv_range *request, struct kv_rows *kvs)
 void select_keys(const struct kv_range *request, struct kv_rows kvs, uint64_t count, bool is_cut,
                  struct kv_result *ret_answer)
 {
-    if (is_filtered(request)) {
+    if (select_is_filtered(request)) {
         filter(request, &kvs);
     }
     if (!select_keeps_order(request)) {

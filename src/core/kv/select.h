@@ -7,6 +7,8 @@
 
 /* Returns whether the values must be read, for the response or for sorting. */
 bool select_values(const struct kv_range *request);
+/* Returns whether the request has a filter on revisions. */
+bool select_is_filtered(const struct kv_range *request);
 /* Returns whether the response is in ascending key order. */
 bool select_keeps_order(const struct kv_range *request);
 /* Returns how many rows from the start of the range the response can need; SIZE_MAX for all. Later

@@ -44,6 +44,9 @@
 /* A single-key lookup is fast, but also loads a short value. A transaction with more reads than
  * this uses range reads for the keys whose values it does not need. */
 #define LOOKUPS_MAX 16
+/* The state machine visits every key of a guarded range, and holds up all writes meanwhile. A range
+ * with more than this many keys beyond the returned ones is rather read again after the commit. */
+#define GUARDED_SURPLUS_MAX 64
 
 static enum kv_step attempt_begin(struct kv_call *call);
 static enum kv_step decide(struct kv_call *call);
@@ -519,15 +522,16 @@ static enum kv_step command_replied(struct kv_call *call)
 }
 
 /* Returns whether a read whose rows go into the response is rebased after the commit, instead of
- * being guarded. A read is rebased after a conflict, or if it has more keys than one guard can
- * cover. In both cases, the history must be available. */
+ * being guarded. A read is rebased after a conflict, or if it has too many keys for a guard. In both
+ * cases, the history must be available. */
 static bool is_rebased_later(const struct kv_call *call, const struct kv_read *read)
 {
     const struct kv_txn *txn = &call->txn;
+    const bool is_large =
+        read->count > COMMAND_RANGE_KEYS_MAX || read->count > read->rows.n + GUARDED_SURPLUS_MAX;
 
     return (txn->writes || must_be_replayable(call)) &&
-           (txn->is_contended ||
-            (read->count > COMMAND_RANGE_KEYS_MAX && !txn->is_unaided && has_history(call)));
+           (txn->is_contended || (is_large && !txn->is_unaided && has_history(call)));
 }
 
 /* Builds the command in txn->ops: the write's author and note, guards for the rows of the response,

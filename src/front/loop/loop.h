@@ -54,6 +54,8 @@ struct front_server {
     struct cold_turns *cold_turns;   /* Schedules the list requests that read the cold disk */
     struct range_cache *range_cache; /* Caches the encoded results of list requests */
     struct list_sizes *list_sizes;   /* The result sizes of recent large list requests */
+    struct count_cache *count_cache; /* How many keys recently listed ranges have */
+    struct order_cache *order_cache; /* The keys of queues and locks, by their age */
     atomic_bool tiers_are_roomy;     /* As of the last front_server_tiers_measure() */
     /* The number of requests in progress that scan many keys, to search them or to sum their sizes.
      */

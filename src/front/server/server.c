@@ -2,8 +2,10 @@
 #include "front/server/server.h"
 
 #include "base/clock.h"
+#include "core/kv/count_cache.h"
 #include "core/kv/list_accesses.h"
 #include "core/kv/list_sizes.h"
+#include "core/kv/order_cache.h"
 #include "core/watch/watcher_registry.h"
 #include "front/http/entry.h"
 #include "front/http/h2o/guard.h"
@@ -154,15 +156,17 @@ int front_server_start(const struct front_server_options *options, struct front_
     server->watcher_registry = watcher_registry_new();
     server->cold_turns = cold_turns_new(options->buffers_bytes_max, runner_cold_came);
     server->list_sizes = list_sizes_new();
-    if (server->cold_turns == NULL || server->list_sizes == NULL || server->loops == NULL ||
-        server->logins == NULL || server->sign_ins == NULL || server->watcher_registry == NULL ||
-        server->options.listen == NULL || server->options.etcd_listen == NULL ||
-        server->options.name == NULL || server->options.allowed_origins == NULL ||
-        handshakes_open(server) != 0) {
+    server->count_cache = count_cache_new();
+    if (server->cold_turns == NULL || server->list_sizes == NULL || server->count_cache == NULL ||
+        server->loops == NULL || server->logins == NULL || server->sign_ins == NULL ||
+        server->watcher_registry == NULL || server->options.listen == NULL ||
+        server->options.etcd_listen == NULL || server->options.name == NULL ||
+        server->options.allowed_origins == NULL || handshakes_open(server) != 0) {
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
     if (!rooms_shared_open(server) || (server->rule_rate = rule_rate_new()) == NULL ||
+        (server->order_cache = order_cache_new(server->budget)) == NULL ||
         (server->range_cache = range_cache_new(options->tiers, server->budget)) == NULL ||
         (server->form_checker = form_checker_start(options->tiers, server->budget,
                                                    options->requests_in_flight_max / 2)) == NULL) {
@@ -250,6 +254,8 @@ void front_server_free(struct front_server *server)
     watcher_registry_free(server->watcher_registry);
     cold_turns_free(server->cold_turns);
     list_sizes_free(server->list_sizes);
+    count_cache_free(server->count_cache);
+    order_cache_free(server->order_cache);
     rule_rate_free(server->rule_rate);
     range_cache_free(server->range_cache);
     rooms_shared_close(server);

@@ -38,10 +38,12 @@ void history_memory_take(struct replica *replica, struct replica_operation *oper
     const uint64_t oldest = replica->status.published.history_oldest;
     const bool may_tell = changes->is_of_present ||
                           (oldest != 0 ? changes->after + 1 >= oldest : changes->is_for_watcher);
+    /* A running import reports no changes, so a caller that has another way must take that. */
+    const bool is_blind = changes->spares_disk && state_import(replica->state)->is_running;
     struct tiers_position applied;
     tiers_position_applied(replica->tiers, &applied);
     update_former_loading(replica, changes);
-    if (may_tell && changes->after < applied.revision &&
+    if (may_tell && !is_blind && changes->after < applied.revision &&
         changes->after >= state_import(replica->state)->floor &&
         recent_changes_find(replica->recent, changes, applied.revision)) {
         queue_return(replica, operation, 0);

@@ -6,7 +6,9 @@
 #include "unit/state/grants/story.h"
 #include "unit/state/machine/node_fixture.h"
 
+#include "core/kv/count_cache.h"
 #include "core/kv/kv.h"
+#include "core/kv/order_cache.h"
 
 #include <poll.h>
 
@@ -19,8 +21,11 @@ static struct {
     struct tiers_reader *reader;
     const struct tiers_record *history[CHANGES_MAX];
     size_t n_history;
+    bool has_history; /* What the status reports. Queries are answered in any case */
     size_t page_keys_max;
     struct budget *budget;
+    struct count_cache *count_cache; /* Both NULL, unless the test sets them */
+    struct order_cache *order_cache;
 
     struct kv_call call;
     struct grants_identity identity;
@@ -121,6 +126,8 @@ static inline void version_answer(struct replica_history *asked)
         if (row.mod_revision < asked->before && kv_bytes_compare(row.key, key) == 0) {
             const struct history_version version = {.revision = row.mod_revision,
                                                     .deleted = rig.history[i - 1]->tombstone,
+                                                    .created = row.create_revision,
+                                                    .version = row.version,
                                                     .value_len = row.value.n,
                                                     .value = bytes_new(row.value.at, row.value.n)};
             asked->versions.versions = bytes_new(&version, sizeof(version));
@@ -154,6 +161,13 @@ static inline int operation_do(struct replica_operation *operation)
     operation->counts = result.counts;
     assert_true(result.status == 0 || result.status == STATE_REFUSED);
     return result.status == 0 ? 0 : REPLICA_REFUSED;
+}
+
+void __wrap_replica_status(const struct replica *replica, struct replica_status *ret_status);
+
+void __wrap_replica_status(const struct replica *replica, struct replica_status *ret_status)
+{
+    *ret_status = (struct replica_status){.history_oldest = rig.has_history};
 }
 
 /* ---- Steps ---- */
@@ -251,6 +265,8 @@ static inline void call_as(const char *user)
     rig.identity = user != NULL ? certified(user) : (struct grants_identity){.trusted = true};
     *call = (struct kv_call){.host = &host,
                              .tiers = rig.node->tiers,
+                             .count_cache = rig.count_cache,
+                             .order_cache = rig.order_cache,
                              .replica = (const struct replica *)&rig, /* Only compared */
                              .identity = &rig.identity,
                              .value_bytes_max = 1 << 20,
