@@ -68,11 +68,16 @@ void value_answer_add_state(h2o_req_t *req, uint64_t index, uint64_t age_ms)
     }
 }
 
-static void answer_begin(h2o_req_t *req, struct loop *loop, const struct tiers_record *record,
-                         const char *type, size_t type_len)
+static void untyped_begin(h2o_req_t *req, struct loop *loop, const struct tiers_record *record)
 {
     respond_begin(req, loop, req->res.status == 304 ? 304 : 200);
     value_answer_add_etag(req, tiers_record_meta(record)->mod_revision);
+}
+
+static void answer_begin(h2o_req_t *req, struct loop *loop, const struct tiers_record *record,
+                         const char *type, size_t type_len)
+{
+    untyped_begin(req, loop, record);
     respond_header(req, &H2O_TOKEN_CONTENT_TYPE->buf, type, type_len);
 }
 
@@ -365,7 +370,8 @@ void value_answer_error(h2o_req_t *req, struct loop *loop, int status)
     }
 }
 
-/* Sends the headers for a value that was not read. Only the raw form has a known length. */
+/* Sends the headers for a value that was not read. Only the raw form has a known length. The plain
+ * form has no known type either, because it is JSON only if the value is UTF-8. */
 static void send_description(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
                              const struct tiers_record *record)
 {
@@ -373,12 +379,13 @@ static void send_description(h2o_req_t *req, struct loop *loop, const struct val
 
     assert(asked->head);
     (void)room_find(req, loop, asked, record, 0);
-    if (!asked->query.meta &&
-        (asked->query.raw || !json_text_measure(asked->key, asked->key_len, &key_bytes))) {
+    if (asked->query.meta) {
+        answer_begin(req, loop, record, H2O_STRLIT("application/json"));
+    } else if (asked->query.raw || !json_text_measure(asked->key, asked->key_len, &key_bytes)) {
         answer_begin(req, loop, record, H2O_STRLIT("application/octet-stream"));
         bytes = tiers_record_value_bytes(record);
     } else {
-        answer_begin(req, loop, record, H2O_STRLIT("application/json"));
+        untyped_begin(req, loop, record);
     }
     tiers_record_release(record);
     respond_body(req, NULL, bytes, true);

@@ -38,6 +38,7 @@ struct step {
     const char *body;
     long status;
     const char *length; /* Content-Length: NULL for any, "" for none */
+    const char *type;   /* Content-Type, in the same way */
 };
 
 /* Runs the request over both versions of HTTP. Returns the number of reads from the cold disk. */
@@ -68,6 +69,10 @@ static unsigned reads_of(struct fixture *f, struct step step)
             assert_string_equal(length != NULL ? length : "", step.length);
             assert_string_equal(http_header(&answer, "etag"), etag);
         }
+        if (step.type != NULL) {
+            const char *type = http_header(&answer, "content-type");
+            assert_string_equal(type != NULL ? type : "", step.type);
+        }
         http_free(&answer);
     }
     return cold_disk.reads - before;
@@ -90,6 +95,20 @@ COLD_TEST(an_answer_without_the_value_reads_none)
         {"GET", "/key?values=false&prefix=", "", .status = 200},
         {"HEAD", "/key?prefix=", "", .status = 200},
         {"GET", "/v1/kv/", "?keys", .status = 200},
+    };
+    struct fixture *f = start_with_cold_key(test_state);
+
+    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+        assert_int_equal(reads_of(f, steps[i]), 0);
+    }
+}
+
+COLD_TEST(head_names_a_type_only_if_any_value_would_have_it)
+{
+    static const struct step steps[] = {
+        {"HEAD", "/key/", "", .status = 200, .type = ""},
+        {"HEAD", "/key/", "?meta", .status = 200, .type = "application/json"},
+        {"HEAD", "/key/", "?raw", .status = 200, .type = "application/octet-stream"},
     };
     struct fixture *f = start_with_cold_key(test_state);
 
