@@ -380,7 +380,8 @@ static bool options_complete(struct kv_call *call)
         options->uses[options->n_uses++] =
             (struct kv_lease_use){.lease = (uint64_t)request->put.lease, .key = request->put.key};
     }
-    options->reads_max = 2 * branching->n_compares + n_ops;
+    /* A search needs another read if a later decision runs a write into its range. */
+    options->reads_max = 2 * (branching->n_compares + n_ops);
     options->ops_max = branching->n_compares + 3 * n_ops;
     options->is_read_only |= is_serializable;
     if (is_serializable) {

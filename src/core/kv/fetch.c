@@ -303,7 +303,8 @@ enum kv_step fetch_begin(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
 
-    if (fetch->at != 0 && fetch->at < kv_floor(call)) {
+    /* A compaction limits only the revisions that clients may name. */
+    if (fetch->at != 0 && !fetch->is_at_own && fetch->at < kv_floor(call)) {
         return fetch_end(call, true);
     }
     call->revision = fetch->present = kv_applied(call);

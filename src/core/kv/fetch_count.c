@@ -115,6 +115,11 @@ static enum kv_step count_rebased(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
 
+    /* An inexact gap would let keys outside the span change its count. */
+    if (call->rebase.is_lost && fetch->marked != NULL) {
+        mark_abandon(fetch);
+        return count_continue(call);
+    }
     count_add(fetch, (int64_t)fetch->n_read - (call->rebase.is_lost ? 0 : call->rebase.grown));
     fetch->is_inexact |= call->rebase.is_lost;
     return count_continue(call);

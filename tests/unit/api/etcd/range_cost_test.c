@@ -96,6 +96,27 @@ TEST_WITH(a_later_page_under_writes_does_not_count_the_rest_again, set_up, tear_
     }
 }
 
+TEST_WITH(a_count_does_not_include_lost_changes_outside_its_range, set_up, tear_down)
+{
+    const struct kv_range third = {
+        .key = BYTES("q/00040"), .range_end = BYTES("q0"), .limit = LIMIT};
+
+    (void)keys_fill(KEYS);
+    range_read((struct kv_range){.limit = LIMIT});
+    call_as(NULL);
+    kv_range(call, &third, &(struct kv_list){.bytes_max = SIZE_MAX, .counts = true});
+    play_to(KV_STEP_READ); /* The third page */
+    play_to(KV_STEP_READ); /* The keys of the second page, which are subtracted */
+    change(put("q/00030new", "v"));
+    play_to(KV_STEP_SUBMIT);
+    struct replica_operation *unanswered = call->operation;
+    call->reply = unanswered;
+    rig.step = kv_next(call);
+    replica_operation_free(unanswered);
+    assert_int_equal(rig.step == KV_STEP_DONE ? call->error : play(), KV_OK);
+    assert_int_equal(call->page.count, KEYS - 40);
+}
+
 TEST_WITH(a_waiter_of_the_lock_service_reads_no_other_waiters, set_up, tear_down)
 {
     (void)keys_fill(KEYS);
@@ -159,6 +180,52 @@ TEST_WITH(a_search_sees_the_earlier_writes_of_its_transaction, set_up, tear_down
     assert_true(answer->more);
     expect_key(answer->kvs.rows[0].key, 197);
     expect_key(answer->kvs.rows[1].key, 196);
+}
+
+/* The first decision writes nothing. The second does, and so needs another read for each search. */
+TEST_WITH(a_changed_decision_has_room_for_its_reads, set_up, tear_down)
+{
+    enum { SEARCHES = 8 };
+    struct kv_compare is_absent = {.target = KV_COMPARE_CREATE, .key = BYTES("flag")};
+    struct kv_op write = {KV_PUT, .put = {.key = BYTES("q/new")}};
+    struct kv_op ops[1 + SEARCHES] = {
+        {KV_BRANCH, .txn = {.compares = &is_absent, .n_compares = 1, .failure = {&write, 1}}}};
+
+    for (size_t i = 1; i <= SEARCHES; i++) {
+        ops[i] = (struct kv_op){KV_RANGE, .range = {.key = BYTES("q/"),
+                                                    .range_end = BYTES("q0"),
+                                                    .limit = 1,
+                                                    .sort_target = KV_SORT_MOD}};
+    }
+    (void)keys_fill(3);
+    call_as(NULL);
+    kv_branch(call, &(struct kv_branch){.success = {ops, 1 + SEARCHES}},
+              &(struct kv_branch_options){.txn.bytes_max = 1 << 20});
+    play_to(KV_STEP_READ);
+    change(put("flag", "v"));
+    assert_int_equal(play(), KV_OK);
+    assert_int_equal(call->result.answers[SEARCHES].count, 4);
+}
+
+TEST_WITH(a_compaction_right_after_the_commit_does_not_fail_the_transaction, set_up, tear_down)
+{
+    static _Atomic uint64_t compacted;
+    struct kv_op ops[] = {
+        {KV_PUT, .put = {.key = BYTES("other")}},
+        {KV_RANGE, .range = {.key = BYTES("q/"), .range_end = BYTES("q0"), .limit = 1}}};
+
+    (void)keys_fill(200);
+    call_as(NULL);
+    call->floor = &compacted;
+    kv_branch(call, &(struct kv_branch){.success = {ops, 2}},
+              &(struct kv_branch_options){.txn.bytes_max = 1 << 20});
+    do {
+        play_to(KV_STEP_SUBMIT);
+    } while (call->operation->type != REPLICA_WRITE);
+    /* The transaction takes the revision after this change, and that revision is compacted. */
+    compacted = change(put("q/new", "v")) + 1;
+    assert_int_equal(play(), KV_OK);
+    assert_int_equal(call->result.answers[1].count, 201);
 }
 
 /* Checks a request with a limit against the same request without one, which reads all keys. */
