@@ -18,20 +18,32 @@ void warm_item_builder_begin(struct warm_item_builder *builder)
     builder->item_checks = 0;
 }
 
+/* Unlike in an ordinary varint, all 8 bits of the second byte belong to the number. */
+static unsigned char *length_put(unsigned char *out, size_t length)
+{
+    if (length < 0x80) {
+        out[0] = (unsigned char)length;
+        return out + 1;
+    }
+    out[0] = (unsigned char)(length | 0x80);
+    out[1] = (unsigned char)(length / 0x80);
+    return out + 2;
+}
+
 static void line_append(struct warm_item_builder *builder, const struct warm_entry *entry,
                         const struct warm_block_key *key)
 {
     const size_t item_len = entry->item.mv_size;
     const size_t first_len = number_least(item_len, WARM_ITEM_LEN_SPLIT);
     unsigned char *out = builder->directory + builder->fill.directory_bytes;
-    out = bytes_varint_put(out, key->shared);
-    out = bytes_varint_put(out, key->rest_len);
+    out = length_put(out, key->shared);
+    out = length_put(out, key->rest_len);
     out = mempcpy(out, key->rest, key->rest_len);
-    out = bytes_varint_put(out, first_len << WARM_ITEM_FLAG_BITS |
-                                    (entry->is_first ? WARM_ITEM_IS_FIRST : 0u) |
-                                    (entry->is_elsewhere ? WARM_ITEM_IS_ELSEWHERE : 0u));
+    out = length_put(out, first_len << WARM_ITEM_FLAG_BITS |
+                              (entry->is_first ? WARM_ITEM_IS_FIRST : 0u) |
+                              (entry->is_elsewhere ? WARM_ITEM_IS_ELSEWHERE : 0u));
     if (first_len == WARM_ITEM_LEN_SPLIT) {
-        out = bytes_varint_put(out, item_len - first_len);
+        out = length_put(out, item_len - first_len);
     }
     if (entry->is_elsewhere) {
         out = mempcpy(out, entry->item.mv_data, item_len);

@@ -13,7 +13,7 @@
  *             if is_elsewhere: the key of the item's row, which has no checksum of its own
  *   the body: the other items, in the same order
  *
- * A varint has one or two bytes.
+ * Here a varint has one byte of 7 bits, or two bytes of 7 and 8 bits.
  */
 #ifndef TIERS_WARM_ITEM_BLOCK_H
 #define TIERS_WARM_ITEM_BLOCK_H

@@ -163,3 +163,23 @@ TEST(the_largest_entry_fits_alone)
     bytes[WARM_NAME_BYTES_MAX - 2] = 1;
     assert_false(warm_builder_add(&builder, &entry));
 }
+
+TEST(an_item_of_any_size_reads_back)
+{
+    static struct warm_builder builder;
+    static unsigned char item[WARM_WIDE_ITEM_BYTES_MAX], bytes[WARM_WIDE_BYTES_MAX];
+    for (size_t size = 0; size <= sizeof(item); size++) {
+        const struct warm_entry entry = {.key = warm_val("\0k", 2), .item = warm_val(item, size)};
+        warm_builder_begin(&builder, 0, has_columns);
+        assert_true(warm_builder_add(&builder, &entry));
+        const MDB_val name = warm_val("\0\0k", 3);
+        const MDB_val data = warm_val(bytes, warm_builder_size(&builder));
+        (void)warm_builder_end(&builder, &data);
+
+        struct warm_block block;
+        struct warm_entry found;
+        assert_int_equal(warm_block_open(&name, &data, &block), 0);
+        assert_int_equal(warm_block_find(&block, &entry.key, &found), 0);
+        assert_int_equal(found.item.mv_size, size);
+    }
+}
