@@ -105,11 +105,17 @@ TEST(weights_decide)
     }
 }
 
-TEST(head_tells_what_get_would_send)
+TEST(head_tells_what_get_would_send_unless_that_needs_values)
 {
-    expect(NODE(cluster, 0, .headers = {ACCEPTS}), "GET /key?prefix=big/", 200, "");
-    const size_t n = answer.body_len;
     expect(NODE(cluster, 0, .headers = {ACCEPTS}), "HEAD /key?prefix=big/", 200, "");
+    assert_null(http_header(&answer, "content-length"));
+
+    for (int i = 0; i < 6; i++) {
+        expect(NODE(cluster, 0), "PUT /key/long/%01000d 1", 200, "", i);
+    }
+    expect(NODE(cluster, 0, .headers = {ACCEPTS}), "GET /key?prefix=long/&values=false", 200, "");
+    const size_t n = answer.body_len;
+    expect(NODE(cluster, 0, .headers = {ACCEPTS}), "HEAD /key?prefix=long/&values=false", 200, "");
     assert_true(is_gzip());
     assert_int_equal(strtoull(http_header(&answer, "content-length"), NULL, 10), n);
 }
