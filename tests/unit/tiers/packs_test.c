@@ -16,12 +16,12 @@
 static atomic_uint n_packs_decoded;
 
 /* Counts the lists of packs, which have no dictionary and get more room than any value here. */
-size_t ZSTD_decompress_usingDDict(ZSTD_DCtx *context, void *to, size_t room, const void *frame,
-                                  size_t n, const ZSTD_DDict *dictionary)
+size_t ZSTD_decompress_usingDDict(ZSTD_DCtx *dctx, void *dst, size_t dstCapacity, const void *src,
+                                  size_t srcSize, const ZSTD_DDict *ddict)
 {
     typeof(ZSTD_decompress_usingDDict) *real = dlsym(RTLD_NEXT, "ZSTD_decompress_usingDDict");
-    n_packs_decoded += room > 10000;
-    return real(context, to, room, frame, n, dictionary);
+    n_packs_decoded += dstCapacity > 10000;
+    return real(dctx, dst, dstCapacity, src, srcSize, ddict);
 }
 
 /* Counts the packs of a store in key order. */

@@ -163,9 +163,10 @@ static inline int operation_do(struct replica_operation *operation)
     return result.status == 0 ? 0 : REPLICA_REFUSED;
 }
 
-void __wrap_replica_status(const struct replica *replica, struct replica_status *ret_status);
+void status_fake(const struct replica *replica,
+                 struct replica_status *ret_status) __asm__("__wrap_replica_status");
 
-void __wrap_replica_status(const struct replica *replica, struct replica_status *ret_status)
+void status_fake(const struct replica *replica, struct replica_status *ret_status)
 {
     *ret_status = (struct replica_status){.history_oldest = rig.has_history};
 }

@@ -128,26 +128,30 @@ PACKS_TEST(a_backup_makes_a_damaged_pack_anew_from_repaired_values)
 
 static bool frames_grow;
 
-/* Takes the place of zstd's functions, of which a pack uses these three. */
-#define GROWING(name, ...)                                                                         \
-    (frames_grow ? room : ((typeof(name) *)dlsym(RTLD_NEXT, #name))(context, to, room, __VA_ARGS__))
+/* Takes the place of zstd's functions, of which a pack uses these three. The parameters have the
+ * names of its header. */
+#define GROWING(name, context, ...)                                                                \
+    (frames_grow ? dstCapacity                                                                     \
+                 : ((typeof(name) *)dlsym(RTLD_NEXT, #name))(context, dst, dstCapacity, src,       \
+                                                             srcSize, __VA_ARGS__))
 
-size_t ZSTD_compressCCtx(ZSTD_CCtx *context, void *to, size_t room, const void *plain, size_t n,
-                         int level)
+size_t ZSTD_compressCCtx(ZSTD_CCtx *cctx, void *dst, size_t dstCapacity, const void *src,
+                         size_t srcSize, int compressionLevel)
 {
-    return GROWING(ZSTD_compressCCtx, plain, n, level);
+    return GROWING(ZSTD_compressCCtx, cctx, compressionLevel);
 }
 
-size_t ZSTD_compress_usingCDict(ZSTD_CCtx *context, void *to, size_t room, const void *plain,
-                                size_t n, const ZSTD_CDict *dictionary)
+size_t ZSTD_compress_usingCDict(ZSTD_CCtx *cctx, void *dst, size_t dstCapacity, const void *src,
+                                size_t srcSize, const ZSTD_CDict *cdict)
 {
-    return GROWING(ZSTD_compress_usingCDict, plain, n, dictionary);
+    return GROWING(ZSTD_compress_usingCDict, cctx, cdict);
 }
 
-size_t ZSTD_compress_usingDict(ZSTD_CCtx *context, void *to, size_t room, const void *plain,
-                               size_t n, const void *dictionary, size_t dictionary_bytes, int level)
+size_t ZSTD_compress_usingDict(ZSTD_CCtx *ctx, void *dst, size_t dstCapacity, const void *src,
+                               size_t srcSize, const void *dict, size_t dictSize,
+                               int compressionLevel)
 {
-    return GROWING(ZSTD_compress_usingDict, plain, n, dictionary, dictionary_bytes, level);
+    return GROWING(ZSTD_compress_usingDict, ctx, dict, dictSize, compressionLevel);
 }
 
 PACKS_TEST(a_pack_that_outgrows_its_place_is_compacted_for_the_next_checkpoint)
