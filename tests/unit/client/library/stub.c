@@ -8,6 +8,7 @@
 #include <h2o.h>
 #include <poll.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -150,6 +151,13 @@ void stub_cut(struct stub *stub)
 
 static void *stub_run(void *context)
 {
+    /* libh2o may write to a connection that is cut. Only this thread is spared the signal, so that
+     * the tests still notice if the library raises it. */
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGPIPE);
+    pthread_sigmask(SIG_BLOCK, &signals, NULL);
+
     struct stub *stub = context;
     while (!atomic_load(&stub->stopping)) {
         h2o_evloop_run(stub->h2o.loop, 10);
