@@ -186,16 +186,21 @@ static void play(struct trial *trial, unsigned requests)
     }
 }
 
-/* Plays the load, and returns the share of cold reads in its second half. */
-static double cold_reads_share(struct trial *trial)
+/* Plays the load, and returns the share of cold reads among its last requests. */
+static double cold_reads_share_at_end(struct trial *trial, unsigned requests)
 {
-    play(trial, REQUESTS / 2);
+    play(trial, REQUESTS - requests);
     const struct tiers_stats before = fixture_stats(trial->f);
-    play(trial, REQUESTS / 2);
+    play(trial, requests);
     const struct tiers_stats after = fixture_stats(trial->f);
     const uint64_t cold = after.hits_cold - before.hits_cold;
     const uint64_t others = after.hits_hot - before.hits_hot + after.hits_warm - before.hits_warm;
     return (double)cold / (double)(cold + others);
+}
+
+static double cold_reads_share(struct trial *trial)
+{
+    return cold_reads_share_at_end(trial, REQUESTS / 2);
 }
 
 static struct tiers_advice advice_of(const struct trial *trial)
@@ -292,12 +297,17 @@ TEST(an_ssd_that_just_holds_a_loop_answers_it)
     trial_close(&trial);
 }
 
-/* Unread values must soon rank below the others, although few cold reads advance the ticks. */
+/* Unread values must soon rank below the others, although few cold reads advance the ticks. They
+ * leave the SSD after 15,000 to 30,000 requests, depending on the seed. */
 TEST(for_an_ssd_that_holds_little_more_than_what_is_read)
 {
     const struct tiers_advice advice = advice_after(HALF_PAGES);
+    const double told = predicted(&advice, HOT_BYTES, 2.5 * WARM_BYTES);
+    struct trial trial;
 
-    assert_size_agrees(&advice, HALF_PAGES, HOT_BYTES, 2.5 * WARM_BYTES);
+    trial_open(&trial, HALF_PAGES, HOT_BYTES, 2.5 * WARM_BYTES);
+    assert_float_equal(cold_reads_share_at_end(&trial, REQUESTS / 4), told, 0.03);
+    trial_close(&trial);
 }
 
 TEST(for_folders)
