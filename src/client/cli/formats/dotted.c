@@ -1,5 +1,18 @@
 /* Flattens nested keys and lists into Java property names, such as server.port
- * and hosts[0].name. */
+ * and hosts[0].name. The names are those that Spring reads from YAML:
+ *
+ *   YAML                               .properties
+ *   server: {port: 8080}               server.port=8080
+ *   hosts: [a, {name: b}]              hosts[0]=a and hosts[1].name=b
+ *   labels: {kubernetes.io/name: web}  labels.kubernetes.io/name=web
+ *   map: {"[a.b]": 1}                  map[a.b]=1
+ *   a: null, or a: []                  a=
+ *   a: {}                              nothing
+ *
+ * A slash between square brackets, as in app.url[/a/b], is part of the name. So is any slash in a
+ * name from a .properties file. server.port and server/port in one prefix collide, which is an
+ * error.
+ */
 #include "client/cli/formats/dotted.h"
 
 #include "base/format/parse_tree.h"

@@ -1,4 +1,11 @@
-/* Refuses overlays that kustomize would apply differently. */
+/* Refuses overlays that kustomize would apply differently. Patches are never applied here.
+ *
+ * - An overlay must not drop items or fields of a list that kustomize would merge, such as
+ *   `containers`. The result would lose an image or a probe that the patch was meant to keep.
+ * - With the item `- $patch: replace`, kustomize replaces such a list too. So that list passes, and
+ *   the item is removed from it.
+ * - Any other $patch is refused.
+ */
 #include "client/cli/formats/kustomize.h"
 
 #include "base/format/parse_tree.h"

@@ -14,6 +14,30 @@
  *   ambiguous, or if an incomplete object has none.
  * - All other layers are merged key by key, which pairs their documents by number.
  *
+ * Spring has these special cases:
+ *
+ * - Its *conditions* are spring.config.activate.* and spring.profiles. A .properties file follows
+ *   Spring's rules even without a key "spring". A line "#---" separates its documents, which needs
+ *   Spring Boot 2.4.
+ * - One document cannot tell Spring that max-size overrides maxSize, nor hold both `db: 1` and
+ *   `db: {host: a}`. So an overlay with such a *contested* name becomes a further document. If each
+ *   YAML layer has one document and no condition, the first document is the whole merge, and only
+ *   the contested names follow. An overlay that only respells nested names with dots, or the
+ *   reverse, just follows.
+ * - Without a key "spring", YAML stays one document. An overlay that respells a name must then set
+ *   the earlier spelling too.
+ * - The entries of spring.config.import add up, and so do those of spring.profiles.include. An
+ *   overlay follows a document with an import as a further one, so that it overrides the imported
+ *   file. Variables, JSON and templates have only one value, so there the overlay must repeat the
+ *   earlier entries.
+ * - A key such as ---2/port from `tierkv put` has no condition, and goes to the document with its
+ *   number. A template also names the keys of further documents by number, so their conditions must
+ *   agree in all layers.
+ *
+ * Kubernetes objects are compared by kind, name and namespace, as far as both state them. If no
+ * object matches, the one with the same number and kind is the partner in three cases: only the
+ * namespace differs, each side has a single object, or the overlay has no apiVersion.
+ *
  * The merge fails where Spring or kustomize would read the layers differently from the result.
  */
 #include "client/cli/formats/layers.h"
