@@ -2,6 +2,9 @@
 # shellcheck disable=SC2154 # The variables are shared with bench/tiers and lib.sh
 # The part `simulate` of bench/tiers: tierbench beside libCacheSim's cachesim, on the same files.
 # Times are those of the whole process. Capacities count objects.
+#
+# By default both read 10 million requests by Zipf's law, and must find the same miss ratio. Memory is the growth from 2
+# to 4 million cached objects.
 
 # to_oracle CSV: converts the trace to a .bin file in oracleGeneral, the format that cachesim reads fastest. cachesim
 # ignores the first second, so only the first request gets that timestamp.

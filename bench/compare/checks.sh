@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # The variables are shared with bench/server and lib.sh
 # The part checks of bench/server: what HTTP health checks cost the leader of three nodes. A round is one interval.
+# Each run of a check opens its own connection. On loopback the leader's time includes the target's side of TCP.
 
 # checks_metric NAME: reads a metric of the leader into $result
 checks_metric() {

@@ -2,6 +2,9 @@
 # shellcheck disable=SC2034,SC2154 # The variables are shared with bench/cluster and lib.sh
 # The parts kill, freeze and term of bench/cluster: the longest pause of writes when the leader of three nodes gets
 # a signal. Both stores get the same client, which puts by gRPC through the two followers.
+#
+# The client asks the other follower 2 ms after a refusal, or after 100 ms of silence. Idle is one put every 2 ms; under
+# load, 64 are in flight. With TLS, clients and peers use it.
 
 # The client has a short timeout: etcd drops a write that it has forwarded to a dead leader, and reports that only
 # after seconds.

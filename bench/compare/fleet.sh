@@ -1,7 +1,42 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # The variables are shared with bench/server, lib.sh, steady.sh and tls.sh
 # The part `fleet` of bench/server: many clients load and watch many folders, with TLS and tokens.
-# docs/internals/benchmarks.md has the method.
+#
+# Three nodes of each store run with TLS on all ports. Each request carries the token of a user who may use only the
+# folders. Each client has its own connection to the leader. One writer makes all changes, with at most 50 writes in
+# flight. --measure chooses among these loads:
+#
+#   rush       Each client loads its next folder as soon as it has the last one. TierKV serves its native API.
+#   grpc       The same, but TierKV gets exactly the gRPC requests that etcd gets.
+#   paced      Like rush, but loads begin at a fixed --rate. This compares latencies under equal load.
+#   reconnect  All clients connect at once, set up their watches and load their folders.
+#   gets       h2load alone reads TierKV's folders at the default read level, with and without gzip. Nothing changes,
+#              and bodies are not verified.
+#
+# - The client verifies the responses, as folder_load.c describes.
+# - The delay of a change counts from the start of its write. An event is missed if it has not arrived 30 s after the
+#   load.
+# - Processor time and memory include the changes and watches. Only reconnect measures handshakes.
+# - etcd gets a separate port for gRPC if its version allows, since a shared TLS port is slower.
+#
+# reconnect is the moment after a restart of the whole fleet, or of its load balancer. The servers keep running.
+#
+# 1. The writer changes one value in every folder, so that no cached response is valid. A pause of 2 s follows.
+# 2. All clients connect to the leader at once. Each makes a full TLS handshake, and resumes no session.
+# 3. Each client sets up its four watches. When the server has confirmed them, the client loads these four folders. It
+#    repeats a refused load.
+# 4. After the measurement, the writer changes every folder again. Each watch must deliver its event.
+#
+# - All times count from the start of step 2. A client is ready when it has its fourth folder. Processor time covers
+#   steps 2 and 3, and memory is read at their end.
+# - Memory includes what earlier measures have left. Use `--measure reconnect` alone to exclude that.
+# - Both stores have the same certificates, and are offered the same key exchange, X25519. The clients already have
+#   their token, so etcd checks no password.
+# - All connections come from one address. So handshakes-per-second-max, TierKV's limit for one address, is raised from
+#   1,000 to a million. etcd has no such limit.
+# - Two clients load each folder, so TierKV may answer the second from its cache.
+# - One thread does the work of all clients, with their side of each handshake. Its processor time, which the report
+#   shows, is a lower bound for the time of the last client.
 
 fleet_measures=(rush grpc paced reconnect gets)
 # The number of watches of each client.

@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 # The part `folder` of bench/server: many clients read a folder of 50 keys of 100 bytes, or wait for its next change.
+# 128 requests are in flight on 8 connections. The client verifies the responses, and counts only status 200.
 # Source this file after lib.sh.
 # shellcheck disable=SC2154 # lib.sh and bench/server set the variables
 

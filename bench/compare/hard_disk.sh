@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # The variables are shared with bench/server, lib.sh and steady.sh
 # The parts hard-disk, past, delete and large of bench/server. Their loads are in bench/disk/.
-# docs/internals/benchmarks.md has the method.
+# There, cold.py, past.py, deletes.py and large.py each begin with their method.
 
 hard_disk_measures=(start overwrites most deletes expiry demotion compaction purge scrubber filling backup export transfer
     folders defragment)

@@ -1,6 +1,15 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # The variables are shared with bench/server, lib.sh and steady.sh
 # The part `reads` of bench/server: GET of hot keys, GET of warm keys, and lists that no cache answers.
+#
+# The filled node restarts with a hot tier of 4 MiB. h2load then keeps 100 requests in flight on one connection. The
+# warm tier's file is in the page cache. The node's metrics give the share of the requests that were served as intended.
+# --measure chooses among these loads:
+#
+#   hot        100 keys
+#   warm       all keys in a random order, a million at most
+#   list       the first 40 to 60 keys of a prefix, with values. The varying limit defeats the cache
+#   busy-list  the same, while random keys are overwritten at --rate
 
 reads_measures=(hot warm list busy-list)
 # The node's address, indexed by side: tierkv, or other for the build of --beside.

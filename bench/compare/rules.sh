@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # The part `rules` of bench/server: puts of 1 KiB of JSON under rules, against puts to the same cluster that no rule
-# checks. Then a cluster with 2,000 rules against one with none. To be sourced after lib.sh.
+# checks. Then a cluster with 2,000 rules against one with none. 512 puts are in flight, to 10,000 keys.
+# To be sourced after lib.sh.
 # shellcheck disable=SC2034,SC2154 # The variables are shared with lib.sh and bench/server
 
 rule_set() {

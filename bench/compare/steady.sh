@@ -1,8 +1,40 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2154 # The variables are shared with bench/server and lib.sh
 # The parts of bench/server that fill a store first: steady, growth and cost. Only one store runs at a time, because
-# each keeps working after its load, and the disk's counter covers all processes. docs/internals/benchmarks.md has the
-# method.
+# each keeps working after its load, and the disk's counter covers all processes.
+#
+# steady measures two loads, each on new clusters. The report's rows for the first load contain "JSON".
+#
+# 1. Filling. The default data exceeds hot-bytes and history-bytes. If the history has dropped nothing yet, overwrites
+#    follow, for --seconds at most.
+# 2. Closed loop (closed). The puts share 8 connections to the leader. Each has a random key and a new value.
+# 3. Open loop (open), 20 s after 4 s of warm-up. Puts begin at a fixed --rate. Latency counts from the planned time, so
+#    a pause counts for every put that it delays.
+# 4. Restart (restart). After 10 s of full load a follower gets kill -9, and starts again while the load goes on. The
+#    time ends when it answers /readyz.
+# 5. Rest (space). The nodes idle until their disk usage has stayed within 1 MiB for 15 s. After 120 s the wait ends,
+#    and the report says so.
+#
+# --measure chooses among steps 2 to 5, by the names in parentheses. --seconds scales the times of steps 1 to 4. etcd
+# takes no part in steps 4 and 5. It compacts its history each minute, and has a quota of 8 GiB. growth runs only steps
+# 1 and 2.
+#
+# - The longest pause is the longest time between two acknowledgements in the closed loop.
+# - Device bytes are all bytes written to the device of TMPDIR in the closed loop, for each put and node. The file
+#   system's journal counts, and so do other programs.
+# - A put is sent again after a refusal or a broken connection. Its latency counts from the first attempt.
+# - The history's reach is the leader's revision minus tierkv_history_oldest_revision: the mean of a sample every 2 s of
+#   the closed loop. It shows the history's capacity only if the report calls the history full.
+# - The space of a node at rest is the blocks of data-dir and cold-dir, with the Raft log and the history: the mean of
+#   the three nodes.
+#
+# cost fills one node, which then gets 1,000 overwrites a second for --seconds. The report counts:
+#
+# - the resident memory of the process, with its libraries, but without the pages of the warm tier's file;
+# - the page cache of its control group;
+# - the blocks of data-dir as SSD, with the Raft log, and those of cold-dir as HDD, with the history.
+#
+# cost.sh has the prices. Redis gets the same keys and kind of values.
 
 steady_measures=(closed open restart space)
 # The results of all rounds, indexed by "SIDE FIGURE".

@@ -1,5 +1,7 @@
 # shellcheck shell=bash
 # The part `tenants` of bench/server: each request reads the prefixes of ten tenants, who have 25 small keys each.
+# The client works as in folder.sh, against one node. Both stores read linearizably. The rounds begin when each tenant
+# was read ten times on average, so TierKV's cache of lists answers most.
 # Source this file after lib.sh.
 # shellcheck disable=SC2154 # lib.sh and bench/server set the variables
 

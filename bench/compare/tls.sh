@@ -2,6 +2,9 @@
 # shellcheck disable=SC2034,SC2154 # The variables are shared with bench/server and lib.sh
 # The part tls of bench/server: what TLS and the check of a role cost. The baseline is a cluster of the same
 # tierkvd without them, which runs as the side "other".
+#
+# For new connections, one client makes full handshakes in turn. The report names the key exchange, which decides their
+# cost.
 
 tls_certificates() {
     local i make=("$build/src/tierkv" certificates --folder "$work/certificates")

@@ -1,6 +1,38 @@
 """The loads of `bench/server --only hard-disk`. Each gets a fresh copy of one store, and prints its rows.
 
-It needs a mount namespace of its own. docs/internals/benchmarks.md has the method.
+It needs a mount namespace of its own. hard_disk.c has the model of the disk.
+
+Twenty teams write the keys in a random order, so each folder lies in many places: demotion brings together
+only the neighbours that are warm at one time. warm-bytes is an eighth of the data, and history-bytes a
+quarter. The node's memory includes its page cache.
+
+Each measurement starts the node with the scrubber off. The copy's files are not fragmented. All loads take
+keys whose versions are older than the history's changes. The baseline "SSD" has cold-dir in TMPDIR.
+
+  start       until /readyz, with an empty page cache; again after kill -9 under overwrites
+  overwrites  --rate keys a second for 20 s, from four clients in transactions of 25. It ends after a
+              sixteenth of the keys, so that all versions fit into the history
+  deletes     the same with deletes
+  most        overwrites without a rate, in transactions of 100. Lost versions are counted in a burst before,
+              which fits into the history
+  expiry      A lease with a hundredth of the keys is revoked. The time ends when their deletion is flushed
+  demotion    five times --rate new keys a second
+  compaction  three fifths of the keys are deleted, without a history
+  purge       one key is erased
+  defragment  only by --measure; it needs a small warm-bytes to scatter the folders
+  scrubber    a start with a short scrub-interval
+  filling     a start with room for all values on the SSD
+  backup      `tierkv backup`, cut off after a minute
+  export      `tierkv export` of a 400th of the keys, cut off after a minute
+  transfer    An observer joins. It has a disk of the same kind
+  folders     reads alone, in another store: one folder has all keys, and small ones were written in ten parts
+
+- Beside each load, one client reads cold keys, and one writes a hot key. Each rests 40 ms between requests.
+  For a better p99, raise --seconds.
+- The longest pause is the longest time that a transaction took.
+- "Versions lost" counts a sample of the changed keys whose earlier value cannot be read at the earlier
+  revision.
+- Background work is measured for 10 s, or until it is done. --seconds scales all these times.
 """
 import itertools
 import math

@@ -1,4 +1,13 @@
-"""The loads of `bench/server --only delete`: how long puts wait while very many keys go at once."""
+"""The loads of `bench/server --only delete`: how long puts wait while very many keys go at once.
+
+The node is filled anew for each load. warm-bytes and history-bytes are 248 MiB each. One client puts a key
+every 5 ms, until 5 s after the last key has gone.
+
+  prefix  `tierkv del --prefix` of ten million keys
+  ranges  Four clients delete two million keys, 50,000 in each request
+  lease   A lease with a million keys is revoked
+  ttl     The TTLs of a million keys end at the same time
+"""
 import shutil
 import time
 from collections.abc import Callable

@@ -4,8 +4,16 @@
  *
  * A background process serves the image to the loop device, by FUSE. So it sees what a disk sees:
  * all reads and writes below the page cache, with their places, whatever system call has caused
- * them. It serves one at a time, in the order of arrival. docs/internals/benchmarks.md says what
- * the model leaves out.
+ * them. It serves one at a time, in the order of arrival.
+ *
+ * - A request that continues the last one takes the time of its bytes, at 150 MB a second.
+ * - One that begins less than 1 MB further on also takes the time of that gap.
+ * - Any other, and the first after a flush of writes, also takes a seek of 6.7 ms.
+ *
+ * A real disk and the kernel reorder a long queue, and short seeks are faster. So the model is hard
+ * on a deep queue, and on a read behind many writes. It has no cache beyond 1 MB for the current
+ * stream, no slower inner tracks and no shingled writes. Each request also takes processor time,
+ * which shows on a busy machine.
  *
  * The file COUNTERS gets a `struct counters`, which is always up to date.
  * With `--faults FILE` before IMAGE, a test controls the disk through that file: see faults.h.

@@ -1,6 +1,23 @@
 """The steps of `bench/server --only large`: what one small node pays for very many small keys.
 
 A run is long, so each row is printed at once, and a step that fails does not end it.
+
+warm-bytes is 1 GiB. Keys have 37 bytes, and values are JSON. A quarter arrive in random order. Costs are the
+node's, with its background work.
+
+  load     Four clients write 4,096 keys a request
+  reads    GET of 1,000 hot keys, of random and of absent keys; pages of 100
+  puts     Eight clients overwrite 100 random keys a request, for up to two minutes after a warm-up
+  history  A restart after overwrites
+  crash    kill -9 after overwrites
+  backup   A backup of all keys
+  restore  The restore reads a pipe
+  join     A second voter joins while 16 clients put
+  delete   `tierkv del --prefix` of a quarter
+  import   An export of three million keys, against load, on new nodes
+  rocksdb  Four million keys, with zstd, compacted
+
+Every value read is checked, and every copy's keys are counted. A step that fails has no figures.
 """
 import argparse
 import os

@@ -1,4 +1,15 @@
-"""The loads of `bench/server --only past`: what a large undo and a watch far behind cost."""
+"""The loads of `bench/server --only past`: what a large undo and a watch far behind cost.
+
+They need no hard disk.
+
+  rollback  `tierkv import --in-steps`, deletes of all keys, `tierkv rollback --prefix --in-steps`. Then each
+            value is compared
+  revert    see revert.py
+  catch-up  A watch of etcd's API reads 15,000 changes of 2,000 keys, and another 240,000. The node restarts
+            before each
+  puts      the closed loop of bench/compare/steady.sh for 30 s, and the same with history-bytes 0.
+            bench/compare/hard_disk.sh runs it
+"""
 import base64
 import json
 import shutil

@@ -1,5 +1,10 @@
 """The load of `bench/server --only past --measure revert`: a job breaks one key of each tenant, and
-`tierkv revert` takes that back while a client keeps writing another key."""
+`tierkv revert` takes that back while a client keeps writing another key.
+
+Each tenant has 25 keys. The job is `tierkv import`, and the revert has --author and --in-steps. The client's
+key is in the same prefix, and it pauses 5 ms between puts. The load runs with --keys, and again with ten
+times as many.
+"""
 import re
 import subprocess
 import time

@@ -1,4 +1,12 @@
-"""Measures the loads of the table, and reports the worst ratios first. bench/scaling starts it."""
+"""Measures the loads of the table, and reports the worst ratios first. bench/scaling starts it.
+
+- Each size runs on a new node, and the answers are checked.
+- The time is the processor time of the nodes and the commands, without the preparation. It includes a
+  command's start, and a node's background work until the answer.
+- A short request runs in three rounds, and the cheapest counts.
+- A miss is measured again, and the lower time of each size counts.
+- etcd's API is measured through its JSON gateway.
+"""
 import argparse
 import re
 import resource
