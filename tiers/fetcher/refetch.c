@@ -13,6 +13,9 @@
  * size, the SSD has no room for them beside the other keys in use. If memory has shrunk, it evicts
  * the first values again, and the placement policy judges them for the SSD.
  *
+ * A state from a transfer or a restore has no list. It gets the sender's access statistics, and the
+ * leader's hints (hints.h).
+ *
  * Failures: a read fails if compaction has moved its records, or the disk is at fault. The portion
  * is then repeated, up to SWEEPS_MAX times. Readers and the scrubber report any damage.
  */

@@ -28,7 +28,9 @@
 
 /* A version is normally kept as long as all kept versions stay within 125 % of their size limit. If
  * the revision that replaced it has replaced more than FEW_KEYS keys, the bound is 100 %. */
-#define FEW_KEYS        1024
+#define FEW_KEYS 1024
+/* The items of kept versions may take 1/INDEX_SHARE of warm_bytes, or INDEX_BYTES_MIN if that is
+ * more. */
 #define INDEX_SHARE     8
 #define INDEX_BYTES_MIN (64u << 20)
 #define FETCH_DISTANCE  256

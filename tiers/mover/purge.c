@@ -13,6 +13,9 @@
  *   cold disk does not keep the warm tier from being cleaned.
  * - Store the serial number of the last request as done.
  *
+ * Two things may stay: the names of deleted keys, and up to 14 unused bytes that LMDB copies along
+ * with a page that changes during a pass.
+ *
  * Failures: without space or memory a step is retried. Any other failure of the warm tier stops the
  * engine. A pass that could not clean a segment does not count, and is repeated with exponential
  * backoff. No progress is stored: after a restart the program asks again.

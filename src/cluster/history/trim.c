@@ -9,6 +9,11 @@
  *
  * A trim that has paused repeats steps 1 and 2, and then goes on where it was.
  *
+ * Replaced versions never push out the newest part of the journal (JOURNAL_SHARE), even after a
+ * large delete. They may fill the size limit themselves, so the history can briefly be about 1.4
+ * times that size. Needless versions that share a volume with needed ones may briefly take as much
+ * room again.
+ *
  * history.h defines the terms.
  */
 #include "cluster/history/period.h"

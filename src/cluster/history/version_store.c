@@ -6,6 +6,10 @@
  *    then can its versions be found.
  * 3. version_store_sync makes the entries durable.
  *
+ * The versions of an entry are compressed together, so such a version has no frame of its own. To
+ * move it to another store, the history must pick it out, and compress it with its new neighbours.
+ * Storing it plain would save little processor time, and shorten the history's reach a lot.
+ *
  * Versions are deleted only with their whole volume. A version that cannot be decoded gives
  * -EBADMSG.
  *

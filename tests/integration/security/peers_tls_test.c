@@ -19,7 +19,7 @@
 /* The values of the load have this text, and so have those of put(). */
 #define IN_VALUES "abcdefghijklmnopqrstuvwxyz"
 /* More than the messages that can wait for one peer: 16 MiB and one further message
- * (docs/internals/raft.md). */
+ * (QUEUED_BYTES_MAX in src/cluster/raft/driver/send.c). */
 #define BEYOND_QUEUE_BYTES (18u << 20)
 
 static const char *former_program;

@@ -1,5 +1,15 @@
 /* Computes the time until which other threads may assume that this node leads.
- * See leader_trust.h. */
+ * See leader_trust.h.
+ *
+ * A deposed leader may keep its trust for up to one election timeout. Nothing that must be exact
+ * relies on it:
+ *
+ * - Writes, `consistent` reads, and renewals of leases, sessions and TTL checks all need a
+ *   majority's answer.
+ * - Only log entries end keys and lock delays, or decide who holds a lock.
+ * - Answers to writes that need no entry, such as "no such lease", follow a confirmation by a
+ *   majority.
+ */
 #include "cluster/raft/driver/leader_trust.h"
 
 #include "cluster/raft/driver/driver.h"

@@ -10,7 +10,7 @@
 #define VALUE_BYTES (128u << 10)
 #define BREAK_BYTES 900000
 /* More than the messages that can wait for one peer: 16 MiB and one further message
- * (docs/internals/raft.md). */
+ * (QUEUED_BYTES_MAX in src/cluster/raft/driver/send.c). */
 #define BEYOND_QUEUE_BYTES (18u << 20)
 
 static _Atomic uint64_t sent_bytes, n_breaks, waited_s, n_senders;
