@@ -631,9 +631,41 @@ static void writes_turn(struct replica *replica)
 }
 
 /* Does one turn: applies committed entries, lets each part of the replica react to the last events,
- * and hands finished operations back to their requesters. */
+ * and hands finished operations back to their requesters.
+ *
+ * The turn has five phases. Their order matters for these reasons:
+ *
+ * 1. Decide whether the node may go on. agreement_turn stops a node whose state a majority
+ *    contradicts, before this turn applies or proposes anything. leader_trust_turn notices a pause
+ *    of the loop, before catch_up_turn and status_refresh count this node as the leader. The first
+ *    queue_flush precedes the early return, because a driver that fails returns all operations, and
+ *    their requesters must still get them.
+ *
+ * 2. Apply. throttle_update comes first, because it sets the rates at which entries are applied and
+ *    proposed. driver_flush reports the stored entries, which may commit them. driver_resume
+ *    follows it, because it tells whether committed entries remain, and the loop must then not
+ *    sleep.
+ *
+ * 3. Prepare, from cluster_version_turn to catch_up_turn. A new leader does most of this only once
+ *    it has applied the entries of earlier leaders, so it follows phase 2. forming_turn precedes
+ *    change_advance: Raft allows one change of the configuration at a time, and the cluster takes
+ *    no writes until forming_turn has made its own.
+ *
+ * 4. Propose and forward, in writes_turn. It follows phase 3, so that the commands and the probe
+ *    queued there can leave in this turn. Also, a new leader proposes no write before
+ *    timekeeper_turn has started its clock.
+ *
+ * 5. Publish. The phases before may change the role or the members, or begin a transfer of
+ *    leadership, so read_lease_turn and status_refresh follow them. history_feed_turn offers the
+ *    entries that have just been stored and applied. queue_flush comes last, because the loop may
+ *    sleep next, and no finished operation should wait for that.
+ *
+ * A suspended read lease does not wait for phase 5: read_lease_check withdraws it before any
+ * message leaves. Entries are also applied between turns, as soon as a message commits them.
+ */
 static void run_turn(struct replica *replica)
 {
+    /* 1. Decide */
     agreement_turn(replica);
     if (!agreement_holds(&replica->agreement) && !replica->driver.closing) {
         transfer_serve_cancel(replica);
@@ -643,6 +675,8 @@ static void run_turn(struct replica *replica)
     if (replica->driver.closing || replica->driver.failed) {
         return;
     }
+
+    /* 2. Apply */
     truncate_turn(replica);
     throttle_update(replica);
     driver_flush(&replica->driver);
@@ -650,6 +684,8 @@ static void run_turn(struct replica *replica)
     if (replica->driver.failed) {
         return;
     }
+
+    /* 3. Prepare */
     cluster_version_turn(replica);
     timekeeper_turn(replica);
     own_member_register(replica);
@@ -658,7 +694,11 @@ static void run_turn(struct replica *replica)
     batcher_resume(replica);
     pulse_follow(replica);
     catch_up_turn(replica);
+
+    /* 4. Propose and forward */
     writes_turn(replica);
+
+    /* 5. Publish */
     leader_trust_settle(&replica->leader_trust, &replica->driver);
     read_lease_turn(replica);
     history_feed_turn(replica);
