@@ -29,6 +29,39 @@
  * - A patch is another member's copy of an entry that is damaged here.
  * - An erasure removes the earlier values of a key range from the history. Its serial is its
  *   sequence number.
+ *
+ * An example follows the key "port". It is written three times, and each log entry lands in another
+ * volume of the journal:
+ *
+ *   volume 1, revisions  1 to 19    revision 10: put "80"
+ *   volume 2, revisions 20 to 34    revision 25: put "8080"
+ *   volume 3, revisions 35 to 49    revision 40: delete
+ *
+ * The engine now has nothing of the key. A read at revision 30 searches the volumes from the newest
+ * back, for the key's last change up to 30. It finds "8080" in volume 2. A read at revision 45
+ * finds the delete, so the key was absent.
+ *
+ * Other writes fill the history, and it retires its volumes one by one (retire.h). The columns show
+ * which of the key's changes each part has then:
+ *
+ *   retired    oldest   journal      replaced   quiet
+ *   nothing    1        10, 25, 40
+ *   volume 1   20       25, 40       10         10
+ *   volume 2   35       40           25         10, 25
+ *   volume 3   50                               10, 25, 40
+ *
+ * Every revision from `oldest` on must stay readable. Without volume 1, a read at revision 22 still
+ * needs "80". So that version is copied to the store `replaced`, with the fact that it lasted until
+ * 25. It may go once the change at 25 has left the journal.
+ *
+ * The store `quiet` has the last versions of the key as far as there is room, so even in the last
+ * row a read at revision 22 may succeed. But nothing is promised before `oldest`. These versions
+ * age out age_ms_max after they were replaced, and the read then fails. The delete also enters the
+ * summary of deletes, from which a list at revision 30 learns that the engine lacks a key.
+ *
+ * Suppose instead that volume 1 had gone while "80" was still current. Only its authorship would
+ * have been saved, because the engine had the value. The put at 25 would then have made the applier
+ * hand "80" over to `replaced` (history_replaced).
  */
 #ifndef TIERKV_CLUSTER_HISTORY_HISTORY_H
 #define TIERKV_CLUSTER_HISTORY_HISTORY_H
