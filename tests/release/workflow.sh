@@ -12,6 +12,10 @@ shopt -s expand_aliases
 alias tierkv='"$client" -t 60s'
 alias tierbench='"$bench"'
 
+# todays_tierkv: the rest of the question uses today's tierkv, also where tests/release/upgrade tries that of the previous
+# release. It is for answers that the command line has changed on purpose.
+todays_tierkv() { client=$todays_client; }
+
 # await COMMAND…: until it succeeds
 await() {
     local i

@@ -181,6 +181,7 @@ int main(int argc, char **argv)
     setenv("nobody", nobody, 1);
     setenv("releases", RELEASES_FOLDER, 1);
     setenv("client", argc == 3 ? argv[2] : TIERKV_PATH, 1);
+    setenv("todays_client", TIERKV_PATH, 1);
     setenv("server", TIERKVD_PATH, 1);
     setenv("bench", TIERBENCH_PATH, 1);
 
