@@ -8,6 +8,8 @@
  * successive periods, and moves the border between window and main region. Loads that favour recent
  * keys get a large window, loads that favour frequent keys a small one.
  *
+ * An entry may be larger than the window. That costs misses at tiny capacities, but saves bytes.
+ *
  * All counts are halved after ten counted accesses per entry, so that the cache follows a moving
  * hotspot. Right after a halving, keys that were just counted again win against equally frequent
  * cached ones. On a pure loop, the miss ratio is therefore up to 0.016 higher than in libCacheSim,

@@ -1,7 +1,18 @@
 /* Simulates memory and SSD as two caches, each with an eviction policy. Each read and write offers
  * its value to memory. A value is offered to the SSD only when memory evicts or refuses it, so the
  * tiers waste little space on copies. The SSD's policy sees every access to the values on the
- * SSD. */
+ * SSD.
+ *
+ * The model has the same bytes of memory and SSD as the engine, and the same policy in memory. It
+ * pays the engine's overheads. In memory these are the keys, the allocator's rounding, the hash
+ * table and that policy's own lists. On the SSD they are the index, partly filled pages and the low
+ * watermark. Two differences remain:
+ *
+ * - The bookkeeping of the SSD's policy is free here, and takes up to 4 MiB in the engine.
+ * - The engine admits every value to memory only under an assisted policy, and only if the value is
+ *   cold. It admits others if they are read often, keeps most of those on the SSD too, and moves
+ *   values in batches.
+ */
 #include "tierbench/tiers/classical.h"
 
 #include "tierbench/tiers/room.h"

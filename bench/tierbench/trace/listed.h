@@ -1,5 +1,13 @@
 /* The operations of a trace's requests that are keys of a list. Such a request is a read. Its
- * operation is no letter, but has the flags below, which say what the recording node made of it. */
+ * operation is no letter, but has the flags below, which say what the recording node made of it.
+ *
+ * Keys that were listed together are stored as neighbours, and read as ranges of up to 1,000 keys.
+ *
+ * - `tiers` and `run` treat each key by its flags. `run` divides a list's time among its keys.
+ * - `replay` sends the ranges to /v3/kv/range, and the cluster decides. Each key has the latency of
+ *   its list.
+ * - In `simulate`, the kind `s` inserts nothing, and `H` and `S` are hits.
+ */
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_LISTED_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_LISTED_H
 

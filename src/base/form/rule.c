@@ -16,6 +16,23 @@
  *    of the key, by neighbouring keys, and last by the heuristics of value_heuristics.c.
  * 4. If the key is a file, parse it, and validate it against the whole schema.
  *
+ * For a user, the first line that applies tells the two kinds apart:
+ * a. The import of a file writes fields, with format flags. The import of a folder writes files,
+ *    unless the schema or the stored keys show that it holds fields.
+ * b. A key is a file if the schema's top level has no property for the start of its path.
+ * c. A key that exists keeps its kind. A plain value that fits as a field does not wait for the
+ *    cold disk, so it may replace a cold file.
+ * d. A new key is a field if the schema names a single value at its path.
+ * e. It is a field beside other fields, and a file if it has only files as neighbours.
+ * f. Otherwise one line of plain text or a JSON array is a field. So is an empty or longer text
+ *    where additionalProperties or patternProperties declares single values. The rest are files.
+ *
+ * In d to f, a value that sets a top-level property of the schema may still count as a file. Beside
+ * fields, a plain value may replace a file whose key names a single value.
+ *
+ * A slash in a key opens a level. It is part of a name, as in kubernetes.io/name, only if the
+ * format flags say so, or where the schema allows no object.
+ *
  * schema.h defines "clause". A "single value" is one that is not an object with members of its own.
  */
 #include "base/form/rule.h"
