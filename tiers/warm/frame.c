@@ -39,19 +39,22 @@ static size_t head_len(uint32_t id, uint32_t value_len)
            BLOCK_HEADER_BYTES;
 }
 
-static void head_put(unsigned char *out, uint32_t id, uint32_t value_len, size_t block_len)
+/* Writes the head, and returns its length. Stores of a constant size are much faster, so each of the
+ * two fields is written as four bytes. The following fields overwrite what was too much. */
+static inline size_t head_put(unsigned char *head, uint32_t id, uint32_t value_len,
+                              size_t block_len)
 {
     const unsigned id_code = id_field(id), length_code = length_field(value_len);
-    bytes_little_endian_put(out, ZSTD_MAGICNUMBER, 4);
-    out[4] = (unsigned char)(length_code << LENGTH_FIELD_SHIFT | SINGLE_SEGMENT | id_code);
-    out += 5;
-    bytes_little_endian_put(out, id, id_bytes[id_code]);
-    out += id_bytes[id_code];
-    bytes_little_endian_put(out, value_len - (length_code == 1 ? 256 : 0),
-                            length_bytes[length_code]);
-    out += length_bytes[length_code];
-    bytes_little_endian_put(out, block_len << BLOCK_LEN_SHIFT | LAST_COMPRESSED_BLOCK,
+    bytes_little_endian_put(head, ZSTD_MAGICNUMBER, 4);
+    head[4] = (unsigned char)(length_code << LENGTH_FIELD_SHIFT | SINGLE_SEGMENT | id_code);
+    size_t n = 5;
+    bytes_little_endian_put(head + n, id, 4);
+    n += id_bytes[id_code];
+    bytes_little_endian_put(head + n, value_len - (length_code == 1 ? 256 : 0), 4);
+    n += length_bytes[length_code];
+    bytes_little_endian_put(head + n, block_len << BLOCK_LEN_SHIFT | LAST_COMPRESSED_BLOCK,
                             BLOCK_HEADER_BYTES);
+    return n + BLOCK_HEADER_BYTES;
 }
 
 /* Returns the id by which zstd knows the frame's dictionary, or 0 if the set has no such dictionary. */
@@ -74,7 +77,7 @@ bool warm_frame_strip(const struct warm_dictionaries *set, struct warm_item *ite
         return false;
     }
     unsigned char head[WARM_FRAME_HEAD_BYTES_MAX];
-    head_put(head, id, item->value_len, item->frame_len - n);
+    (void)head_put(head, id, item->value_len, item->frame_len - n);
     if (memcmp(head, item->frame, n) != 0) {
         return false;
     }
@@ -99,9 +102,8 @@ MDB_val warm_frame_whole(const struct warm_dictionaries *set, const struct warm_
         return warm_val(item->frame, item->frame_len);
     }
     assert(item->frame_len <= WARM_HEADLESS_BYTES_MAX);
-    const uint32_t id = dictionary_id(set, item);
-    const size_t n = head_len(id, item->value_len);
-    head_put(room->bytes, id, item->value_len, item->frame_len);
+    const size_t n =
+        head_put(room->bytes, dictionary_id(set, item), item->value_len, item->frame_len);
     memcpy(room->bytes + n, item->frame, item->frame_len);
     return warm_val(room->bytes, n + item->frame_len);
 }
