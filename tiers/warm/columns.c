@@ -16,6 +16,25 @@ static size_t differences_bytes(size_t n_lines, size_t width)
 
 /* ---- Reading a table ---- */
 
+/* Reads the head of one column, and passes its differences. Returns false if they are invalid. Each
+ * look-up reads about 16 heads, so the most common one has a short path: a base of one byte, and no
+ * differences. */
+static inline bool column_read(struct bytes_reader *in, const unsigned char *origin, size_t n_lines,
+                               struct warm_column *ret_column)
+{
+    if (bytes_left(in) >= 2 && in->at[0] < 128 && in->at[1] == 0) {
+        *ret_column = (struct warm_column){.base = in->at[0]};
+        in->at += 2;
+        return true;
+    }
+    const uint64_t base = bytes_get_varint_lax(in);
+    const uint32_t width = (uint32_t)bytes_get(in, 1);
+    *ret_column = (struct warm_column){
+        .base = base, .first_bit = (uint32_t)(in->at - origin) * 8, .width = width};
+    (void)bytes_take(in, differences_bytes(n_lines, width));
+    return !in->failed && (width <= NARROW_BITS_MAX || width == 64);
+}
+
 void warm_columns_read(struct bytes_reader *in, const unsigned char *origin, size_t n_lines,
                        struct warm_column *ret_columns, size_t n)
 {
@@ -25,13 +44,12 @@ void warm_columns_read(struct bytes_reader *in, const unsigned char *origin, siz
     }
     struct bytes_reader rest = *in; /* A local copy can stay in registers */
     for (struct warm_column *column = ret_columns; column < ret_columns + n; column++) {
-        column->base = bytes_get_varint_lax(&rest);
-        column->width = (uint32_t)bytes_get(&rest, 1);
-        column->first_bit = (uint32_t)(rest.at - origin) * 8;
-        rest.failed |= column->width > NARROW_BITS_MAX && column->width != 64;
-        (void)bytes_take(&rest, differences_bytes(n_lines, column->width));
+        if (!column_read(&rest, origin, n_lines, column)) {
+            in->failed = true;
+            return;
+        }
     }
-    *in = rest;
+    in->at = rest.at;
 }
 
 uint64_t warm_column_sum(const struct warm_column *column, const unsigned char *origin,
