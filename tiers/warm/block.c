@@ -40,7 +40,7 @@ static uint64_t block_check(const MDB_val *name, const MDB_val *data)
                             XXH3_64bits(name->mv_data, name->mv_size) + data->mv_size);
 }
 
-static bool passes_check(const MDB_val *name, const MDB_val *data)
+bool warm_block_passes_check(const MDB_val *name, const MDB_val *data)
 {
     return directory_bytes(data) > 0 && data->mv_size <= WARM_WIDE_BYTES_MAX &&
            bytes_little_endian_get(data->mv_data, 8) == block_check(name, data);
@@ -68,7 +68,7 @@ static bool block_enter(const MDB_val *data, struct warm_block *block)
 
 int warm_block_open(const MDB_val *name, const MDB_val *data, struct warm_block *ret_block)
 {
-    if (!passes_check(name, data) || !block_enter(data, ret_block)) {
+    if (!warm_block_passes_check(name, data) || !block_enter(data, ret_block)) {
         *ret_block = (struct warm_block){0};
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
@@ -135,7 +135,7 @@ static bool run_find(struct warm_name *name, const MDB_val *data)
 {
     const MDB_val tried = warm_val(name->bytes, name->len);
     for (unsigned i = 0; i <= UINT8_MAX; i++, name->bytes[0]++) {
-        if (passes_check(&tried, data)) {
+        if (warm_block_passes_check(&tried, data)) {
             return true;
         }
     }

@@ -32,6 +32,8 @@ struct warm_block {
     struct warm_column_block columns;
 };
 
+/* Whether the block's checksum fits its directory, its size and `name`. */
+bool warm_block_passes_check(const MDB_val *name, const MDB_val *data);
 /* Verifies the checksum of the directory, and positions *ret_block at the first entry. Returns 0 or
  * TIERS_CORRUPT, after which *ret_block is at its end. */
 int warm_block_open(const MDB_val *name, const MDB_val *data, struct warm_block *ret_block);

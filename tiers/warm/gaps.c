@@ -263,7 +263,6 @@ bool warm_gap_name_is_sound(const MDB_val *name, const MDB_val *data)
 static int name_check(struct warm_view *view, const struct warm_gap_row *row,
                       bool *needs_page_check)
 {
-    struct warm_block block;
     struct warm_long_leaf leaf;
     if (warm_long_is_row(&row->name)) {
         if (warm_long_decode(&row->name, &row->data, &leaf) == MDB_CORRUPTED) {
@@ -271,7 +270,7 @@ static int name_check(struct warm_view *view, const struct warm_gap_row *row,
         }
         return 0;
     }
-    if (warm_block_open(&row->name, &row->data, &block) == 0) {
+    if (warm_block_passes_check(&row->name, &row->data)) {
         return 0;
     }
     *needs_page_check = true;
