@@ -306,22 +306,21 @@ int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
               const void **ret_key, size_t *ret_key_len, struct warm_item *ret_item)
 {
     const MDB_val from = after != NULL ? warm_val(after, after_len) : warm_val("", 0);
-    struct warm_entry entry;
+    const struct warm_entry *entry;
     int error = warm_walk_next(&read->walk, warm_read_view(read), space, &from, &entry);
     if (error) {
         return error;
     }
-    error = item_take(read, &entry, ret_item);
+    error = item_take(read, entry, ret_item);
     if (error) {
         return error;
     }
-    if (entry.is_row || entry.is_elsewhere) {
-        const void *row = entry.is_row ? entry.item.mv_data : warm_stored_bytes(ret_item);
+    if (entry->is_row || entry->is_elsewhere) {
+        const void *row = entry->is_row ? entry->item.mv_data : warm_stored_bytes(ret_item);
         warm_ahead_visit(&read->ahead, row, read->view.warm->page_bytes);
     }
-    const MDB_val key = warm_key_plain(&entry.key);
-    *ret_key = key.mv_data;
-    *ret_key_len = key.mv_size;
+    *ret_key = read->walk.name.bytes + 2;
+    *ret_key_len = read->walk.name.len - 2;
     return 0;
 }
 

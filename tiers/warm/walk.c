@@ -83,7 +83,7 @@ bool warm_walk_skip_damage(struct warm_walk *walk)
 }
 
 int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_space space,
-                   const MDB_val *after, struct warm_entry *ret_entry)
+                   const MDB_val *after, const struct warm_entry **ret_entry)
 {
     struct warm_name *name = &walk->name;
     const uint64_t present = walk->present;
@@ -134,7 +134,6 @@ int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_sp
         prefetch_bytes(warm_block_body_next(block), warm_entry_bytes(entry).mv_size);
     }
     walk->present = least;
-    *ret_entry = *entry;
-    ret_entry->key = warm_name_key(name);
+    *ret_entry = entry;
     return 0;
 }
