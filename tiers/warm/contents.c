@@ -1,0 +1,284 @@
+/* Opens or creates the trees of a warm index, and loads what the open index keeps in memory. See
+ * warm/contents.h. */
+#include "warm/contents.h"
+
+#include "base/damage_site.h"
+#include "base/error_text.h"
+#include "warm/cursor.h"
+#include "warm/filter_file.h"
+#include "warm/layout.h"
+#include "warm/private.h"
+
+#include <string.h>
+
+/* Opens the trees. The very first transaction creates all of them. If one is missing later, its
+ * keys are lost: creating it again would hide that. */
+static int databases_open(struct warm *warm, MDB_txn *txn, bool *ret_made)
+{
+    const struct {
+        const char *name;
+        MDB_dbi *dbi;
+    } trees[] = {{WARM_USER_TREE, &warm->trees[WARM_TREE_USER]},
+                 {WARM_SYSTEM_TREE, &warm->trees[WARM_TREE_SYSTEM]},
+                 {WARM_SEGMENTS_TREE, &warm->segments},
+                 {WARM_META_TREE, &warm->meta}};
+    MDB_stat stat;
+    int rc = mdb_dbi_open(txn, NULL, 0, &warm->main);
+    if (rc == 0) {
+        rc = mdb_stat(txn, warm->main, &stat);
+    }
+    if (rc != 0) {
+        return warm_error(rc);
+    }
+    *ret_made = stat.ms_entries == 0;
+    for (size_t i = 0; i < sizeof(trees) / sizeof(*trees) && rc == 0; i++) {
+        rc = mdb_dbi_open(txn, trees[i].name, *ret_made ? MDB_CREATE : 0, trees[i].dbi);
+    }
+    if (rc == MDB_NOTFOUND) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    return warm_error(rc);
+}
+
+int warm_run_trees_open(struct warm *warm, MDB_txn *txn, unsigned flags)
+{
+    const int rc = mdb_dbi_open(txn, WARM_BLOCKS_TREE, flags, &warm->trees[WARM_TREE_BLOCKS]);
+    if (rc != 0) {
+        return rc;
+    }
+    return mdb_dbi_open(txn, WARM_VALUES_TREE, flags, &warm->trees[WARM_TREE_VALUES]);
+}
+
+/* Gives a new index the trees and the rows of "meta" that WARM_FORMAT_WIDE requires. Its only run
+ * is the empty base. Returns an error of LMDB. */
+static int format_create(struct warm *warm, MDB_txn *txn)
+{
+    int rc = warm_run_trees_open(warm, txn, MDB_CREATE);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = warm_runs_put(&(struct warm_runs){.n = 1}, txn, warm->meta);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = warm_dictionaries_put(&warm->dictionaries, false, txn, warm->meta);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = warm_kept_put(&warm->kept, txn, warm->meta);
+    if (rc != 0) {
+        return rc;
+    }
+    return warm_format_put(warm, txn, WARM_FORMAT_WIDE);
+}
+
+static uint64_t rows_count(MDB_txn *txn, MDB_dbi tree)
+{
+    MDB_stat stat = {0};
+    (void)mdb_stat(txn, tree, &stat); /* mdb_stat fails only for a tree that is not open */
+    return stat.ms_entries;
+}
+
+/* Computes the key counts for a format without runs, which does not store them. */
+static int rows_total(struct warm *warm, MDB_txn *txn)
+{
+    struct warm_totals *totals = &warm->runs->totals;
+    MDB_val key = warm_val(WARM_META_LONG_KEYS, strlen(WARM_META_LONG_KEYS));
+    MDB_val row;
+    const int rc = mdb_get(txn, warm->meta, &key, &row);
+    if (rc != (warm->format == WARM_FORMAT_LONG_KEYS ? 0 : MDB_NOTFOUND)) {
+        if (rc == 0 || rc == MDB_NOTFOUND) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
+        }
+        return warm_error(rc);
+    }
+    int error = 0;
+    if (rc == 0) {
+        error = warm_number_decode(&key, &row, &totals->long_keys);
+    }
+    totals->system_keys = rows_count(txn, warm->trees[WARM_TREE_SYSTEM]);
+    totals->keys =
+        rows_count(txn, warm->trees[WARM_TREE_USER]) + totals->system_keys + totals->long_keys;
+    totals->rows = totals->keys;
+    return error;
+}
+
+static int runs_load(struct warm *warm, MDB_txn *txn)
+{
+    const bool has_long_rows = warm_long_any(txn, warm->meta);
+    atomic_store(&warm->has_long_keys[WARM_TREE_USER], has_long_rows);
+    atomic_store(&warm->has_long_keys[WARM_TREE_SYSTEM], has_long_rows);
+    if (warm->format < WARM_FORMAT_RUNS) {
+        return rows_total(warm, txn);
+    }
+    const int rc = warm_run_trees_open(warm, txn, 0);
+    if (rc != 0) {
+        if (rc == MDB_NOTFOUND) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
+        }
+        return warm_error(rc);
+    }
+    atomic_store(&warm->has_long_keys[WARM_TREE_BLOCKS],
+                 warm_long_any(txn, warm->trees[WARM_TREE_BLOCKS]));
+    return warm_runs_load(warm->runs, txn, warm->meta);
+}
+
+/* Loads three rows of the tree "meta": the log position that the index has reached, the flag that
+ * the state hash may be wrong, and the id for the next cold segment. The position may be missing
+ * only if there are no keys, and the id only if there are no segments. */
+static int meta_load(struct warm *warm, MDB_txn *txn)
+{
+    MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
+    MDB_val found;
+    int rc = mdb_get(txn, warm->meta, &key, &found);
+    if (rc == 0) {
+        const int error = warm_position_decode(&found, &warm->position);
+        if (error) {
+            return error;
+        }
+    } else if (rc != MDB_NOTFOUND || warm->runs->totals.keys > 0) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    if (warm->format < WARM_FORMAT_RUNS) {
+        warm->runs->totals.sum = warm->position.state_hash;
+    }
+    key = warm_val(WARM_META_INEXACT, strlen(WARM_META_INEXACT));
+    warm->is_inexact = mdb_get(txn, warm->meta, &key, &found) == 0;
+    warm->next_segment = 1;
+    key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
+    rc = mdb_get(txn, warm->meta, &key, &found);
+    if (rc == 0) {
+        return warm_next_segment_decode(&found, &warm->next_segment);
+    }
+    if (rc != MDB_NOTFOUND || rows_count(txn, warm->segments) > 0) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    return 0;
+}
+
+/* Adds up the live records and bytes of all cold segments, into `warm->usage`. */
+static int cold_usage_load(struct warm *warm, MDB_txn *txn)
+{
+    MDB_cursor *cursor = NULL;
+    int rc = mdb_cursor_open(txn, warm->segments, &cursor);
+    if (rc != 0) {
+        return warm_error(rc);
+    }
+    int error = 0;
+    MDB_val key;
+    MDB_val data;
+    while (error == 0 && (rc = warm_cursor_get(cursor, &key, &data, MDB_NEXT)) == 0) {
+        struct warm_segment_row row;
+        error = warm_segment_row_decode(&key, &data, &row);
+        if (error == 0) {
+            warm->usage.cold_keys += row.live_records;
+            warm->usage.cold_live_bytes += row.live_bytes;
+        }
+    }
+    mdb_cursor_close(cursor);
+    if (error == 0 && rc != MDB_NOTFOUND) {
+        error = warm_error(rc);
+    }
+    return error;
+}
+
+/* Loads the dictionaries. From WARM_FORMAT_FRAMES on, a missing row is damage, because compressed
+ * values cannot be read without it. */
+static int dictionaries_load(struct warm *warm, MDB_txn *txn)
+{
+    if (warm->format < WARM_FORMAT_FRAMES) {
+        return 0;
+    }
+    MDB_val row;
+    const int rc = warm_dictionaries_get(txn, warm->meta, &row);
+    if (rc != 0) {
+        if (rc == MDB_NOTFOUND) {
+            return DAMAGE_FOUND(TIERS_CORRUPT);
+        }
+        return warm_error(rc);
+    }
+    return warm_dictionaries_load(&warm->dictionaries, &row);
+}
+
+static int usage_load(struct warm *warm, MDB_txn *txn)
+{
+    const struct warm_view view = {.warm = warm, .txn = txn, .runs = warm->runs};
+    warm_sweep_state_load(&warm->sweep_state, txn, warm->meta,
+                          warm->runs->totals.keys > warm->runs->totals.system_keys);
+    warm->usage.sums = warm->sweep_state.sums;
+    return warm_usage_measure(&view, &warm->usage);
+}
+
+/* Opens or creates the trees, and loads everything except the dictionaries and the filters. Sets
+ * *ret_made if the index is new. */
+static int trees_load(struct warm *warm, MDB_txn *txn, bool *ret_made)
+{
+    int error = databases_open(warm, txn, ret_made);
+    if (error) {
+        return error;
+    }
+    if (*ret_made) {
+        error = warm_error(format_create(warm, txn));
+        if (error) {
+            return error;
+        }
+    }
+    error = warm_format_get(warm, txn, &warm->format);
+    if (error) {
+        return error;
+    }
+    warm->is_dense = warm->format >= WARM_FORMAT_DENSE;
+    warm->is_converted = warm_converted_get(warm, txn);
+    error = runs_load(warm, txn);
+    if (error) {
+        return error;
+    }
+    error = meta_load(warm, txn);
+    if (error) {
+        return error;
+    }
+    error = warm_kept_load(warm, txn);
+    if (error) {
+        return error;
+    }
+    error = cold_usage_load(warm, txn);
+    if (error) {
+        return error;
+    }
+    return usage_load(warm, txn);
+}
+
+int warm_contents_load(struct warm *warm, const char *directory, char *error_text,
+                       size_t error_text_size)
+{
+    MDB_txn *txn = NULL;
+    bool made = false;
+    const char *part = "";
+    int error = warm_error(mdb_txn_begin(warm->env, NULL, 0, &txn));
+    if (error) {
+        goto done;
+    }
+    error = trees_load(warm, txn, &made);
+    if (error) {
+        goto done;
+    }
+    error = dictionaries_load(warm, txn);
+    if (error) {
+        part = "the dictionaries of ";
+        goto done;
+    }
+    /* A transaction that changes nothing does not advance LMDB's id. */
+    warm->runs->transaction = mdb_txn_id(txn) - !made;
+    warm_filter_files_load(warm, txn, directory, warm->runs->transaction);
+    error = warm_error(mdb_txn_commit(txn));
+    txn = NULL;
+done:
+    if (txn != NULL) {
+        mdb_txn_abort(txn);
+    }
+    if (error) {
+        error_text_print(error_text, error_text_size, "cannot use %s%s/data.mdb: %s", part,
+                         directory, tiers_strerror(error));
+    }
+    return error;
+}
