@@ -28,6 +28,7 @@
 #define TIERS_ENGINE_H
 
 #include "base/damage_site.h"
+#include "checkpoint/tight.h"
 #include "cold/cold.h"
 #include "heat/heat.h"
 #include "hot/dirty.h"
@@ -249,7 +250,8 @@ struct tiers {
      * reads all cold segments that its snapshot lists. This mutex is held while a checkpoint takes
      * its snapshot, and while a cold segment is removed from the index. */
     pthread_mutex_t export_mutex;
-    atomic_uint exports; /* The number of open checkpoints. */
+    atomic_uint exports;                 /* The number of open checkpoints. */
+    struct checkpoint_tight tight_packs; /* Guarded by export_mutex */
 
     pthread_mutex_t registry_mutex;
     struct tiers_reader *readers;

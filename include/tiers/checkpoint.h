@@ -83,7 +83,8 @@ typedef int (*tiers_checkpoint_sink)(void *context, const void *bytes, size_t n)
 
 /* Writes the whole stream. Reads disks and blocks. The sink gets no damaged value.
  *
- *   TIERS_BUSY       damage was found, which the engine now repairs: take a new checkpoint soon
+ *   TIERS_BUSY       damage was found, which the engine now repairs, or some cold values must be
+ *                    sent in another way: take a new checkpoint soon
  *   TIERS_CORRUPT    a value is lost, or the index is damaged
  *   TIERS_NO_SPACE   see tiers_checkpoint_is_in_the_way
  *   other            0, the code of the sink, or another TIERS_ code */

@@ -9,11 +9,13 @@
 
 #include "checkpoint/frame.h"
 #include "checkpoint/places.h"
+#include "checkpoint/tight.h"
+#include "cold/piece.h"
 #include "engine.h"
 #include "mover/damaged_segments.h"
 #include "recover/readable.h"
 
-/* The state for replacing the rows of damaged values in the stream: see repairs.c. */
+/* The state for replacing the rows of values that cannot stay in place: see repairs.c. */
 struct checkpoint_repairs {
     /* The sorted ids of the damaged segments, which the stream leaves out. */
     uint64_t segments[DAMAGED_SEGMENTS_MAX];
@@ -22,6 +24,10 @@ struct checkpoint_repairs {
      * opened. */
     uint64_t *digests;
     size_t n_digests;
+    /* The packs that were known to be tight when the checkpoint was opened, and the last one that
+     * was read, or NULL. */
+    struct checkpoint_tight tight_packs;
+    struct cold_piece *piece;
     /* The rows of damaged values that were sent as a repaired copy or as a marker, in stream order.
      * A later writing must replace them in the same way. */
     struct checkpoint_patch *patches;
@@ -81,8 +87,8 @@ int checkpoint_index_result(struct tiers_checkpoint *checkpoint, int error);
  * Only for the thread that writes. */
 bool checkpoint_lacks_room(struct tiers_checkpoint *checkpoint);
 
-/* Records which segments and values are known to be damaged. Call it before the snapshot is taken.
- * Returns 0, TIERS_BUSY or TIERS_NO_MEMORY. */
+/* Records which segments and values are known to be damaged, and which packs to be tight. Call it
+ * before the snapshot is taken. Returns 0, TIERS_BUSY or TIERS_NO_MEMORY. */
 int checkpoint_repairs_open(struct tiers *tiers, struct checkpoint_repairs *repairs);
 void checkpoint_repairs_close(struct checkpoint_repairs *repairs);
 /* Reports the values of the snapshot that are known to be lost. Returns TIERS_CORRUPT if there are
@@ -99,12 +105,12 @@ int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space sp
                         const struct warm_copy_row *row, const struct tiers_record **ret_record);
 /* Checks the value of the next row, which must be an item. If the value is damaged, changes the row
  * to a good copy or a marker, valid until the next call. Returns TIERS_BUSY if neither can be sent
- * now. */
+ * now. The row of a tight pack's member also gets its value. */
 int checkpoint_row_repair(struct tiers_checkpoint *checkpoint, enum tiers_space space,
                           struct warm_copy_row *row);
 
 /* Checks the cold segments, and writes them to the stream. Returns TIERS_BUSY after damage that it
- * could not replace. */
+ * could not replace, or if it has found a tight pack. */
 int checkpoint_segments_write(struct tiers_checkpoint *checkpoint);
 
 #endif

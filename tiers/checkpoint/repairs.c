@@ -8,12 +8,16 @@
  * A checkpoint may be written several times, and each *writing* must give the same bytes. So the
  * replaced rows are remembered as *patches*, and a later writing fails with TIERS_BUSY before it
  * would differ.
+ *
+ * The members of a tight pack (checkpoint/tight.h) are sent inside their rows too. They are read
+ * where the snapshot has them, so they need no patch.
  */
 #include "base/array.h"
 #include "checkpoint/audit.h"
 #include "checkpoint/private.h"
 #include "damage.h"
 #include "mover/mover.h"
+#include "record/record.h"
 #include "warm/item.h"
 #include "warm/row.h"
 
@@ -116,8 +120,14 @@ int checkpoint_losses_refuse(struct tiers_checkpoint *checkpoint)
 
 int checkpoint_repairs_open(struct tiers *tiers, struct checkpoint_repairs *repairs)
 {
-    const int error = damaged_segments_kept(tiers->mover, repairs->segments, &repairs->n_segments);
+    int error = damaged_segments_kept(tiers->mover, repairs->segments, &repairs->n_segments);
     qsort(repairs->segments, repairs->n_segments, sizeof(uint64_t), numbers_compare);
+    if (error != 0) {
+        return error;
+    }
+    pthread_mutex_lock(&tiers->export_mutex);
+    error = checkpoint_tight_copy(&tiers->tight_packs, tiers->cold, &repairs->tight_packs);
+    pthread_mutex_unlock(&tiers->export_mutex);
     if (error != 0) {
         return error;
     }
@@ -129,6 +139,10 @@ void checkpoint_repairs_close(struct checkpoint_repairs *repairs)
     if (repairs->reader != NULL) {
         tiers_reader_close(repairs->reader);
     }
+    if (repairs->piece != NULL) {
+        cold_piece_close(repairs->piece);
+    }
+    checkpoint_tight_free(&repairs->tight_packs);
     free(repairs->digests);
     free(repairs->patches);
     free(repairs->row);
@@ -239,15 +253,15 @@ static int row_encode(struct checkpoint_repairs *repairs, struct warm_copy_row *
     return 0;
 }
 
-/* Re-encodes the row with the value of `copy` inside it, or as a marker if `copy` is NULL. */
+/* Re-encodes the row with `value` inside it, or as a marker if `value` is NULL. */
 static int row_replace(struct checkpoint_repairs *repairs, struct warm_copy_row *row,
-                       const struct tiers_record *copy)
+                       const void *value)
 {
     struct warm_item item = row->item;
     warm_item_lose(&item);
-    if (copy != NULL) {
+    if (value != NULL) {
         item.frame = NULL;
-        item.value = tiers_record_value(copy);
+        item.value = value;
     }
     return row_encode(repairs, row, &item);
 }
@@ -287,7 +301,7 @@ static int row_patch(struct tiers_checkpoint *checkpoint, enum tiers_space space
     if (error != 0) {
         goto done;
     }
-    error = row_replace(repairs, row, copy);
+    error = row_replace(repairs, row, copy != NULL ? tiers_record_value(copy) : NULL);
     if (error != 0) {
         goto done;
     }
@@ -300,6 +314,46 @@ done:
         tiers_record_release(copy);
     }
     return error;
+}
+
+/* Reads the row's member from its pack. Returns 0 or an error of cold/piece.h. */
+static int member_read(struct tiers_checkpoint *checkpoint, enum tiers_space space,
+                       const struct warm_copy_row *row, struct cold_item *ret_member)
+{
+    struct checkpoint_repairs *repairs = &checkpoint->repairs;
+    const struct cold_location *place = &row->item.location;
+    if (repairs->piece != NULL && !cold_piece_has(repairs->piece, place)) {
+        cold_piece_close(repairs->piece);
+        repairs->piece = NULL;
+    }
+    if (repairs->piece == NULL) {
+        const int error = cold_piece_read_to(checkpoint->tiers->cold, place->segment, place->offset,
+                                             place->offset + place->bytes, &repairs->piece);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return cold_piece_get(repairs->piece, place, record_key_hash(space, row->key, row->key_len),
+                          ret_member);
+}
+
+/* Moves the value of a tight pack's member into its row. Returns TIERS_CORRUPT if the value cannot
+ * be read, or is damaged. */
+static int member_move(struct tiers_checkpoint *checkpoint, enum tiers_space space,
+                       struct warm_copy_row *row)
+{
+    const struct warm_item *item = &row->item;
+    struct cold_item member;
+    const int error = member_read(checkpoint, space, row, &member);
+    if (error != 0) {
+        return error == TIERS_NO_MEMORY ? error : TIERS_CORRUPT;
+    }
+    if (member.value_len != item->value_len ||
+        record_digest(space, row->key, row->key_len, member.value, member.value_len, &item->meta,
+                      &item->claims) != item->digest) {
+        return TIERS_CORRUPT;
+    }
+    return row_replace(&checkpoint->repairs, row, member.value);
 }
 
 int checkpoint_row_repair(struct tiers_checkpoint *checkpoint, enum tiers_space space,
@@ -317,6 +371,8 @@ int checkpoint_row_repair(struct tiers_checkpoint *checkpoint, enum tiers_space 
                                    &row->item, &value);
     } else if (checkpoint_replaces(checkpoint, &row->item)) {
         error = TIERS_CORRUPT;
+    } else if (checkpoint_tight_has(&repairs->tight_packs, &row->item.location)) {
+        error = member_move(checkpoint, space, row);
     }
     if (error == TIERS_CORRUPT && row->item.value_len == 0) {
         return checkpoint_index_result(checkpoint, error);

@@ -2,8 +2,8 @@
  *
  * Dead records, to which no key points, are sent with zeros for their values, and a pack is
  * compressed again without them. A frame is sent only when all records that reach into it are
- * checked. Should a pack outgrow its place, the stream fails as at damage, and compaction rewrites
- * the segment before the next checkpoint.
+ * checked. Should a pack outgrow its place, the stream fails as at damage, and the next checkpoint
+ * sends that pack's values in their rows (tight.h).
  *
  * At damage, a backup goes on with a reconstructed segment (remake.h), because its client may be
  * unable to start again. The checkpoint cannot be written again afterwards, since those bytes
@@ -76,16 +76,21 @@ static unsigned char *window_at(const struct sending *sending, uint64_t offset)
 static int dead_blank(void *context, uint64_t offset)
 {
     struct sending *sending = context;
-    const int error = cold_stream_blank(&sending->audit.stream, window_at(sending, offset));
+    struct tiers *tiers = sending->checkpoint->tiers;
+    const struct cold_location place = {.segment = sending->segment.id, .offset = offset};
+    if (checkpoint_tight_has(&sending->checkpoint->repairs.tight_packs, &place)) {
+        cold_stream_mark_all(&sending->audit.stream);
+    }
+    int error = cold_stream_blank(&sending->audit.stream, window_at(sending, offset));
     if (error != TIERS_BUSY) {
         return error;
     }
-    struct mover *mover = sending->checkpoint->tiers->mover;
-    damaged_segment_note(mover, sending->segment.id, DAMAGED_SEGMENT_UNTRIED);
-    mover_wake(mover);
     sending->has_damage = true;
     sending->may_remake = false;
-    return 0;
+    pthread_mutex_lock(&tiers->export_mutex);
+    error = checkpoint_tight_add(&tiers->tight_packs, &place);
+    pthread_mutex_unlock(&tiers->export_mutex);
+    return error;
 }
 
 static void damage_report(const struct sending *sending)

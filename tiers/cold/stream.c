@@ -191,6 +191,16 @@ void cold_stream_mark(struct cold_stream *stream)
     }
 }
 
+void cold_stream_mark_all(struct cold_stream *stream)
+{
+    if (!cold_pack_begins(stream->record)) {
+        return;
+    }
+    for (size_t i = 0; i < cold_pack_count(stream->pack); i++) {
+        cold_pack_mark(stream->pack, i);
+    }
+}
+
 int cold_stream_blank(struct cold_stream *stream, unsigned char *bytes)
 {
     if (cold_pack_begins(bytes)) {

@@ -53,6 +53,8 @@ int cold_stream_value(struct cold_stream *stream, const void **ret_value);
 
 /* Marks the current record for cold_stream_blank. Call it only inside `visit`. */
 void cold_stream_mark(struct cold_stream *stream);
+/* Marks the other members of the current pack too. Call it only inside `marked`. */
+void cold_stream_mark_all(struct cold_stream *stream);
 /* Removes the marked values from the current record or pack, which keeps its size. `bytes` is its
  * writable address. Call it only inside `marked`. Returns 0 or an error of cold_pack_blank. */
 int cold_stream_blank(struct cold_stream *stream, unsigned char *bytes);

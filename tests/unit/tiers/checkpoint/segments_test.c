@@ -5,7 +5,6 @@
 #include "unit/tiers/checkpoint/tape.h"
 
 #include <pthread.h>
-#include <zstd.h>
 
 #define SECRETS 300
 
@@ -35,8 +34,8 @@ static int backup_write(struct fixture *f, struct tape *tape)
     return error;
 }
 
-/* Replaces the store by the tape's, which must be whole and lack the secrets. Frees the tape. */
-static void backup_restore(struct fixture *f, struct tape *tape)
+/* Replaces the files of the store by the tape's, which must be whole. Frees the tape. */
+static void backup_install(struct fixture *f, struct tape *tape)
 {
     struct tiers_position position;
     assert_int_equal(tiers_checkpoint_verify(tape_read, tape, f->folder,
@@ -52,6 +51,12 @@ static void backup_restore(struct fixture *f, struct tape *tape)
                      0);
     free(tape->bytes);
     *tape = (struct tape){0};
+}
+
+/* The tape must have the model's keys, and lack the secrets. */
+static void backup_restore(struct fixture *f, struct tape *tape)
+{
+    backup_install(f, tape);
     assert_int_equal(packs_secrets_count(f, secrets, SECRETS), 0);
     fixture_open(f, false);
     model_expect_all(f->model, f->tiers);
@@ -126,50 +131,127 @@ PACKS_TEST(a_backup_makes_a_damaged_pack_anew_from_repaired_values)
     backup_restore(f, &tape);
 }
 
-static bool frames_grow;
+/* ---- Tight packs ---- */
 
-/* Takes the place of zstd's functions, of which a pack uses these three. The parameters have the
- * names of its header. */
-#define GROWING(name, context, ...)                                                                \
-    (frames_grow ? dstCapacity                                                                     \
-                 : ((typeof(name) *)dlsym(RTLD_NEXT, #name))(context, dst, dstCapacity, src,       \
-                                                             srcSize, __VA_ARGS__))
+/* Each eighth value is a *source* of noise. The next seven are pieces of it, and cost one match for each piece. Without
+ * the source, a piece must be put together from several others. */
+enum { QUILTS = 320, QUILTS_A_SOURCE = 8, QUILT_BYTES = 1120, QUILT_PIECE_BYTES = 56 };
 
-size_t ZSTD_compressCCtx(ZSTD_CCtx *cctx, void *dst, size_t dstCapacity, const void *src,
-                         size_t srcSize, int compressionLevel)
+struct quilt {
+    char key[16];
+    size_t key_len;
+    unsigned char value[QUILT_BYTES];
+};
+
+static struct quilt quilt_make(size_t number)
 {
-    return GROWING(ZSTD_compressCCtx, cctx, compressionLevel);
+    struct quilt quilt;
+    unsigned char source[QUILT_BYTES];
+    quilt.key_len = (size_t)sprintf(quilt.key, "quilt/%04zu", number);
+    random_mix_fill(number / QUILTS_A_SOURCE, source, sizeof(source));
+    for (size_t at = 0; at < QUILT_BYTES; at += QUILT_PIECE_BYTES) {
+        const size_t from =
+            random_hash(number * QUILT_BYTES + at) % (QUILT_BYTES - QUILT_PIECE_BYTES);
+        memcpy(quilt.value + at, source + (number % QUILTS_A_SOURCE == 0 ? at : from),
+               QUILT_PIECE_BYTES);
+    }
+    return quilt;
 }
 
-size_t ZSTD_compress_usingCDict(ZSTD_CCtx *cctx, void *dst, size_t dstCapacity, const void *src,
-                                size_t srcSize, const ZSTD_CDict *cdict)
+/* Deletes every `step`th key from `first` on. */
+static void quilts_delete(struct fixture *f, size_t first, size_t step)
 {
-    return GROWING(ZSTD_compress_usingCDict, cctx, cdict);
+    tiers_apply_begin(f->tiers, ++f->model->index);
+    for (size_t i = first; i < QUILTS; i += step) {
+        const struct quilt quilt = quilt_make(i);
+        bool existed;
+        assert_int_equal(tiers_delete(f->tiers, TIERS_SPACE_USER, quilt.key, quilt.key_len,
+                                      tiers_revision_next(f->tiers), &existed),
+                         0);
+    }
+    tiers_apply_end(f->tiers);
+    assert_int_equal(tiers_flush(f->tiers), 0);
 }
 
-size_t ZSTD_compress_usingDict(ZSTD_CCtx *ctx, void *dst, size_t dstCapacity, const void *src,
-                               size_t srcSize, const void *dict, size_t dictSize,
-                               int compressionLevel)
+/* Makes a store with tight packs, on a disk that is too full for compaction. */
+static void quilts_fill(struct fixture *f)
 {
-    return GROWING(ZSTD_compress_usingDict, ctx, dict, dictSize, compressionLevel);
+    fixture_open(f, false);
+    tiers_apply_begin(f->tiers, ++f->model->index);
+    for (size_t i = 0; i < QUILTS; i++) {
+        const struct quilt quilt = quilt_make(i);
+        assert_int_equal(tiers_put(f->tiers, TIERS_SPACE_USER, quilt.key, quilt.key_len,
+                                   quilt.value, QUILT_BYTES, 0, 0, tiers_revision_next(f->tiers)),
+                         0);
+    }
+    tiers_apply_end(f->tiers);
+    f->tiers->budgets.warm_bytes = 16u << 10;
+    packs_work(f);
+    fixture_reopen(f, false);
+    small_disk_leave(0);
+    small_disk.warm_free_bytes = 0;
+    quilts_delete(f, 0, QUILTS_A_SOURCE);
 }
 
-PACKS_TEST(a_pack_that_outgrows_its_place_is_compacted_for_the_next_checkpoint)
+/* The tape must have all values but the sources. */
+static void quilts_restore(struct fixture *f, struct tape *tape)
+{
+    struct tiers_reader *reader = NULL;
+    for (size_t i = 0; i < QUILTS; i += QUILTS_A_SOURCE) {
+        assert_false(packs_or_bytes_have(tape->bytes, tape->n, quilt_make(i).value, QUILT_BYTES));
+    }
+    small_disk_begin(f);
+    backup_install(f, tape);
+    fixture_open(f, false);
+    assert_int_equal(tiers_reader_open(f->tiers, &reader), 0);
+    for (size_t i = 0; i < QUILTS; i++) {
+        const struct quilt quilt = quilt_make(i);
+        const struct tiers_record *record = NULL;
+        assert_int_equal(
+            tiers_reader_get_wait(reader, TIERS_SPACE_USER, quilt.key, quilt.key_len, &record),
+            i % QUILTS_A_SOURCE == 0 ? TIERS_NOT_FOUND : 0);
+        if (record != NULL) {
+            assert_memory_equal(tiers_record_value(record), quilt.value, QUILT_BYTES);
+            tiers_record_release(record);
+        }
+    }
+    tiers_reader_close(reader);
+}
+
+PACKS_TEST(a_tight_pack_fails_one_backup_even_on_a_full_disk)
 {
     struct fixture *f = *test_state;
     struct tape tape = {0};
-    packs_fill(f, 1);
-    secrets_kill(f, 0);
-    frames_grow = true;
+    quilts_fill(f);
     assert_int_equal(backup_write(f, &tape), TIERS_BUSY);
-    frames_grow = false;
-    for (size_t i = 0; i < SECRETS; i += 10) {
-        assert_false(packs_or_bytes_have(tape.bytes, tape.n, secrets[i].bytes, VALUE_BYTES));
+    for (size_t i = 0; i < QUILTS; i += QUILTS_A_SOURCE) {
+        assert_false(packs_or_bytes_have(tape.bytes, tape.n, quilt_make(i).value, QUILT_BYTES));
     }
     packs_work(f);
-    assert_int_equal(fixture_stats(f).damages_found, 0);
-    frames_grow = true;
+    assert_int_equal(fixture_stats(f).compacted_segments, 0);
     assert_int_equal(backup_write(f, &tape), 0);
-    frames_grow = false;
-    backup_restore(f, &tape);
+    assert_int_equal(fixture_stats(f).damages_found, 0);
+    quilts_restore(f, &tape);
+}
+
+PACKS_TEST(the_values_of_a_tight_pack_are_those_of_the_snapshot_in_each_writing)
+{
+    struct fixture *f = *test_state;
+    struct tiers_checkpoint *checkpoint = NULL;
+    struct tape whole = {0}, rest = {0};
+    quilts_fill(f);
+    assert_int_equal(backup_write(f, &rest), TIERS_BUSY);
+    small_disk_begin(f);
+    assert_int_equal(tiers_checkpoint_open(f->tiers, &checkpoint), 0);
+    quilts_delete(f, 1, 2);
+    assert_int_equal(tiers_checkpoint_write(checkpoint, tape_write, &whole), 0);
+    const size_t skip = whole.n - fixture_stats(f).cold_bytes / 2;
+    rest.n = 0;
+    assert_int_equal(tape_write(&rest, whole.bytes, skip), 0);
+    assert_int_equal(tiers_checkpoint_write_from(checkpoint, skip, tape_write, &rest), 0);
+    tiers_checkpoint_close(checkpoint);
+    assert_int_equal(rest.n, whole.n);
+    assert_memory_equal(rest.bytes, whole.bytes, whole.n);
+    free(whole.bytes);
+    quilts_restore(f, &rest);
 }
