@@ -263,6 +263,9 @@ struct cold_item {
 struct cold_scan;
 int cold_scan_open(struct cold *cold, uint64_t id, struct cold_scan **ret_scan);
 void cold_scan_close(struct cold_scan *scan); /* NULL is ignored */
+/* Makes a scan that has not begun also return the blank members of packs (cold/pack.h), with empty
+ * values. */
+void cold_scan_show_blanks(struct cold_scan *scan);
 /* Gets the next record. Its pointers are valid until the next call for any scan. Errors:
  *
  * - TIERS_NOT_FOUND: there are no more records.

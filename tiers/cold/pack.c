@@ -56,6 +56,7 @@ struct member {
 struct cold_pack {
     ZSTD_CCtx *compressor; /* Both are made at their first use */
     ZSTD_DCtx *decompressor;
+    bool shows_blanks;
     bool is_decoded;
     uint64_t checksum; /* Of the decoded pack */
     bool has_marks;
@@ -107,6 +108,12 @@ void cold_pack_clear(struct cold_pack *pack)
     pack->n = 0;
     pack->plain_bytes = 0;
     pack->keys_bytes = pack->values_bytes = pack->list_bytes = 0;
+}
+
+void cold_pack_show_blanks(struct cold_pack *pack)
+{
+    cold_pack_clear(pack);
+    pack->shows_blanks = true;
 }
 
 size_t cold_pack_count(const struct cold_pack *pack)
@@ -466,9 +473,11 @@ static bool list_read(struct cold_pack *pack, size_t n_rows, const unsigned char
         }
         key_len = row[SHARED] + row[SUFFIX];
         revision += (row[STEP] >> 1) ^ (0 - (row[STEP] & 1));
-        if ((blank_bits[i / 8] >> i % 8 & 1) != 0) {
+        const bool is_blank = (blank_bits[i / 8] >> i % 8 & 1) != 0;
+        if (is_blank && !pack->shows_blanks) {
             continue;
         }
+        const uint16_t value_len = is_blank ? 0 : (uint16_t)row[VALUE_LEN];
         pack->members[pack->n++] = (struct member){.meta = {.create_revision = revision - row[AGE],
                                                             .mod_revision = revision,
                                                             .version = row[VERSION],
@@ -477,9 +486,9 @@ static bool list_read(struct cold_pack *pack, size_t n_rows, const unsigned char
                                                    .key_at = (uint16_t)(pack->keys_bytes - key_len),
                                                    .key_len = (uint16_t)key_len,
                                                    .value_at = (uint16_t)value_at,
-                                                   .value_len = (uint16_t)row[VALUE_LEN],
+                                                   .value_len = value_len,
                                                    .row = (uint16_t)i};
-        value_at += row[VALUE_LEN];
+        value_at += value_len;
     }
     return !in.failed && bytes_left(&in) == 0 && value_at == pack->values_bytes;
 }

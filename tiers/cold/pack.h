@@ -49,6 +49,8 @@ struct cold_pack;
 struct cold_pack *cold_pack_new(void);
 void cold_pack_free(struct cold_pack *pack); /* NULL is ignored */
 void cold_pack_clear(struct cold_pack *pack);
+/* Clears the pack. From now on, decoding turns each blank member into one with an empty value. */
+void cold_pack_show_blanks(struct cold_pack *pack);
 
 /* The number of members that are not blank. The functions below number these from 0. */
 size_t cold_pack_count(const struct cold_pack *pack);

@@ -251,6 +251,11 @@ void cold_scan_close(struct cold_scan *scan)
     }
 }
 
+void cold_scan_show_blanks(struct cold_scan *scan)
+{
+    cold_pack_show_blanks(scan->pack);
+}
+
 uint64_t cold_scan_bytes_read(const struct cold_scan *scan)
 {
     return scan->window.bytes_read;

@@ -4,7 +4,8 @@
  * The index does not know where the dead records of a key lie. So this file scans each segment, and
  * looks up every record of a purged key. It has compaction rewrite a segment that contains a dead
  * record of these keys, or damage, or a dictionary that these keys may have trained. All other
- * segments stay as they are. The reads count against the rate limit of compaction.
+ * segments stay as they are. A record that has arrived in a checkpoint without its value counts as
+ * dead too, since it still has its key. The reads count against the rate limit of compaction.
  *
  * Failures: a full or suspended disk makes the purge wait. Damaged records do not prevent the
  * deletion of a segment: their keys are marked as having lost their value (warm/item.h). Compaction
@@ -110,6 +111,9 @@ static int search_begin(struct mover *mover, enum verdict *ret_verdict)
         return 0;
     }
     *ret_verdict = verdict_of(mover_scan_open(mover, cold->segment, &cold->scan));
+    if (*ret_verdict == VERDICT_OPEN) {
+        cold_scan_show_blanks(cold->scan);
+    }
     return 0;
 }
 

@@ -11,6 +11,7 @@
 #include "lib/whole_file.h"
 #include "mover/private.h"
 #include "tiers/defragment.h"
+#include "tiers/purge.h"
 #include "tiers/repair.h"
 
 #include <dlfcn.h>
@@ -156,6 +157,18 @@ static inline size_t packs_secrets_count(const struct fixture *f, const struct s
     }
     globfree(&files);
     return found;
+}
+
+static inline void packs_purge(struct fixture *f, size_t number)
+{
+    char key[32];
+    const size_t key_len = model_key_text(number, key);
+    const uint64_t serial = tiers_purged(f->tiers) + 1;
+    assert_int_equal(tiers_purge(f->tiers, serial, key, key_len, key, key_len + 1), 0);
+    for (int i = 0; tiers_purged(f->tiers) < serial; i++) {
+        assert_true(i < 100);
+        packs_work(f);
+    }
 }
 
 static inline void packs_defragment(struct fixture *f)

@@ -5,7 +5,6 @@
 #include "fetcher/fill.h"
 #include "mover/compact_batch.h"
 #include "tiers/kept.h"
-#include "tiers/purge.h"
 #include "tiers/range.h"
 
 #include <unistd.h>
@@ -220,17 +219,6 @@ PACKS_TEST(the_scrubber_names_the_members_of_a_damaged_pack_and_saves_the_rest)
 
 /* ---- Erasure and kept versions ---- */
 
-static void key_purge(struct fixture *f, size_t number)
-{
-    char key[32];
-    const size_t key_len = model_key_text(number, key);
-    assert_int_equal(tiers_purge(f->tiers, 1, key, key_len, key, key_len + 1), 0);
-    for (int i = 0; tiers_purged(f->tiers) == 0; i++) {
-        assert_true(i < 100);
-        packs_work(f);
-    }
-}
-
 PACKS_TEST(an_erased_value_leaves_its_pack_and_the_neighbours_stay)
 {
     struct fixture *f = *test_state;
@@ -240,7 +228,7 @@ PACKS_TEST(an_erased_value_leaves_its_pack_and_the_neighbours_stay)
     model_delete_group(f->tiers, f->model, number);
     packs_work(f);
     assert_int_equal(packs_secrets_count(f, &secret, 1), 1);
-    key_purge(f, number);
+    packs_purge(f, number);
     assert_int_equal(packs_secrets_count(f, &secret, 1), 0);
     model_expect_all(f->model, f->tiers);
 }
@@ -278,7 +266,7 @@ PACKS_TEST(a_kept_member_outlives_a_compaction_but_not_its_erasure)
     assert_true(kept.segment > segment);
     assert_int_equal(tiers_kept_read(f->tiers, &kept, 1, kept_expect, secret.bytes), 1);
     assert_int_equal(packs_secrets_count(f, &secret, 1), 1);
-    key_purge(f, number);
+    packs_purge(f, number);
     assert_int_equal(packs_secrets_count(f, &secret, 1), 0);
     model_expect_all(f->model, f->tiers);
 }

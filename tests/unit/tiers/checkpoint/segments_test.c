@@ -5,6 +5,7 @@
 #include "unit/tiers/checkpoint/tape.h"
 
 #include <pthread.h>
+#include <unistd.h>
 
 #define SECRETS 300
 
@@ -78,6 +79,31 @@ PACKS_TEST(dead_members_stay_behind_and_the_copy_can_be_copied_and_compacted)
     }
     packs_defragment(f);
     assert_true(fixture_stats(f).compacted_segments > 0);
+    model_expect_all(f->model, f->tiers);
+}
+
+/* The values are too few to train a dictionary, for which the purge would rewrite the segment anyway. */
+PACKS_TEST(an_erasure_removes_the_pack_that_has_only_the_name_of_the_key)
+{
+    struct fixture *f = *test_state;
+    struct tape tape = {0};
+    char path[SEGMENT_PATH_BYTES];
+    fixture_open(f, false);
+    model_put_range(f->tiers, f->model, 0, KEYS / 10, VALUE_BYTES);
+    f->tiers->budgets.warm_bytes = 16u << 10;
+    packs_work(f);
+    const size_t number = packs_member(f, KEYS / 20);
+    packs_segment_path(f, packs_item(f, number).location.segment, path);
+    model_delete_group(f->tiers, f->model, number);
+    assert_int_equal(tiers_flush(f->tiers), 0);
+    assert_int_equal(backup_write(f, &tape), 0);
+    backup_install(f, &tape);
+    fixture_open(f, false);
+
+    packs_purge(f, number + 1);
+    assert_int_equal(access(path, F_OK), 0);
+    packs_purge(f, number);
+    assert_int_not_equal(access(path, F_OK), 0);
     model_expect_all(f->model, f->tiers);
 }
 
