@@ -3,6 +3,7 @@
 
 #include "lib/cluster.h"
 #include "lib/http.h"
+#include "lib/packs.h"
 #include "lib/test.h"
 #include "lib/wait.h"
 #include "lib/whole_file.h"
@@ -188,25 +189,24 @@ size_t damage_value_count(struct damage_node node, enum damage_kind kind, const 
     return copies_visit(node, kind, NULL, value, length);
 }
 
-size_t damage_anywhere(struct damage_node node, enum damage_kind kind, enum damage_way way,
-                       struct random *random, struct damage_spot *ret_spot)
+/* Chooses a place in a file's bytes by a random number. Returns false if the file has none. */
+typedef bool (*place_chooser)(const char *bytes, size_t size, enum damage_way way, uint64_t number,
+                              size_t *ret_at);
+
+static size_t chosen_damage(struct damage_node node, enum damage_kind kind, enum damage_way way,
+                            place_chooser choose, struct random *random,
+                            struct damage_spot *ret_spot)
 {
     size_t hits = 0;
 
     damage_pause(node);
     glob_t files = damage_files(node, kind);
-    const uint64_t first = random_next(random) >> 1, place = random_next(random);
+    const uint64_t first = random_next(random) >> 1, number = random_next(random);
     for (size_t i = 0; i < files.gl_pathc && hits == 0; i++) {
         const char *path = files.gl_pathv[(first + i) % files.gl_pathc];
-        size_t size, n_used = 0, at = 0;
+        size_t size, at = 0;
         char *bytes = whole_file_read(path, &size);
-        for (size_t j = 0; j < size; j++) {
-            n_used += bytes[j] != 0;
-        }
-        if (n_used > 0) {
-            for (size_t left = place % n_used; bytes[at] == 0 || left-- > 0;) {
-                at++;
-            }
+        if (choose(bytes, size, way, number, &at)) {
             hits = damage_place(path, at, way);
         }
         free(bytes);
@@ -218,6 +218,51 @@ size_t damage_anywhere(struct damage_node node, enum damage_kind kind, enum dama
     globfree(&files);
     damage_resume(node);
     return hits;
+}
+
+static bool used_byte_choose(const char *bytes, size_t size, enum damage_way way, uint64_t number,
+                             size_t *ret_at)
+{
+    size_t n_used = 0, at = 0;
+
+    for (size_t i = 0; i < size; i++) {
+        n_used += bytes[i] != 0;
+    }
+    if (n_used == 0) {
+        return false;
+    }
+    for (size_t left = number % n_used; bytes[at] == 0 || left-- > 0;) {
+        at++;
+    }
+    *ret_at = at;
+    return true;
+}
+
+size_t damage_anywhere(struct damage_node node, enum damage_kind kind, enum damage_way way,
+                       struct random *random, struct damage_spot *ret_spot)
+{
+    return chosen_damage(node, kind, way, used_byte_choose, random, ret_spot);
+}
+
+/* Takes the first pack behind a random offset. */
+static bool pack_byte_choose(const char *bytes, size_t size, enum damage_way way, uint64_t number,
+                             size_t *ret_at)
+{
+    const size_t margin = way == DAMAGE_ZERO ? DAMAGE_SECTOR_BYTES : 0;
+    size_t at = size > 0 ? number % size : 0;
+    const size_t pack_bytes = packs_find(bytes, size, &at);
+
+    if (pack_bytes <= 2 * margin) {
+        return false;
+    }
+    *ret_at = at + margin + random_hash(number) % (pack_bytes - 2 * margin);
+    return true;
+}
+
+size_t damage_pack(struct damage_node node, enum damage_way way, struct random *random,
+                   struct damage_spot *ret_spot)
+{
+    return chosen_damage(node, DAMAGE_SEGMENTS, way, pack_byte_choose, random, ret_spot);
 }
 
 /* ---- LMDB's file ---- */

@@ -68,6 +68,9 @@ size_t damage_live_copies(const char *path, const char *text, size_t ret_offsets
  * `ret_spot` may be NULL. */
 size_t damage_anywhere(struct damage_node node, enum damage_kind kind, enum damage_way way,
                        struct random *random, struct damage_spot *ret_spot);
+/* Damages a random pack of a random segment, and nothing outside that pack. It may be a dead one. */
+size_t damage_pack(struct damage_node node, enum damage_way way, struct random *random,
+                   struct damage_spot *ret_spot);
 
 /* For tests that choose their own places. */
 const char *damage_kind_name(enum damage_kind kind);

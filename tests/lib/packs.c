@@ -6,16 +6,35 @@
 #include <stdlib.h>
 #include <zstd.h>
 
+#define PACK_START       "TKVr\3"
+#define PACK_START_BYTES (sizeof(PACK_START) - 1)
+
 enum {
     SEGMENT_DICTIONARY_BYTES_AT = 32,
     SEGMENT_HEADER_BYTES = 4096,
     PACK_MEMBERS_AT = 6,
+    PACK_BYTES_AT = 8,
     PACK_LIST_BYTES_AT = 12,
     PACK_VALUES_BYTES_AT = 14,
     PACK_DICTIONARY_AT = 16,
     PACK_HEADER_BYTES = 28,
     PACK_PLAIN_BYTES_MAX = 65536,
 };
+
+size_t packs_find(const void *bytes, size_t n, size_t *at)
+{
+    const unsigned char *begin = bytes;
+    const unsigned char *pack = memmem(begin + *at, n - *at, PACK_START, PACK_START_BYTES);
+    if (pack == NULL) {
+        return 0;
+    }
+    *at = (size_t)(pack - begin);
+    if (n - *at < PACK_HEADER_BYTES) {
+        return 0;
+    }
+    const size_t size = bytes_little_endian_get(pack + PACK_BYTES_AT, 2);
+    return size <= n - *at ? size : 0;
+}
 
 struct unfolding {
     ZSTD_DCtx *context;
@@ -65,7 +84,7 @@ unsigned char *packs_unfold(const void *bytes, size_t n, size_t *ret_n)
         const size_t left = (size_t)(end - at);
         if (left >= SEGMENT_HEADER_BYTES && memcmp(at, "TKVcold", 8) == 0) {
             header_take(&unfolding, at, left);
-        } else if (left >= PACK_HEADER_BYTES && memcmp(at, "TKVr\3", 5) == 0) {
+        } else if (left >= PACK_HEADER_BYTES && memcmp(at, PACK_START, PACK_START_BYTES) == 0) {
             pack_take(&unfolding, at, left);
         }
     }

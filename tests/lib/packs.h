@@ -4,6 +4,9 @@
 
 #include <stddef.h>
 
+/* Moves *at to the next pack that begins there or later in a segment file, and returns its size; 0 if there is none. */
+size_t packs_find(const void *bytes, size_t n, size_t *at);
+
 /* Returns the decompressed values of all packs in these bytes, back to back. The bytes are a segment file or the
  * stream of a checkpoint. Skips a pack that cannot be decompressed. The caller frees the result. */
 unsigned char *packs_unfold(const void *bytes, size_t n, size_t *ret_n);

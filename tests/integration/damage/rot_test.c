@@ -1,8 +1,10 @@
 /* Three nodes on bad disks: 1,000 places are damaged under writes and reads, and two nodes are replaced.
  *
  * The damage comes in waves, and each wave is repaired before the next. In a wave some nodes are *wild*: anything may hit
- * them, so they count as having no copy at all. On the others only single values are hit, and one of them is the
- * *keeper* of each value. So no record is ever damaged on all three.
+ * them, so they count as having no copy at all. On the others only long values and packs are hit, and one of them is
+ * the *keeper* of each. So no record is ever damaged on all three, and all must heal.
+ *
+ * A damaged pack loses all its members, and each node packs other keys together. So all packs have the same keeper.
  *
  * TIERKV_ROUNDS makes a sample of the first waves. Four have every kind of damage. */
 #include "lib/damage.h"
@@ -33,6 +35,8 @@
 #define SMALL_BYTES     600
 #define KEY_BYTES       16
 
+#define PACKS_KEEPER (NODES_N - 1) /* The rank of a node that is never wild */
+
 /* Of a cold segment */
 #define HEADER_BYTES        56
 #define DICTIONARY_BYTES_AT 32
@@ -51,10 +55,20 @@ static const struct wave {
 };
 #define WAVES_N (sizeof(waves) / sizeof(waves[0]))
 
-enum target { WARM_VALUE, COLD_VALUE, SEGMENT, HEADER, DICTIONARY, HISTORY, INDEX, TARGETS_N };
+enum target {
+    WARM_VALUE,
+    COLD_VALUE,
+    PACK,
+    SEGMENT,
+    HEADER,
+    DICTIONARY,
+    HISTORY,
+    INDEX,
+    TARGETS_N
+};
 static const char *const target_names[TARGETS_N] = {
-    "warm values", "cold values", "other places of segments", "segment headers", "dictionaries",
-    "history",     "index blocks"};
+    "warm values",     "cold values",  "packs",   "other places of segments",
+    "segment headers", "dictionaries", "history", "index blocks"};
 
 static struct cluster *cluster;
 static struct load *load;
@@ -308,7 +322,12 @@ static void place_damage(const struct wave *wave, const size_t order[NODES_N])
     const uint64_t choice = random_below(&chance, 10);
     struct damage_spot spot;
 
-    if (rank >= wave->n_wild || choice >= 6) {
+    if (choice >= 8 && rank != PACKS_KEEPER) {
+        if (damage_pack(node, way, &chance, &spot) > 0) {
+            segment_note(spot.path);
+            count(PACK, 1);
+        }
+    } else if (rank >= wave->n_wild || choice >= 6) {
         /* Few enough that some are hit on two nodes at once. */
         const size_t large =
             random_below(&chance, random_below(&chance, 4) == 0 ? RECORDS_N / LARGE_EVERY / 50
@@ -496,10 +515,16 @@ static void wave_run(const struct wave *wave, size_t until)
     expect_healed();
 }
 
+/* A pack has at least one. */
+static size_t values_hit(void)
+{
+    return hits[WARM_VALUE] + hits[COLD_VALUE] + hits[PACK];
+}
+
 /* The nodes must have found and repaired what a calm wave has hit. They miss values that move away in time. */
 static void calm_wave_run(const struct wave *wave, size_t until)
 {
-    const size_t values = hits[WARM_VALUE] + hits[COLD_VALUE], history = hits[HISTORY];
+    const size_t values = values_hit(), history = hits[HISTORY];
     uint64_t counts[COUNTERS_N];
 
     for (size_t i = 0; i < COUNTERS_N; i++) {
@@ -510,7 +535,7 @@ static void calm_wave_run(const struct wave *wave, size_t until)
         counts[i] = counter_sum(i) - counts[i];
         print_message("  %s: %" PRIu64 "\n", counters[i], counts[i]);
     }
-    const size_t least = (hits[WARM_VALUE] + hits[COLD_VALUE] - values) / 2;
+    const size_t least = (values_hit() - values) / 2;
     assert_in_range(counts[0], least, UINT32_MAX);
     assert_in_range(counts[1], least, UINT32_MAX);
     assert_true(counts[2] > 0 || hits[HISTORY] - history < 5);
