@@ -15,11 +15,10 @@ from contextlib import closing
 from typing import NamedTuple
 
 from harness import WAIT_S_MAX, Cluster, Node, Stage, expect
+from http2_frames import (ACK, DATA, END_HEADERS, END_STREAM, FIRST_WINDOW, GOAWAY, HEADERS, RESET, SETTINGS,
+                          WINDOW_UPDATE, frame, header_block, open_connection)
 
-DATA, HEADERS, RESET, SETTINGS, GOAWAY, WINDOW_UPDATE = 0, 1, 3, 4, 7, 8
-END_STREAM, ACK, END_HEADERS = 1, 1, 4
 WATCH_STREAM = 1
-FIRST_WINDOW = 65535
 # For a stream, and for the connection.
 WINDOWS = {"Go": (4 << 20, 1 << 30), "JDK": (16 << 20, 32 << 20), "Node": (FIRST_WINDOW, FIRST_WINDOW)}
 VALUE_BYTES, READS = 100_000, 100
@@ -33,15 +32,8 @@ class Read(NamedTuple):
     kind: str = "application/json"
 
 
-def frame(kind: int, flags: int, stream: int, payload: bytes) -> bytes:
-    return len(payload).to_bytes(3, "big") + struct.pack(">BBI", kind, flags, stream) + payload
-
-
 def request(stream: int, read: Read) -> bytes:
-    headers = {":method": "POST" if read.body else "GET", ":scheme": "http", ":authority": "127.0.0.1",
-               ":path": read.path.replace("*", str(stream)), "content-type": read.kind}
-    block = b"".join(bytes([0, len(name), *name.encode(), len(value), *value.encode()])
-                     for name, value in headers.items())
+    block = header_block("POST" if read.body else "GET", read.path.replace("*", str(stream)), read.kind)
     if not read.body:
         return frame(HEADERS, END_HEADERS | END_STREAM, stream, block)
     return frame(HEADERS, END_HEADERS, stream, block) + frame(DATA, END_STREAM, stream, read.body)
@@ -49,14 +41,7 @@ def request(stream: int, read: Read) -> bytes:
 
 def connect(address: str, windows: str, reads: Sequence[Read]) -> socket.socket:
     """Sends a watch, and all reads."""
-    host, port = address.split(":")
-    link = socket.create_connection((host, int(port)), WAIT_S_MAX)
-    link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-    for_stream, for_all = WINDOWS[windows]
-    link.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-                 + frame(SETTINGS, 0, 0, struct.pack(">HI", 4, for_stream)))
-    if for_all > FIRST_WINDOW:
-        link.sendall(frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", for_all - FIRST_WINDOW)))
+    link = open_connection(address, *WINDOWS[windows])
     link.sendall(request(WATCH_STREAM, Read("/watch?key=other&wait=5m"))
                  + b"".join(request(3 + 2 * i, read) for i, read in enumerate(reads)))
     return link
