@@ -75,6 +75,21 @@ def import_export(rig: Rig, size: int) -> None:
     expect("values", rig.values("copy/"), documents(size, "copy/"))
 
 
+def import_without_prefix(rig: Rig, size: int) -> None:
+    rig.timed_tierkv("import", rig.write("app.env", inputs.env(size)), "--in-steps")
+    expect("values", rig.values(""), {f"FIELD{i}": "one" for i in range(size)})
+
+
+def import_among_keys(rig: Rig, size: int) -> None:
+    """The file has two fields. The other keys of the store lie between them."""
+    def change(turn: int) -> None:
+        rig.tierkv("import", rig.write("app.env", f"a={turn}\nz={turn}\n"))
+        expect("value", rig.get("/key/z"), {"z": str(turn)})
+
+    rig.put(documents(size))
+    rig.repeat(change, 1)
+
+
 def render_under_rules(rig: Rig, size: int) -> None:
     rig.put(team_files(size))
     add_rules(rig, size)
@@ -91,6 +106,16 @@ def render_layers(name: str, text: Text) -> Run:
         expect("values of each layer", (rendered.count("lower"), rendered.count("upper")), (0, size))
 
     return run
+
+
+def render_into_one_document(rig: Rig, size: int) -> None:
+    """No document of the overlay has a condition, so all merge into the only document of the base."""
+    import_file(rig, "app.yaml", inputs.SPRING_NAME + inputs.yaml(size, "lower"), "base/")
+    import_file(rig, "app.yaml", inputs.yaml_documents(size, "upper"))
+    rig.timed_tierkv("render", "base/", "app/", "--to", "out.yaml")
+    rendered = rig.read("out.yaml")
+    counts = [rendered.count(word) for word in ("lower", "upper", "---")]
+    expect("values of each layer, and separators", counts, [0, size, 0])
 
 
 def render_template(rig: Rig, size: int) -> None:

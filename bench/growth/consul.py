@@ -87,6 +87,13 @@ def recurse(rig: Rig, size: int) -> None:
     expect("values", [row["Value"] for row in rows], [encoded(value) for value in documents(size).values()])
 
 
+def delete_tree(rig: Rig, size: int) -> None:
+    rig.put(documents(size))
+    with rig.timed():
+        rig.ask("DELETE", "/v1/kv/app/?recurse")
+    expect("keys", rig.count(), 0)
+
+
 def folders(rig: Rig, size: int) -> None:
     def read(turn: int) -> None:
         # The write keeps the cache of lists from answering.

@@ -1,6 +1,8 @@
 """Generates the files that users bring. Each function returns a text with `count` fields."""
 import json
 
+SPRING_NAME = "spring:\n  application:\n    name: app\n"
+
 
 def env(count: int, value: str = "one") -> str:
     return "".join(f"FIELD{i}={value}\n" for i in range(count))
@@ -20,6 +22,10 @@ def json_array(count: int, value: str = "one") -> str:
 
 def yaml(count: int, value: str = "one") -> str:
     return "".join(f"group{i}:\n  field: {value}\n" for i in range(count))
+
+
+def yaml_documents(count: int, value: str = "one") -> str:
+    return "---\n".join(f"group{i}:\n  field: {value}\n" for i in range(count))
 
 
 def yaml_anchors(count: int, value: str = "one") -> str:

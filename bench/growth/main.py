@@ -5,7 +5,7 @@
   command's start, and a node's background work until the answer.
 - A short request runs in three rounds, and the cheapest counts.
 - A miss is measured again, and the lower time of each size counts.
-- etcd's API is measured through its JSON gateway.
+- The loads "etcd" use the JSON gateway of etcd's API, and the loads "gRPC" use its gRPC.
 """
 import argparse
 import re

@@ -23,6 +23,18 @@ def add_leases(rig: Rig, count: int) -> None:
     rig.ask_all("POST", [("/lease", {"ttl": "10m", "lease": str(i + 1)}) for i in range(count)])
 
 
+def add_lease_keys(rig: Rig, count: int) -> None:
+    """All belong to the lease 1."""
+    add_leases(rig, 1)
+    for first in range(0, count, 2000):
+        numbers = range(first, min(count, first + 2000))
+        rig.ask("POST", "/txn", {"then": [{"put": key(i), "value": "1", "lease": "1"} for i in numbers]})
+
+
+def add_locks(rig: Rig, count: int) -> None:
+    rig.ask_all("POST", [(f"/lock/{key(i)}", {"ttl": "10m"}) for i in range(count)])
+
+
 def add_versions(rig: Rig, count: int) -> int:
     """Writes the first key so many times. Returns the revision before that."""
     before = rig.put({"other": "1"})
@@ -211,6 +223,11 @@ def catch_up(rig: Rig, size: int) -> None:
     expect("events", events, size)
 
 
+def revision_at(rig: Rig, size: int) -> None:
+    last = add_versions(rig, size) + size
+    rig.repeat(lambda _: expect("revision", rig.get("/revision?at=0s")["revision"], last), 10)
+
+
 def watch_prefixes(rig: Rig, size: int) -> None:
     after = rig.put({"other": "1"})
     rig.put({key(0, team(i)): "1" for i in range(size)})
@@ -281,17 +298,26 @@ def renew(rig: Rig, size: int) -> None:
 
 
 def revoke(rig: Rig, size: int) -> None:
-    add_leases(rig, 1)
-    for first in range(0, size, 2000):
-        numbers = range(first, min(size, first + 2000))
-        rig.ask("POST", "/txn", {"then": [{"put": key(i), "value": "1", "lease": "1"} for i in numbers]})
+    add_lease_keys(rig, size)
     with rig.timed():
         rig.ask("DELETE", "/lease/1")
     expect("keys", rig.count(), 0)
 
 
+def expire(rig: Rig, size: int) -> None:
+    """The time includes the puts. A watch does the waiting, because it costs nothing meanwhile."""
+    after, deletes = rig.put({"other": "1"}), 0
+    with rig.timed():
+        rig.ask_all("PUT", [(f"/key/{key(i)}?ttl=1s", 1) for i in range(size)])
+        while deletes < size:
+            answer = rig.get(f"/watch?prefix=app/&after={after}")
+            after = answer["revision"]
+            deletes += sum(event["type"] == "delete" for event in answer["events"])
+    expect("keys", rig.count(), 0)
+
+
 def lock_page(rig: Rig, size: int) -> None:
-    rig.ask_all("POST", [(f"/lock/{key(i)}", {"ttl": "10m"}) for i in range(size)])
+    add_locks(rig, size)
     rig.repeat(lambda _: expect("locks", len(rig.get(f"/lock?prefix=app/&limit={PAGE}")["locks"]), PAGE))
 
 

@@ -59,9 +59,9 @@ class Rig(Stage):
     def print_logs(self) -> None:
         """The report has one line for a failure. TIERKV_KEEP keeps the logs."""
 
-    def start_node(self, name: str) -> Node:
+    def start_node(self, name: str, *flags: str) -> Node:
         program = str(self.programs / "tierkvd")
-        return Cluster(self, program, *NODE_FLAGS, kinds=["dns"], names=[name]).nodes[0]
+        return Cluster(self, program, *NODE_FLAGS, *flags, kinds=["dns", "etcd"], names=[name]).nodes[0]
 
     def seconds(self) -> float:
         """The processor time of all commands that have ended, and of all running processes."""

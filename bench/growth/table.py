@@ -4,9 +4,14 @@ from typing import NamedTuple
 import commands
 import consul
 import etcd
+import etcd_grpc
 import inputs
+import key_commands
 import migration
 import native
+import operations
+import shapes
+import sign_in
 import tierbench
 from rig import Run
 
@@ -44,6 +49,7 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
     ("native: a page of a prefix's history", 200, "revisions", ONE,
      native.history_page("/history?prefix=app/", "revisions")),
     ("native: get an earlier value", 200, "versions", ONE, native.past_value),
+    ("native: the revision of a time", 200, "revisions", ONE, native.revision_at),
     ("native: a watch catches up", 4000, "changes", JOB, native.catch_up),
     ("native: a watch of many prefixes", 500, "prefixes", JOB, native.watch_prefixes),
     ("native: wake all watchers", 200, "watchers", JOB, native.wake_watchers),
@@ -56,6 +62,7 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
     ("native: a page of leases", 200, "leases", ONE, native.lease_page),
     ("native: renew a lease", 200, "leases", ONE, native.renew),
     ("native: revoke a lease", 3000, "keys", JOB, native.revoke),
+    ("native: put all with a TTL, and expire", 200, "keys", JOB, native.expire),
     ("native: a page of locks", 200, "locks", ONE, native.lock_page),
     ("native: serve all waiters of a lock", 100, "waiters", JOB, native.lock_queue),
     ("native: add all rules", 200, "rules", JOB, native.all_rules),
@@ -74,6 +81,13 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
      native.report("/tiers/usage?prefix=app/", "hot", native.add_keys)),
     ("native: list watchers", 100, "watchers", JOB,
      native.report("/watchers?prefix=app/", "poll", native.add_watchers)),
+
+    ("sign-in: get among sessions", 50, "sessions", ONE, sign_in.get_among_sessions),
+    ("sign-in: get among trusts", 100, "trusts", ONE, sign_in.get_among_trusts),
+    ("sign-in: one among trusts", 100, "trusts", ONE, sign_in.sign_in_among_trusts),
+    ("sign-in: add all trusts", 100, "trusts", JOB, sign_in.all_trusts),
+    ("sign-in: all users", 40, "users", JOB, sign_in.all_users),
+    ("sign-in: a page under many grants", 200, "grants", ONE, sign_in.page_with_grants),
 
     ("metrics: with quotas", 200, "quotas", JOB, native.report("/metrics", "team0", native.add_quotas)),
     ("metrics: with keys", 3000, "keys", ONE, native.report("/metrics", "tierkv_", native.add_keys)),
@@ -95,7 +109,13 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
     ("etcd: a further waiter of a lock", 150, "waiters", ONE, etcd.further_waiter),
     ("etcd: the leader of an election", 150, "candidates", ONE, etcd.leader),
 
+    ("gRPC: a page", 3000, "keys", ONE, etcd_grpc.page),
+    ("gRPC: all pages", 5000, "keys", JOB, etcd_grpc.all_pages),
+    ("gRPC: transaction", 400, "keys", JOB, etcd_grpc.transaction),
+    ("gRPC: a watch catches up", 4000, "changes", JOB, etcd_grpc.catch_up),
+
     ("consul: read a tree", 3000, "keys", JOB, consul.recurse),
+    ("consul: delete a tree", 3000, "keys", JOB, consul.delete_tree),
     ("consul: ten folders", 3000, "keys", ONE, consul.folders),
     ("consul: transaction", 400, "operations", JOB, consul.transaction),
     ("consul: wake all blocking queries", 200, "queries", JOB, consul.blocking_queries),
@@ -108,6 +128,8 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
      consul.catalog("/v1/health/service/web", "instances")),
     ("consul: health of a small service", 200, "services", ONE,
      consul.catalog("/v1/health/service/web", "services", 1)),
+    ("consul: filter a service", 200, "instances", JOB,
+     consul.catalog("/v1/health/service/web?filter=tag0+in+Service.Tags", "instances", 1)),
     ("consul: checks of a node", 200, "services", ONE,
      consul.catalog("/v1/health/node/host0", "services", 1)),
     ("consul: list services", 200, "services", JOB, consul.catalog("/v1/catalog/services", "services")),
@@ -135,6 +157,8 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
     ("import: dry run", 2000, "keys", JOB, commands.over_import("two", "import", "--in-steps", "--dry-run")),
     ("import: with deletes", 2000, "keys", JOB, commands.import_deleting),
     ("import: an export", 2000, "keys", JOB, commands.import_export),
+    ("import: env without --into", 500, "keys", JOB, commands.import_without_prefix),
+    ("import: two keys without --into", 3000, "other keys", ONE, commands.import_among_keys),
     ("import: from etcd", 2000, "keys", JOB, migration.import_from("etcd")),
     ("import: from Consul", 2000, "keys", JOB, migration.import_from("consul")),
     ("import: last step from etcd 3.7", 50, "kB a value", ONE, migration.last_step),
@@ -152,6 +176,7 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
      commands.render_layers("app.yaml", inputs.spring_profiles)),
     ("render: Kubernetes' objects", 300, "documents", JOB,
      commands.render_layers("app.yaml", inputs.kubernetes_objects)),
+    ("render: all documents into one", 200, "documents", JOB, commands.render_into_one_document),
     ("render: under rules", 200, "rules", JOB, commands.render_under_rules),
     ("render: a template", 2000, "keys", JOB, commands.render_template),
     ("render: follow a change", 2000, "keys", JOB, commands.follow),
@@ -172,11 +197,50 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
      commands.prints(":2}", "rollback", "--prefix", "app/", "FIRST", "--dry-run", "--in-steps")),
     ("rollout: many keys", 200, "keys", JOB, commands.rollout_keys),
     ("rollout: many hosts", 5, "hosts", JOB, commands.rollout_hosts),
+    ("edit: a long value", 2000, "lines", JOB, key_commands.edit),
+    ("patch: one field", 3000, "fields", JOB, key_commands.patch),
+    ("check: a file", 2000, "fields", JOB, key_commands.check),
+    ("txn: compare and put", 400, "keys", JOB, key_commands.transaction),
+    ("watch: catch up", 4000, "changes", JOB, key_commands.watch("--after", "BEFORE")),
+    ("watch: initial keys", 4000, "keys", JOB, key_commands.watch("--initial")),
+    ("watch: run a command", 30, "changes", JOB,
+     key_commands.watch("--after", "BEFORE", "--exec", 'echo "$TIERKV_KEY"')),
+    ("history: a page of a key", 200, "versions", ONE, key_commands.history_page),
+    ("history: a prefix", 100, "revisions", JOB, key_commands.history_of_prefix),
+    ("history: an author", 200, "versions", JOB, key_commands.history_of_author),
+    ("lock: one among locks", 200, "locks", ONE, key_commands.lock_among_locks),
+    ("lock: serve all waiters", 5, "waiters", JOB, key_commands.lock_queue),
+    ("lease: get", 1000, "keys", JOB, key_commands.lease_keys),
     ("del: a prefix", 3000, "keys", JOB, commands.delete),
     ("erase: a prefix", 2000, "keys", JOB, commands.erase),
     ("backup: all", 3000, "keys", JOB, commands.backup),
+    ("backup: a past revision", 3000, "keys", JOB, operations.backup_of_past),
+    ("backup: check", 3000, "keys", JOB, operations.check_backup),
+    ("tierkvd: restore", 3000, "keys", JOB, operations.restore),
+    ("tierkvd: restart after a crash", 3000, "keys", JOB, operations.restart),
+    ("tierkvd: join", 3000, "keys", JOB, operations.join),
+    ("members: list", 1, "members", JOB, operations.with_members("members")),
+    ("health: of all members", 1, "members", JOB, operations.with_members("health")),
+    ("health: with keys", 3000, "keys", ONE, operations.among_keys("healthy", "health")),
+    ("top: prefixes", 3000, "keys", ONE, operations.among_keys("app/", "top")),
+    ("tiers: of the node", 3000, "keys", ONE, operations.among_keys("hot", "tiers")),
+    ("defragment: after a delete", 3000, "keys", JOB, operations.defragment),
+    ("certificates: issue one", 10, "certificates", ONE, operations.issue_certificate),
+    ("certificates: revoke a name", 10, "certificates", JOB, operations.revoke_certificates),
     ("rule: list", 200, "rules", JOB, commands.names("team", native.add_quotas, "rule", "list")),
     ("user: list", 100, "users", JOB, commands.names("user", native.add_users, "user", "list")),
+
+    ("shape: a page after deleted keys", 3000, "deleted keys", ONE, shapes.page_after_deleted),
+    ("shape: etcd's range after deleted keys", 3000, "deleted keys", ONE, shapes.range_after_deleted),
+    ("shape: drain a queue", 1000, "keys", JOB, shapes.drain_queue),
+    ("shape: history of a large revision", 3000, "changes", ONE, shapes.history_of_large_revision),
+    ("shape: history without values", 100, "kB a value", ONE, shapes.history_without_values),
+    ("shape: a watch of one key catches up", 4000, "other changes", ONE, shapes.watch_among_changes),
+    ("shape: past folders beside a huge one", 3000, "keys", ONE, shapes.past_folders),
+    ("shape: a past page after created keys", 3000, "newer keys", ONE, shapes.past_page_after_created),
+    ("shape: export long keys", 200, "bytes a key", JOB, shapes.export_long_keys),
+    ("shape: render deep folders", 90, "levels", JOB, shapes.render_deep_folders),
+    ("shape: import large values", 50, "kB a value", JOB, shapes.import_large_values),
 
     ("refusal: a folder", 1, "times 400 MiB", ONE, commands.huge_folder),
     ("refusal: properties", 1, "times 400 MiB", ONE,
