@@ -1,16 +1,17 @@
 /* Computes and searches a view: the parts of a key range on which a client has a right. */
 #include "core/kv/view.h"
 
+#include "state/grants/grant_walk.h"
 #include "tiers/tiers.h"
 
 #include <xxhash.h>
 
 /* Moves the first permitted part of *rest into *ret_part. Returns false if there is none. */
-static bool part_take(const struct grants *grants, const struct grants_identity *identity,
-                      unsigned rights, struct grants_scope *rest, struct grants_scope *ret_part)
+static bool part_take(struct grant_walk *walk, struct grants_scope *rest,
+                      struct grants_scope *ret_part)
 {
     *ret_part = *rest;
-    if (rest->shape != GRANTS_SCOPE_RANGE || !authorize_part(grants, identity, rights, ret_part)) {
+    if (rest->shape != GRANTS_SCOPE_RANGE || !grant_walk_part(walk, ret_part)) {
         return false;
     }
     rest->from = ret_part->to;
@@ -48,10 +49,13 @@ bool view_make_for(struct arena *arena, const struct grants *grants,
     struct grants_scope rest =
                             grants_scope_keys(span->from.at, span->from.n, span->to.at, span->to.n),
                         scope;
+    struct grants_held_rights held;
+    struct grant_walk walk = {.held = &held, .rights = rights};
     void *parts = NULL;
     size_t n = 0, capacity = 0;
 
-    while (!span->empty && part_take(grants, identity, rights, &rest, &scope)) {
+    const bool may_have_parts = !span->empty && grants_identity_rights(grants, identity, &held);
+    while (may_have_parts && part_take(&walk, &rest, &scope)) {
         struct kv_span part = {0};
         if (!bound_keep(arena, scope.from, scope.from_len, &part.from) ||
             !bound_keep(arena, scope.to, scope.to_len, &part.to) ||
@@ -93,9 +97,14 @@ bool view_contains(const struct kv_view *view, struct kv_bytes key)
 uint64_t view_fingerprint(const struct grants *grants, const struct grants_identity *identity,
                           struct grants_scope all)
 {
+    struct grants_held_rights held;
+    struct grant_walk walk = {.held = &held, .rights = GRANTS_RIGHT_READ};
     uint64_t hash = 0;
 
-    for (struct grants_scope part; part_take(grants, identity, GRANTS_RIGHT_READ, &all, &part);) {
+    if (!grants_identity_rights(grants, identity, &held)) {
+        return hash;
+    }
+    for (struct grants_scope part; part_take(&walk, &all, &part);) {
         hash = XXH3_64bits_withSeed(part.from, part.from_len, hash + 1);
         hash = XXH3_64bits_withSeed(part.to, part.to_len, hash);
     }

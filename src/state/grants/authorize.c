@@ -1,14 +1,10 @@
 /* Checks the rights of a client. A client has the roles of its user, plus the roles of the user
- * "anonymous".
- *
- * A *grant* gives a role rights on a range of keys or service names. To check a range, the code
- * finds a grant that contains its start, and then follows adjacent or overlapping grants of all the
- * client's roles. The check fails if there is a gap before the end of the range.
- */
+ * "anonymous". grant_walk.c checks the rights on keys and service names. */
 #include "state/grants/authorize.h"
 
 #include "base/key.h"
 #include "state/grants/change.h"
+#include "state/grants/grant_walk.h"
 #include "state/grants/issuer.h"
 
 #include <string.h>
@@ -111,77 +107,6 @@ bool grants_identity_rights(const struct grants *grants, const struct grants_ide
     return credentials_are_valid(grants, user, identity);
 }
 
-static bool is_before_end(const void *name, size_t n, const void *end, size_t end_len)
-{
-    return end_len == 0 || key_compare(name, n, end, end_len) < 0;
-}
-
-/* Returns the grant with the lowest start among those that give one of `rights` and end after
- * scope->from. Returns NULL if there is no such grant. */
-static const struct grant *grant_next(const struct grants_held_rights *held, unsigned rights,
-                                      const struct grants_scope *scope)
-{
-    const struct grant *first = NULL;
-    for (size_t r = 0; r < held->n; r++) {
-        for (size_t i = 0; i < held->roles[r]->n_grants; i++) {
-            const struct grant *grant = &held->roles[r]->grants[i];
-            if (grant->space != scope->space || (grant->rights & rights) == 0 ||
-                !is_before_end(scope->from, scope->from_len, grant->to, grant->to_len)) {
-                continue;
-            }
-            if (first == NULL ||
-                key_compare(grant->from, grant->from_len, first->from, first->from_len) < 0) {
-                first = grant;
-            }
-            break; /* A role's grants are sorted, so the remaining ones start later */
-        }
-    }
-    return first;
-}
-
-/* Whether the grant starts at or before the scope. Names are never empty, so a scope without a
- * lower bound counts as starting at "\0". */
-static bool starts_at_or_before(const struct grant *grant, const struct grants_scope *scope)
-{
-    return grant != NULL &&
-           key_compare(grant->from, grant->from_len, scope->from_len > 0 ? scope->from : "",
-                       scope->from_len > 0 ? scope->from_len : 1) <= 0;
-}
-
-/* Follows adjacent or overlapping grants, starting with `grant`, which contains scope.from. Returns
- * the grant that reaches the end of the scope, or the last grant before a gap. */
-static const struct grant *grant_last(const struct grants_held_rights *held, unsigned rights,
-                                      struct grants_scope scope, const struct grant *grant)
-{
-    while (grant->to_len > 0 && is_before_end(grant->to, grant->to_len, scope.to, scope.to_len)) {
-        scope.from = grant->to;
-        scope.from_len = grant->to_len;
-        const struct grant *next = grant_next(held, rights, &scope);
-        if (!starts_at_or_before(next, &scope)) {
-            break;
-        }
-        grant = next;
-    }
-    return grant;
-}
-
-static bool ends_within(const struct grant *grant, const struct grants_scope *scope)
-{
-    return grant->to_len > 0 && is_before_end(grant->to, grant->to_len, scope->to, scope->to_len);
-}
-
-static bool covers(const struct grants_held_rights *held, unsigned rights,
-                   const struct grants_scope *scope)
-{
-    const struct grant *grant = grant_next(held, rights, scope);
-    if (scope->shape == GRANTS_SCOPE_SOME) {
-        return grant != NULL;
-    }
-    return starts_at_or_before(grant, scope) &&
-           (scope->shape == GRANTS_SCOPE_ONE ||
-            !ends_within(grant_last(held, rights, *scope, grant), scope));
-}
-
 static bool is_own_node(const struct grants_identity *identity, const struct grants_scope *scope)
 {
     return identity->kind == GRANTS_IDENTITY_NODE &&
@@ -200,7 +125,7 @@ enum grants_verdict authorize(const struct grants *grants, const struct grants_i
     }
     const bool on_names = scope.shape != GRANTS_SCOPE_CLUSTER && scope.shape != GRANTS_SCOPE_NODE;
     if ((held.rights & (rights | GRANTS_RIGHT_ADMIN)) != 0 ||
-        (on_names && covers(&held, rights, &scope)) ||
+        (on_names && grant_walk_covers(&held, rights, &scope)) ||
         ((rights & GRANTS_RIGHT_JOIN) != 0 && is_own_node(identity, &scope))) {
         return GRANTS_VERDICT_ALLOWED;
     }
@@ -211,27 +136,9 @@ bool authorize_part(const struct grants *grants, const struct grants_identity *i
                     unsigned rights, struct grants_scope *scope)
 {
     struct grants_held_rights held;
-    if (!grants_identity_rights(grants, identity, &held) ||
-        !is_before_end(scope->from, scope->from_len, scope->to, scope->to_len)) {
-        return false;
-    }
-    if ((held.rights & GRANTS_RIGHT_ADMIN) != 0) {
-        return true;
-    }
-    const struct grant *grant = grant_next(&held, rights, scope);
-    if (grant == NULL || !is_before_end(grant->from, grant->from_len, scope->to, scope->to_len)) {
-        return false;
-    }
-    if (!starts_at_or_before(grant, scope)) {
-        scope->from = grant->from;
-        scope->from_len = grant->from_len;
-    }
-    grant = grant_last(&held, rights, *scope, grant);
-    if (ends_within(grant, scope)) {
-        scope->to = grant->to;
-        scope->to_len = grant->to_len;
-    }
-    return true;
+    struct grant_walk walk = {.held = &held, .rights = rights};
+
+    return grants_identity_rights(grants, identity, &held) && grant_walk_part(&walk, scope);
 }
 
 const struct grants_role *authorize_schema(const struct grants *grants,

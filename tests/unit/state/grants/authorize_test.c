@@ -2,6 +2,7 @@
 #include "story.h"
 
 #include "lib/random.h"
+#include "state/grants/grant_walk.h"
 
 static const struct grants_scope cluster = {.shape = GRANTS_SCOPE_CLUSTER};
 
@@ -125,8 +126,20 @@ static void roles_invent(struct random *random, unsigned ret_rights[LETTERS])
 static unsigned parts_walk(const struct grants_identity *identity, unsigned rights,
                            struct grants_scope range)
 {
+    struct grants_held_rights held;
+    struct grant_walk walk = {.held = &held, .rights = rights};
     unsigned found = 0;
-    for (struct grants_scope part = range; authorize_part(present, identity, rights, &part);) {
+
+    assert_true(grants_identity_rights(present, identity, &held));
+    for (struct grants_scope part = range;;) {
+        /* A walk that goes on finds the same part as a new one. */
+        struct grants_scope alone = part;
+        const bool has_part = grant_walk_part(&walk, &part);
+        assert_int_equal(authorize_part(present, identity, rights, &alone), has_part);
+        if (!has_part) {
+            break;
+        }
+        assert_true(alone.from == part.from && alone.to == part.to);
         const size_t to = part.to_len > 0 ? (size_t)(*(const char *)part.to - 'a') : LETTERS;
         const unsigned bits = (1u << to) - (1u << (*(const char *)part.from - 'a'));
         assert_true(bits != 0 && (found & (bits | bits >> 1)) == 0); /* Parts do not even touch */
