@@ -459,6 +459,10 @@ static bool is_in_brackets(const struct setting *setting, size_t offset)
 {
     size_t depth = 0, depth_at_offset = 0;
 
+    /* Callers ask for each slash of a name, and few names have a bracket. */
+    if (memchr(setting->name, '[', offset) == NULL) {
+        return false;
+    }
     for (size_t i = 0; i < setting->name_len; i++) {
         if (i == offset) {
             depth_at_offset = depth;
