@@ -215,7 +215,7 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
     ("erase: a prefix", 2000, "keys", JOB, commands.erase),
     ("backup: all", 3000, "keys", JOB, commands.backup),
     ("backup: a past revision", 3000, "keys", JOB, operations.backup_of_past),
-    ("backup: check", 3000, "keys", JOB, operations.check_backup),
+    ("backup: check", 10000, "keys", JOB, operations.check_backup),
     ("tierkvd: restore", 3000, "keys", JOB, operations.restore),
     ("tierkvd: restart after a crash", 3000, "keys", JOB, operations.restart),
     ("tierkvd: join", 3000, "keys", JOB, operations.join),
