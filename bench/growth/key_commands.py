@@ -1,6 +1,4 @@
 """Loads of the commands of tierkv that work on single keys, their changes and their locks."""
-import json
-
 import inputs
 from harness import expect
 from native import add_lease_keys, add_locks, add_rules, add_versions, displace_recent_changes, team
@@ -82,5 +80,6 @@ def lock_queue(rig: Rig, size: int) -> None:
 
 
 def lease_keys(rig: Rig, size: int) -> None:
+    """The answer names at most 1,000 keys."""
     add_lease_keys(rig, size)
-    expect("keys", len(json.loads(rig.timed_tierkv("lease", "get", "1", "--json"))["keys"]), size)
+    rig.repeat(lambda _: expect("keys", rig.tierkv("lease", "get", "1").count("app/k"), min(size, 1000)), 2)
