@@ -245,6 +245,7 @@ static bool search_widen(struct kv_call *call, struct branch_op *reader, struct 
         reader->widened = arena_copy(&call->arena, &range, sizeof(range));
     }
     need->search = reader->widened;
+    need->is_written = true;
     for (struct branch_op *op = ops; op < reader; op++) {
         if (!op->runs || !may_change(op, reader)) {
             continue;

@@ -14,7 +14,8 @@
  * read and write the same keys, only one of them would then succeed in each round. So later
  * attempts guard only the decision. After the commit, they "rebase" the returned rows: they apply
  * the changes that others made between the read and the command. The replica has those in memory or
- * in the history. If it does not, the call fails with KV_UNCERTAIN.
+ * in the history. If it does not, the call fails with KV_UNCERTAIN. Even the first command has no
+ * guard for a large range, or for the queue of a lock.
  *
  * A decision that writes nothing needs no command. Its keys are read after a Raft read index, and
  * all reads are rebased to the revision of the latest one. Without a history, a command of only
@@ -366,6 +367,20 @@ static enum kv_step committed_answer(struct kv_call *call)
 
 /* ---- Rebasing the reads to txn->before ---- */
 
+/* Returns whether the transaction searches a range into which it writes, as in a lock's "put my key,
+ * and get the oldest". A crowd of others may be doing the same, however small the range is now. */
+static bool is_of_queue(const struct kv_read *read)
+{
+    return read->search != NULL && read->is_written;
+}
+
+/* Returns whether an outdated read is repeated instead of rebased. A part of a range cannot be
+ * rebased, and rebasing a queue would copy the keys of the whole crowd. */
+static bool is_read_again(const struct kv_read *read)
+{
+    return read->rows.n < read->count || is_of_queue(read);
+}
+
 /* Advances txn->next to the next read that may be out of date. Returns false if there is none. */
 static bool stale_find(struct kv_txn *txn)
 {
@@ -427,8 +442,7 @@ static enum kv_step stale_continue(struct kv_call *call)
     }
     struct kv_read *read = txn->reads[txn->next];
     txn->is_rebased = txn->is_committed;
-    if (read->rows.n < read->count) {
-        /* This read has only part of its range, and cannot be rebased. Read it again instead. */
+    if (is_read_again(read)) {
         return read_fetch(call, txn->before, stale_fetched);
     }
     call->rebase = (struct rebase){.way = REBASE_FORWARD,
@@ -522,16 +536,16 @@ static enum kv_step command_replied(struct kv_call *call)
 }
 
 /* Returns whether a read whose rows go into the response is rebased after the commit, instead of
- * being guarded. A read is rebased after a conflict, or if it has too many keys for a guard. In both
- * cases, the history must be available. */
+ * being guarded. A read is rebased after a conflict, if it has too many keys for a guard, or if it is
+ * that of a queue. In all cases, the history must be available. */
 static bool is_rebased_later(const struct kv_call *call, const struct kv_read *read)
 {
     const struct kv_txn *txn = &call->txn;
-    const bool is_large =
-        read->count > COMMAND_RANGE_KEYS_MAX || read->count > read->rows.n + GUARDED_SURPLUS_MAX;
+    const bool is_costly = read->count > COMMAND_RANGE_KEYS_MAX ||
+                           read->count > read->rows.n + GUARDED_SURPLUS_MAX || is_of_queue(read);
 
     return (txn->writes || must_be_replayable(call)) &&
-           (txn->is_contended || (is_large && !txn->is_unaided && has_history(call)));
+           (txn->is_contended || (is_costly && !txn->is_unaided && has_history(call)));
 }
 
 /* Builds the command in txn->ops: the write's author and note, guards for the rows of the response,
@@ -595,15 +609,15 @@ static enum kv_step command_send(struct kv_call *call)
     return kv_submit(call, operation, command_replied);
 }
 
-/* Sends the command, after one preparation. The response may include a range that was read only in
- * part, and that no guard protects. That range is read again after the commit, as it was just
- * before the command, which needs the values that the command overwrites. So first send a dummy
- * query for overwritten values, which makes the engine keep such values in memory. */
+/* Sends the command, after one preparation. The response may include a range that no guard
+ * protects, and that is read again after the commit, as it was just before the command. This needs
+ * the values that the command overwrites. So first send a dummy query for overwritten values, which
+ * makes the engine keep such values in memory. */
 static enum kv_step command_prepare(struct kv_call *call)
 {
     for (size_t i = 0; i < call->txn.n_reads; i++) {
         const struct kv_read *read = call->txn.reads[i];
-        if (read->at == 0 && read->is_shown && read->values && read->rows.n < read->count &&
+        if (read->at == 0 && read->is_shown && read->values && is_read_again(read) &&
             is_rebased_later(call, read)) {
             struct replica_operation *operation =
                 replica_changes_new(NULL, 0, NULL, 0, UINT64_MAX, 0);

@@ -158,6 +158,31 @@ TEST_WITH(a_put_that_asks_for_the_owner_neither_reads_nor_guards_the_waiters, se
     }
 }
 
+/* The range is small when the transaction reads it, and has a crowd when its command is applied. */
+TEST_WITH(a_put_that_asks_for_the_owner_needs_one_command_in_a_crowd, set_up, tear_down)
+{
+    struct kv_op ops[] = {{KV_PUT, .put = {.key = BYTES("q/mine")}},
+                          {KV_RANGE, .range = {.key = BYTES("q/"),
+                                               .range_end = BYTES("q0"),
+                                               .limit = 1,
+                                               .sort_target = KV_SORT_CREATE}}};
+
+    change(put("q/owner", "v"));
+    call_as(NULL);
+    kv_branch(call, &(struct kv_branch){.success = {ops, 2}},
+              &(struct kv_branch_options){.txn.bytes_max = 1 << 20});
+    do {
+        play_to(KV_STEP_SUBMIT);
+    } while (call->operation->type != REPLICA_WRITE);
+    (void)keys_fill(200);
+    change(about(COMMAND_OP_DELETE, "q/owner"));
+    assert_int_equal(play(), KV_OK);
+    assert_int_equal(call->conflicts, 0);
+    expect_key(call->result.answers[1].kvs.rows[0].key, 199);
+    assert_int_equal(call->result.answers[1].count, 201);
+    assert_in_range(call->txn.reads[1]->rows.n + call->txn.reads[0]->rows.n, 1, 2);
+}
+
 TEST_WITH(a_search_sees_the_earlier_writes_of_its_transaction, set_up, tear_down)
 {
     struct kv_op ops[] = {{KV_PUT, .put = {.key = BYTES("q/00199")}},
