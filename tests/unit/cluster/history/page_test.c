@@ -166,25 +166,53 @@ static void go_on(unsigned n_entries)
     }
 }
 
+/* Adds an entry that puts the key. The history takes it without a trim. */
+static void key_put(unsigned key)
+{
+    char text[40];
+    const struct command_op op = {
+        .type = COMMAND_OP_PUT, .key = text, .key_len = story_key(key, text), .value = ""};
+    story_tell(&story, COMMAND_WRITE, &op, 1, 1);
+    keeper_take(&keeper);
+}
+
+/* Erases the keys below app1, and checks a page with an erased version at once. Random pages may
+ * never meet one: if the story resets the cluster next, it skips a million revisions, and nearly
+ * all pages begin among those. */
+static void erasure_begin(void)
+{
+    enum { KEY_OF_APP1 = 1 };
+    const struct history_span erased = {"app1", "app2", 4, 4};
+    key_put(KEY_OF_APP1);
+    key_put(KEY_OF_APP1);
+    const uint64_t end = period_end(&keeper.period);
+    erasures_add(&keeper.erasing.waiting, 1, end, story.last, &erased);
+    for (unsigned i = 0; i < STORY_KEYS; i++) {
+        keeper.erased[keys[i].number] = keys[i].text[3] == '1' ? end : 0;
+    }
+    ask("", "", end - 1, end, STORY_KEYS, 3000, HISTORY_VALUES);
+    assert_int_equal(answer.n, 1);
+    change_check(&answer.changes[0], KEY_OF_APP1);
+}
+
 TEST_WITH(pages_are_those_of_the_model, all_open, all_close)
 {
-    const struct history_span erased = {"app1", "app2", 4, 4};
     keeper_open(&keeper, &story, "history", 384u << 10);
     for (unsigned i = 0; i < 20 && (i < 3 || seen.shelved < 20); i++) {
         go_on(100);
     }
     keeper_reopen(&keeper);
-    erasures_add(&keeper.erasing.waiting, 1, period_end(&keeper.period), story.last, &erased);
-    for (unsigned i = 0; i < STORY_KEYS; i++) {
-        keeper.erased[keys[i].number] = keys[i].text[3] == '1' ? period_end(&keeper.period) : 0;
-    }
+    erasure_begin();
     go_on(20);
     for (unsigned n = 0; erasing_is_due(&keeper.erasing, &keeper.period); n++) {
         assert_true(n < 100000);
         assert_int_equal(erasing_step(&keeper.erasing, &keeper.period, 0), 0);
     }
     go_on(20);
-    assert_true(seen.cuts > 0 && seen.shelved > 0 && seen.erased > 0 && seen.absent > 0);
+    assert_true(seen.cuts > 0);
+    assert_true(seen.shelved > 0);
+    assert_true(seen.erased > 0);
+    assert_true(seen.absent > 0);
 }
 
 TEST_WITH(pages_pass_through_closed_periods_that_touch, all_open, all_close)
