@@ -35,6 +35,37 @@ func TestAMutexHasOneHolder(t *testing.T) {
 	})
 }
 
+// The queue is long enough for the nodes to cache its order.
+func TestACrowdGetsAMutexInTheOrderOfItsKeys(t *testing.T) {
+	const waiters = 150
+	onBoth(t, func(t *testing.T, s store) {
+		first := concurrency.NewMutex(newSession(t, s.node(0)), "crowd")
+		check(first.Lock(ctx))
+		changes := watch(t, s.node(0), "crowd/", clientv3.WithPrefix())
+		turns := make(chan string, waiters)
+		var queued []string
+		together(waiters+1, func(i int) {
+			if i == waiters {
+				for len(queued) < waiters {
+					for _, event := range receive(changes).Events {
+						queued = append(queued, string(event.Kv.Key))
+					}
+				}
+				expect(t, "turns before the first release", len(turns), 0)
+				check(first.Unlock(ctx))
+				return
+			}
+			mutex := concurrency.NewMutex(newSession(t, s.node(i)), "crowd")
+			check(mutex.Lock(ctx))
+			turns <- mutex.Key()
+			check(mutex.Unlock(ctx))
+		})
+		for _, key := range queued {
+			expect(t, "turn", <-turns, key)
+		}
+	})
+}
+
 func TestEachCandidateLeadsInTurn(t *testing.T) {
 	onBoth(t, func(t *testing.T, s store) {
 		together(contenders, func(i int) {

@@ -61,6 +61,25 @@ func TestListsAndCountsAreOfOneRevisionWhileOthersWrite(t *testing.T) {
 	})
 }
 
+// Each page is of the newest revision, and a key is added to the unread part before it.
+func TestPagesInReverseCountTheKeysThatAreLeft(t *testing.T) {
+	const n, limit = 1000, 100
+	onBoth(t, func(t *testing.T, s store) {
+		fill(s.node(0), "reverse/", n)
+		descending := clientv3.WithSort(clientv3.SortByKey, clientv3.SortDescend)
+		for turn, left := 0, n; left > 0; turn, left = turn+1, left-limit {
+			must(s.node(turn+1).Put(ctx, numbered("reverse/-", turn), "added"))
+			page := must(s.node(turn/2).Get(ctx, "reverse/", clientv3.WithRange(numbered("reverse/", left)),
+				clientv3.WithLimit(limit), descending))
+			expect(t, "keys left", page.Count, int64(left+turn+1))
+			expect(t, "keys", len(page.Kvs), limit)
+			for i, kv := range page.Kvs {
+				expect(t, "key", string(kv.Key), numbered("reverse/", left-1-i))
+			}
+		}
+	})
+}
+
 func TestALeaseNamesAllItsKeysAndThePastKeepsThem(t *testing.T) {
 	const n = 10500
 	onBoth(t, func(t *testing.T, s store) {
