@@ -2,7 +2,8 @@
 # shellcheck disable=SC2034,SC2154 # The variables are shared with bench/server, lib.sh and steady.sh
 # The part `reads` of bench/server: GET of hot keys, GET of warm keys, and lists that no cache answers.
 #
-# The filled node restarts with a hot tier of 4 MiB. h2load then keeps 100 requests in flight on one connection. The
+# The filled node is defragmented: a list seeks in each sorted run of the index, and a fill leaves 2 to 5 of them by chance.
+# The node restarts with a hot tier of 4 MiB. h2load then keeps 100 requests in flight on one connection. The
 # warm tier's file is in the page cache. The node's metrics give the share of the requests that were served as intended.
 # --measure chooses among these loads:
 #
@@ -21,6 +22,7 @@ reads_start() {
     if [[ $side == other ]]; then tierkvd=$other/src/tierkvd; fi
     store_start 1
     store_fill
+    "$build/src/tierkv" -e "$tierkv_leader" defragment >/dev/null || fail "$side could not be defragmented"
     stop "${side}1"
     tierkv_flags+=(--hot-bytes 4MiB "${given_flags[@]}")
     tierkv_run 1
