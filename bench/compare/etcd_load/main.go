@@ -1,6 +1,6 @@
 // Command etcd_load puts load on a server of etcd's API, through etcd's own client.
 //
-//	etcd_load -endpoints HOST:PORT,… [OPTION]… put|range|watch|fill|check
+//	etcd_load -endpoints HOST:PORT,… [OPTION]… put|range|watch|fill|check|leases|lock|mutex
 //
 // It prints one "NAME NUMBER" on each line. A wrong answer ends it with status 1.
 package main
@@ -27,6 +27,7 @@ var (
 	keys        = flag.Int64("keys", 10000, "number of keys")
 	valueBytes  = flag.Int("value-bytes", 256, "size of each value")
 	watchers    = flag.Int("watchers", 1000, "watches on the same keys")
+	waiters     = flag.Int("waiters", 3000, "of lock and mutex, which need the leases of the load leases")
 
 	clients []*clientv3.Client
 	ctx     = context.Background()
@@ -75,9 +76,12 @@ func main() {
 	log.SetFlags(0)
 	log.SetPrefix("etcd_load: ")
 	flag.Parse()
-	load := map[string]func(){"put": puts, "range": ranges, "watch": events, "fill": fill, "check": check}[flag.Arg(0)]
-	if load == nil || *endpoints == "" || *connections < 1 || *keys < 1 || *valueBytes < 1 {
-		log.Fatal("give -endpoints, positive numbers, and one of put, range, watch, fill, check")
+	load := map[string]func(){
+		"put": puts, "range": ranges, "watch": events, "fill": fill, "check": check,
+		"leases": leases, "lock": lockCalls, "mutex": mutexes,
+	}[flag.Arg(0)]
+	if load == nil || *endpoints == "" || *connections < 1 || *keys < 1 || *valueBytes < 1 || *waiters < 1 {
+		log.Fatal("give -endpoints, positive numbers, and one of put, range, watch, fill, check, leases, lock, mutex")
 	}
 	// Collect garbage rarely: the heap is tiny, and the servers need the processor.
 	debug.SetGCPercent(800)
