@@ -77,6 +77,10 @@ void tiers_checkpoint_observe_lost(struct tiers_checkpoint *checkpoint,
  * about ten times a second. Any thread may call it. */
 bool tiers_checkpoint_is_in_the_way(const struct tiers_checkpoint *checkpoint);
 
+/* After TIERS_BUSY from a writing: whether some cold values must be sent in another way. That is no
+ * damage, and the next checkpoint does it. */
+bool tiers_checkpoint_needs_other_form(const struct tiers_checkpoint *checkpoint);
+
 /* Callback that must consume all `n` bytes of the stream. Returns 0, or a negative code that aborts
  * the write. May block. */
 typedef int (*tiers_checkpoint_sink)(void *context, const void *bytes, size_t n);

@@ -194,10 +194,14 @@ static int state_read(void *context, void *bytes, size_t n)
     struct restore *restore = context;
     uint64_t now = clock_now_ms();
     if (now - restore->told_ms >= TELL_MS) {
-        restore->told_ms = now;
         service_notify("EXTEND_TIMEOUT_USEC=60000000\nSTATUS=Restoring %s", restore->file);
-        log_info("backup is being restored", LOG_TEXT("file", restore->file),
-                 LOG_U64("bytes", restore->reader.bytes));
+        if (restore->told_ms == 0) {
+            log_info("backup is being restored", LOG_TEXT("file", restore->file));
+        } else {
+            log_info("backup is still being restored", LOG_TEXT("file", restore->file),
+                     LOG_U64("read_bytes", restore->reader.bytes));
+        }
+        restore->told_ms = now;
     }
     progress_show(restore->reader.plain_bytes, restore->reader.head.expected_bytes,
                   "restore: %.1f MiB", PROGRESS_MIB(restore->reader.bytes));
@@ -551,8 +555,8 @@ static int file_restore(struct restore *restore, int fd)
         return -1;
     }
     log_info("backup restored", LOG_TEXT("file", restore->file),
-             LOG_U64("revision", head->revision), LOG_U64("as_of", head->as_of),
-             LOG_TEXT("made_by", head->node));
+             LOG_U64("bytes", restore->reader.bytes), LOG_U64("revision", head->revision),
+             LOG_U64("as_of", head->as_of), LOG_TEXT("made_by", head->node));
     return 0;
 }
 

@@ -128,6 +128,11 @@ bool tiers_checkpoint_is_in_the_way(const struct tiers_checkpoint *checkpoint)
            left_bytes < kept_bytes + MARGIN_BYTES_MIN + number_least(taken_bytes, kept_bytes);
 }
 
+bool tiers_checkpoint_needs_other_form(const struct tiers_checkpoint *checkpoint)
+{
+    return checkpoint->has_new_tight_pack;
+}
+
 int checkpoint_index_result(struct tiers_checkpoint *checkpoint, int error)
 {
     if (error == TIERS_CORRUPT) {

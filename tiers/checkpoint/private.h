@@ -53,6 +53,7 @@ struct tiers_checkpoint {
      * TIERS_BUSY, or has sent a reconstruction of a damaged cold segment, whose bytes cannot be
      * repeated. */
     bool is_spoiled;
+    bool has_new_tight_pack;  /* A writing has failed at one (tight.h) */
     uint64_t segment_reached; /* The highest id of a segment that any writing has begun */
     struct checkpoint_repairs repairs;
     bool has_heat;

@@ -87,6 +87,7 @@ static int dead_blank(void *context, uint64_t offset)
     }
     sending->has_damage = true;
     sending->may_remake = false;
+    sending->checkpoint->has_new_tight_pack = true;
     pthread_mutex_lock(&tiers->export_mutex);
     error = checkpoint_tight_add(&tiers->tight_packs, &place);
     pthread_mutex_unlock(&tiers->export_mutex);

@@ -77,9 +77,8 @@ bool native_call_failed(struct runner *runner, bool is_write)
             break;
         }
         value_answer_compacted(request_take(request), runner->loop, call->oldest,
-                               "the history no longer has this version, which is too old or "
-                               "erased: it has all from revision "
-                               "%" PRIu64 " on",
+                               "this version is erased or too old. Other old versions may remain, "
+                               "and the history has all from revision %" PRIu64 " on",
                                call->oldest);
         break;
     default:

@@ -16,8 +16,10 @@ void size_advice_print(FILE *out, const json_t *curve, const json_t *cost)
     if (json_array_size(json_object_get(curve, "points")) == 0) {
         fputs("\nThe node gives no advice on sizes, because its setting curve is off.\n", out);
     } else if (!json_is_true(enough)) {
+        /* The numbers are those of tiers/profiler/outlook.c. */
         fputs("\nThe node has seen too few reads to know whether more memory or a larger SSD would "
-              "help.\n",
+              "help.\nIt needs a sample of 500 reads, "
+              "and often 4 reads for each key in memory or on the SSD.\n",
               out);
     } else if (advice != NULL) {
         fprintf(out, "\n%s\n", advice);

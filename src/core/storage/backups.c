@@ -282,6 +282,11 @@ static struct failure failure_of(const struct turn *turn, int error)
 {
     struct failure failure = {.kind = BACKUP_PIECE_FAILED};
     const bool needs_all = !turn->snapshot->head.may_lack_values;
+    if (error == TIERS_BUSY && tiers_checkpoint_needs_other_form(turn->snapshot->checkpoint)) {
+        return (struct failure){BACKUP_PIECE_REPAIRS,
+                                "some cold values must be sent in another form, which the next "
+                                "backup does"};
+    }
     /* In these cases a new backup may succeed. Either the repair finishes, or the next snapshot
      * knows about the damage from the start and skips it. */
     if (error == TIERS_BUSY ||

@@ -74,7 +74,7 @@ enum backup_piece {
     /* The remaining values are failures. */
     BACKUP_PIECE_FAILED,
     BACKUP_PIECE_WAITS,      /* Not started, because an erasure or repair is pending; try again */
-    BACKUP_PIECE_REPAIRS,    /* Damage was found; a new backup may succeed */
+    BACKUP_PIECE_REPAIRS,    /* A new backup may succeed, as after the repair of damage */
     BACKUP_PIECE_DAMAGED,    /* Values are lost, or the index is damaged */
     BACKUP_PIECE_IN_THE_WAY, /* Writes need the SSD space that the snapshot holds */
 };

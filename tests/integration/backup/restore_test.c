@@ -54,6 +54,7 @@ BACKUP_TEST(the_first_of_initial_cluster_restores_once_and_the_others_join)
     cluster_restart(cluster);
     cluster_wait_logged(cluster, 0, "writes are refused until more nodes", 1);
     cluster_wait_logged(cluster, 0, "backup restored", 1);
+    assert_int_equal(cluster_logged(cluster, 0, " bytes=256\n"), 0);
     for (size_t i = 0; i < NODES; i++) {
         assert_int_equal(cluster_logged(cluster, i, "backup restored"), i == 0);
     }

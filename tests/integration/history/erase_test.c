@@ -161,7 +161,8 @@ TEST_WITH(no_api_of_any_member_returns_an_erased_version, temp_folder_set_up, te
     erase(cluster, "DELETE /history/app/db");
     for (size_t i = 0; i < NODES; i++) {
         assert_int_equal(leaks(cluster, i, at), 0);
-        eventually(NODE(cluster, i), "GET /key/app/db?level=stale&revision=%" PRIu64, 410, "", at);
+        eventually(NODE(cluster, i), "GET /key/app/db?level=stale&revision=%" PRIu64, 410,
+                   "~Other old versions may remain", at);
         eventually(NODE(cluster, i), "GET /key/app/db?level=stale&raw", 200, "=new");
         eventually(NODE(cluster, i), "GET /v1/kv/app/db?stale&raw&index=%" PRIu64, 200, "=new", at);
         eventually(NODE(cluster, i), "GET /history/app/db2?level=stale", 200, "~'old'");

@@ -284,7 +284,7 @@ static const char *failure_of(int error)
     case SINK_BROKEN:
         return "the connection broke";
     case TIERS_BUSY:
-        return "damage is being repaired here, and the receiver will ask again";
+        return "some values need a repair or another form, and the receiver will ask again";
     case TIERS_NO_SPACE:
         return "the transfer was given up, because it would fill this node's SSD and stop writes";
     default:

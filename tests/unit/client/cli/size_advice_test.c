@@ -38,8 +38,8 @@ TEST(the_advice_of_the_node_is_printed)
 
 TEST(a_node_that_cannot_know_gives_no_figures)
 {
-    assert_non_null(
-        strstr(advice(page("{\"points\": [{}], \"enough_reads\": false}"), NULL), "too few reads"));
+    assert_non_null(strstr(advice(page("{\"points\": [{}], \"enough_reads\": false}"), NULL),
+                           "a sample of 500 reads"));
     assert_non_null(strstr(advice(page(CURVE), page("{\"enough_reads\": false}")), "too few"));
     assert_non_null(
         strstr(advice(page("{\"points\": [], \"enough_reads\": false}"), NULL), "curve is off"));

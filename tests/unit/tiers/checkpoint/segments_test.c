@@ -260,6 +260,20 @@ PACKS_TEST(a_tight_pack_fails_one_backup_even_on_a_full_disk)
     quilts_restore(f, &tape);
 }
 
+PACKS_TEST(a_tight_pack_is_not_reported_as_damage)
+{
+    struct fixture *f = *test_state;
+    struct tiers_checkpoint *checkpoint = NULL;
+    struct tape tape = {0};
+    quilts_fill(f);
+    assert_int_equal(tiers_checkpoint_open(f->tiers, &checkpoint), 0);
+    assert_false(tiers_checkpoint_needs_other_form(checkpoint));
+    assert_int_equal(tiers_checkpoint_write(checkpoint, tape_write, &tape), TIERS_BUSY);
+    assert_true(tiers_checkpoint_needs_other_form(checkpoint));
+    tiers_checkpoint_close(checkpoint);
+    free(tape.bytes);
+}
+
 PACKS_TEST(the_values_of_a_tight_pack_are_those_of_the_snapshot_in_each_writing)
 {
     struct fixture *f = *test_state;
