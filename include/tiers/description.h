@@ -19,6 +19,11 @@ int tiers_reader_describe(struct tiers_reader *reader, enum tiers_space space, c
                           size_t key_len, bool peeks, struct tiers_read *read,
                           const struct tiers_record **ret_record);
 
+/* Like tiers_record_make, for the description of a value that has `value_len` bytes. */
+const struct tiers_record *tiers_description_make(const void *key, size_t key_len, size_t value_len,
+                                                  const struct tiers_meta *meta,
+                                                  const struct tiers_claims *claims);
+
 static inline bool tiers_record_is_description(const struct tiers_record *record)
 {
     return record->charge == 0;

@@ -88,6 +88,12 @@ size_t tiers_kept_read(struct tiers *tiers, const struct tiers_kept *versions, s
                        void (*take)(void *context, size_t i, int status,
                                     const struct tiers_record *record),
                        void *context);
+/* Like tiers_kept_read, but `take` gets descriptions (tiers/description.h), and no value is read.
+ * A version whose metadata was lost to damage is read as usual. */
+size_t tiers_kept_describe(struct tiers *tiers, const struct tiers_kept *versions, size_t n,
+                           void (*take)(void *context, size_t i, int status,
+                                        const struct tiers_record *record),
+                           void *context);
 /* Like tiers_kept_read, for a program that stores the versions compressed (tiers/packed.h). Beside
  * a verified record, `take` borrows the same version as the disk has it. `packed` is NULL if the
  * value is not compressed there by itself, or if a purge is unfinished: a dictionary may then still contain

@@ -124,7 +124,7 @@ struct reading {
     struct warm_read *read;
     struct cold_piece *piece; /* The bytes last read from the cold disk, or NULL */
     bool has_sought;
-    bool wants_packed;
+    bool describes, wants_packed;
     const struct tiers_packed *packed; /* The version last read, in compressed form; or NULL */
 
     /* The caller's callback: one of these two is set. */
@@ -149,7 +149,7 @@ static int record_make(const struct tiers_kept *version, const struct warm_item 
 }
 
 /* Looks up the version's item in the warm index. If the value is stored there and not in the cold
- * tier, also makes *ret_record from it. */
+ * tier, or if a description is enough, also makes *ret_record from it. */
 static int item_take(struct reading *reading, const struct tiers_kept *version,
                      struct warm_item *ret_item, const struct tiers_record **ret_record)
 {
@@ -165,8 +165,17 @@ static int item_take(struct reading *reading, const struct tiers_kept *version,
         return error;
     }
     error = item_find(reading->read, version->key, version->key_len, version->revision, ret_item);
-    if (error || ret_item->cold) {
+    if (error) {
         return error;
+    }
+    if (reading->describes && !ret_item->is_substitute && ret_item->meta.version != 0) {
+        *ret_record =
+            record_description_new(TIERS_SPACE_USER, version->key, version->key_len,
+                                   ret_item->value_len, &ret_item->meta, &ret_item->claims);
+        return *ret_record != NULL ? 0 : TIERS_NO_MEMORY;
+    }
+    if (ret_item->cold) {
+        return 0;
     }
     warm_value_prefetch(ret_item);
     error = warm_value(reading->read, ret_item, &value);
@@ -257,7 +266,7 @@ static int version_read(struct reading *reading, const struct tiers_kept *versio
     for (;;) {
         struct warm_item item;
         int error = item_take(reading, versions, &item, ret_record);
-        if (error || !item.cold) {
+        if (error || *ret_record != NULL) {
             return error;
         }
         const struct cold_location *place = &item.location;
@@ -332,6 +341,15 @@ size_t tiers_kept_read(struct tiers *tiers, const struct tiers_kept *versions, s
                        void *context)
 {
     struct reading reading = {.tiers = tiers, .take = take, .context = context};
+    return versions_read(&reading, versions, n);
+}
+
+size_t tiers_kept_describe(struct tiers *tiers, const struct tiers_kept *versions, size_t n,
+                           void (*take)(void *context, size_t i, int status,
+                                        const struct tiers_record *record),
+                           void *context)
+{
+    struct reading reading = {.tiers = tiers, .describes = true, .take = take, .context = context};
     return versions_read(&reading, versions, n);
 }
 

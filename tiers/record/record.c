@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "hot/entry.h"
 #include "record/record_hash.h" /* Must precede long_hash.h, to make xxHash inline */
+#include "tiers/description.h"
 
 #include "record/long_hash.h"
 
@@ -246,4 +247,27 @@ const struct tiers_record *tiers_record_make(const void *key, size_t key_len, co
         return NULL;
     }
     return record_new(TIERS_SPACE_USER, key, key_len, value, value_len, meta, claims);
+}
+
+struct tiers_record *record_description_new(enum tiers_space space, const void *key, size_t key_len,
+                                            size_t value_len, const struct tiers_meta *meta,
+                                            const struct tiers_claims *claims)
+{
+    void *value = NULL;
+    struct tiers_record *record =
+        record_blank_new(space, key, key_len, 0, meta, claims, value_len, &value);
+    if (record != NULL) {
+        record->charge = 0;
+    }
+    return record;
+}
+
+const struct tiers_record *tiers_description_make(const void *key, size_t key_len, size_t value_len,
+                                                  const struct tiers_meta *meta,
+                                                  const struct tiers_claims *claims)
+{
+    if (key_len < 1 || key_len > TIERS_LONG_KEY_BYTES_MAX) {
+        return NULL;
+    }
+    return record_description_new(TIERS_SPACE_USER, key, key_len, value_len, meta, claims);
 }

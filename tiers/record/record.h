@@ -42,6 +42,11 @@ struct tiers_record *record_blank_new(enum tiers_space space, const void *key, s
                                       const struct tiers_claims *claims, uint64_t digest,
                                       void **ret_value);
 
+/* Like record_new, for a description (tiers/description.h) of a value with `value_len` bytes. */
+struct tiers_record *record_description_new(enum tiers_space space, const void *key, size_t key_len,
+                                            size_t value_len, const struct tiers_meta *meta,
+                                            const struct tiers_claims *claims);
+
 /* Makes a record that stands for a deleted key. Its digest is 0. */
 struct tiers_record *record_tombstone_new(enum tiers_space space, const void *key, size_t key_len,
                                           uint64_t revision);

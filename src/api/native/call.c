@@ -105,6 +105,16 @@ void native_call_answer(struct runner *runner, h2o_iovec_t before, struct blob *
     blob_release(blob);
 }
 
+void native_call_answer_headers(struct runner *runner)
+{
+    h2o_req_t *req = request_take(runner->request);
+
+    kv_call_answered(&runner->call);
+    respond_begin(req, runner->loop, 200);
+    respond_header(req, &H2O_TOKEN_CONTENT_TYPE->buf, H2O_STRLIT("application/json"));
+    respond_body(req, NULL, SIZE_MAX, true);
+}
+
 void native_call_answer_key(struct runner *runner, const struct uri_query *query,
                             struct kv_bytes key)
 {

@@ -33,6 +33,8 @@ bool native_call_failed(struct runner *runner, bool is_write);
  * to the blob. If the blob is NULL, sends an out-of-memory error instead. */
 void native_call_answer(struct runner *runner, h2o_iovec_t before, struct blob *blob,
                         h2o_iovec_t after);
+/* Answers a HEAD whose values were not read, so that the length of its JSON body is unknown. */
+void native_call_answer_headers(struct runner *runner);
 /* Sends the key and value that the call has read (call->record) as the response to GET /key/K. If
  * the query asks for a specific revision, the caller must first reserve memory for the response
  * with runner_room_find(). */

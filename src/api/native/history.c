@@ -29,6 +29,7 @@
 struct answer {
     h2o_generator_t generator;
     struct kv_versions versions;
+    bool lacks_values; /* A HEAD asks for values, which are not read */
 
     size_t part; /* Index of the part that `stream` is encoding */
     bool *is_base64;
@@ -198,14 +199,20 @@ static void answer_send(struct runner *runner, struct answer *answer)
 static void done(struct runner *runner)
 {
     struct kv_versions *versions = runner->call.context;
+    struct answer *answer = H2O_STRUCT_FROM_MEMBER(struct answer, versions, versions);
+    const bool is_found = versions->is_known || versions->before != 0;
     char text[160];
 
     if (native_call_failed(runner, false)) {
         return;
     }
+    if (is_found && answer->lacks_values) {
+        native_call_answer_headers(runner);
+        return;
+    }
     kv_call_answered(&runner->call);
-    if (versions->is_known || versions->before != 0) {
-        answer_send(runner, H2O_STRUCT_FROM_MEMBER(struct answer, versions, versions));
+    if (is_found) {
+        answer_send(runner, answer);
         return;
     }
     const int n = snprintf(text, sizeof(text),
@@ -224,12 +231,14 @@ void history_versions_serve(h2o_req_t *req, struct loop *loop, struct kv_bytes k
         return;
     }
     struct answer *answer = h2o_mem_alloc_shared(&req->pool, sizeof(*answer), answer_disposed);
+    const bool is_head = native_method_is(req, "HEAD");
     *answer = (struct answer){
         .versions = {.key = key,
                      .before = query->before,
                      .limit = query->limit != 0 ? query->limit : HISTORY_LIMIT_DEFAULT,
                      .author = {query->author, query->author_len},
-                     .values = query->values}};
+                     .values = query->values && !is_head},
+        .lacks_values = query->values && is_head};
     kv_versions(&runner->call, &answer->versions);
     runner_run(runner);
 }

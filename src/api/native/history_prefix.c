@@ -4,6 +4,7 @@
 
 #include "api/native/call.h"
 #include "api/native/history_text.h"
+#include "api/native/keys.h"
 #include "api/native/list_query.h"
 #include "api/native/row.h"
 #include "base/json/writer.h"
@@ -16,6 +17,7 @@
 struct run {
     struct runner runner; /* Must be the first field */
     struct kv_revisions asked;
+    bool lacks_values; /* A HEAD asks for values, which are not read */
 };
 
 /* Writes one change as a JSON object, in the same format as a watch event. */
@@ -67,7 +69,12 @@ static void revisions_write(struct text *text, const struct history_changes *fou
 
 static void done(struct runner *runner)
 {
-    if (!native_call_failed(runner, false)) {
+    if (native_call_failed(runner, false)) {
+        return;
+    }
+    if (((struct run *)runner)->lacks_values) {
+        native_call_answer_headers(runner);
+    } else {
         native_call_answer(runner, h2o_iovec_init("", 0), blob_retain(runner->call.page.blob),
                            h2o_iovec_init("\n", 1));
     }
@@ -142,6 +149,7 @@ void history_prefix_endpoint(h2o_req_t *req, struct loop *loop)
     }
     struct run *run = native_call_new(req, loop, &query.usual, sizeof(*run), done);
     if (run != NULL) {
+        run->lacks_values = query.values && native_method_is(req, "HEAD");
         run->asked =
             (struct kv_revisions){.prefix = {query.prefix.bytes, query.prefix.n},
                                   .start = {query.start.bytes, query.start.n},
@@ -149,7 +157,7 @@ void history_prefix_endpoint(h2o_req_t *req, struct loop *loop)
                                   .author = {query.author.bytes, query.author.n},
                                   .before = query.revision != 0 ? query.revision : UINT64_MAX,
                                   .limit = query.limit != 0 ? query.limit : HISTORY_LIMIT_DEFAULT,
-                                  .values = query.values,
+                                  .values = query.values && !run->lacks_values,
                                   .encode = revisions_write};
         kv_revisions(&run->runner.call, &run->asked);
         runner_run(&run->runner);

@@ -62,7 +62,11 @@ static void past_get(h2o_req_t *req, struct loop *loop, const struct uri_query *
     if (past != NULL) {
         past->query = *query;
         past->key = key;
-        kv_get_if_needed(&past->runner.call, key, query->revision, past_needs_value);
+        /* A plain GET asks for the value at once, and so searches the history only once. */
+        const bool may_lack_body =
+            native_method_is(req, "HEAD") || value_answer_is_conditional(req);
+        kv_get_if_needed(&past->runner.call, key, query->revision,
+                         may_lack_body ? past_needs_value : NULL);
         runner_run(&past->runner);
     }
 }

@@ -218,17 +218,6 @@ static void count_answer(struct runner *runner)
     respond_json(request_take(runner->request), runner->loop, 200, text, (size_t)n);
 }
 
-/* Answers a HEAD whose values were not read, so that the length of its body is unknown. */
-static void headers_answer(struct runner *runner)
-{
-    h2o_req_t *req = request_take(runner->request);
-
-    kv_call_answered(&runner->call);
-    respond_begin(req, runner->loop, 200);
-    respond_header(req, &H2O_TOKEN_CONTENT_TYPE->buf, H2O_STRLIT("application/json"));
-    respond_body(req, NULL, SIZE_MAX, true);
-}
-
 static void list_answer(struct runner *runner)
 {
     struct list_cursor *cursor = &((struct list *)runner)->cursor;
@@ -259,7 +248,7 @@ static void list_answer(struct runner *runner)
         return;
     }
     if (((struct list *)runner)->lacks_values) {
-        headers_answer(runner);
+        native_call_answer_headers(runner);
         return;
     }
     const char *begin =

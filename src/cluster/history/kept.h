@@ -48,11 +48,17 @@ int kept_fetch_step(struct kept_fetch *fetch, struct period *period, uint64_t er
  * rounds fetch those first. */
 bool kept_fetch_hurry(struct kept_fetch *fetch, struct period *period, uint64_t revision);
 
+/* How much of a version is read. Only KEPT_VALUE may wait for the cold disk. */
+enum kept_detail {
+    KEPT_REVISIONS, /* Only the revisions that wrote and replaced it */
+    KEPT_METADATA,  /* All but the value, which is NULL. Its length is set */
+    KEPT_VALUE,
+};
+
 /* Calls `visit` for the key's newest replaced version in the engine whose revision is below
- * `before`. If `reads` is false, the value is not read: only the revisions that wrote and replaced
- * the version are set. Results as for volume_series_versions() in volume_series.h. */
-int kept_find(struct period *period, const void *key, size_t key_len, uint64_t before, bool reads,
-              volume_series_change_visitor visit, void *context);
+ * `before`. Results as for volume_series_versions() in volume_series.h. */
+int kept_find(struct period *period, const void *key, size_t key_len, uint64_t before,
+              enum kept_detail detail, volume_series_change_visitor visit, void *context);
 
 /* A key for kept_find_many, which is like kept_find but reads in disk order and skips damaged
  * values. Its callback gets the key's index as `i`. */

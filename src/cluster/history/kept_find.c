@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "cluster/history/replaced.h"
+#include "tiers/description.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -30,7 +31,11 @@ static void version_take(void *context, size_t i, int status, const struct tiers
     const size_t at = finding->first + i;
     const bool is_reported = status == 0 || (status == TIERS_CORRUPT && finding->places == NULL);
     if (finding->result == 0 && is_reported) {
-        const struct volume_series_change version = replaced_change(&finding->versions[at], record);
+        struct volume_series_change version = replaced_change(&finding->versions[at], record);
+        if (record != NULL && tiers_record_is_description(record)) {
+            version.entry.op.value = NULL;
+            version.entry.op.value_len = (uint32_t)tiers_record_value_bytes(record);
+        }
         finding->result = finding->visit(
             finding->context, finding->places != NULL ? finding->places[at] : 0, &version);
     } else if (finding->result == 0 && status != TIERS_CORRUPT) {
@@ -59,8 +64,8 @@ static int one_visit(void *context, size_t i, const struct volume_series_change 
     return visitor->visit(visitor->context, version);
 }
 
-int kept_find(struct period *period, const void *key, size_t key_len, uint64_t before, bool reads,
-              volume_series_change_visitor visit, void *context)
+int kept_find(struct period *period, const void *key, size_t key_len, uint64_t before,
+              enum kept_detail detail, volume_series_change_visitor visit, void *context)
 {
     struct tiers_kept kept;
     if (period->tiers == NULL) {
@@ -70,7 +75,7 @@ int kept_find(struct period *period, const void *key, size_t key_len, uint64_t b
     if (status != 0) {
         return error_of(status);
     }
-    if (!reads) {
+    if (detail == KEPT_REVISIONS) {
         const int result =
             visit(context, &(struct volume_series_change){.revision = kept.revision,
                                                           .until = kept.until,
@@ -78,9 +83,12 @@ int kept_find(struct period *period, const void *key, size_t key_len, uint64_t b
         return result < 0 ? result : 0;
     }
     struct visitor visitor = {visit, context};
-    return versions_read(
-        period->tiers,
-        &(struct finding){.versions = &kept, .visit = one_visit, .context = &visitor}, 1);
+    struct finding finding = {.versions = &kept, .visit = one_visit, .context = &visitor};
+    if (detail == KEPT_VALUE) {
+        return versions_read(period->tiers, &finding, 1);
+    }
+    (void)tiers_kept_describe(period->tiers, &kept, 1, version_take, &finding);
+    return finding.result < 0 ? finding.result : 0;
 }
 
 static int places_compare(const void *a, const void *b, void *versions)

@@ -34,9 +34,10 @@ struct lookup {
     /* Only versions before this revision are wanted. Each visited version lowers it to its own
      * revision. */
     uint64_t before;
-    uint64_t until;       /* The revision until which the next version is known to have lasted */
-    uint64_t erased;      /* The key's versions before this revision are erased */
-    uint64_t last_erased; /* The revision of the last erasure of any key */
+    uint64_t until;          /* The revision until which the next version is known to have lasted */
+    uint64_t erased;         /* The key's versions before this revision are erased */
+    uint64_t last_erased;    /* The revision of the last erasure of any key */
+    enum kept_detail detail; /* What the callback needs of a version in the engine */
     bool gaps, is_over, is_erased, is_lost;
     volume_series_change_visitor visit;
     void *context;
@@ -100,7 +101,7 @@ static int source_find(struct source *source, const struct lookup *lookup,
 {
     if (source->engine != NULL) {
         return kept_find(source->engine, lookup->key, lookup->key_len, lookup->before,
-                         visit != source_note, visit, context);
+                         visit == source_note ? KEPT_REVISIONS : lookup->detail, visit, context);
     }
     if (source->series != NULL) {
         return volume_series_versions(source->series, lookup->key, lookup->key_len, lookup->before,
@@ -157,7 +158,7 @@ static int next_visit(struct lookup *lookup, struct source *sources, size_t n)
 }
 
 int period_versions(struct period *period, const void *key, size_t key_len, uint64_t before,
-                    bool gaps, volume_series_change_visitor visit, void *context)
+                    unsigned options, volume_series_change_visitor visit, void *context)
 {
     struct lookup lookup = {.key = key,
                             .key_len = key_len,
@@ -165,7 +166,9 @@ int period_versions(struct period *period, const void *key, size_t key_len, uint
                             .until = UINT64_MAX,
                             .erased = period_erased_before(period, key, key_len),
                             .last_erased = period_erased(period),
-                            .gaps = gaps,
+                            .detail =
+                                (options & PERIOD_WITHOUT_VALUES) != 0 ? KEPT_METADATA : KEPT_VALUE,
+                            .gaps = (options & PERIOD_WITH_GAPS) != 0,
                             .visit = visit,
                             .context = context};
     struct source sources[SOURCES_MAX];
@@ -218,7 +221,7 @@ uint64_t period_erased_before(struct period *period, const void *key, size_t key
         }
         unchanged = begin < unchanged ? begin : unchanged;
     }
-    (void)kept_find(period, key, key_len, before, false, lasting_note, &before);
+    (void)kept_find(period, key, key_len, before, KEPT_REVISIONS, lasting_note, &before);
     for (; period != NULL && before > revision; period = period->older) {
         (void)version_store_find(&period->replaced, key, key_len, before, &(uint64_t){UINT64_MAX},
                                  lasting_note, &before);

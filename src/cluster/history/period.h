@@ -164,12 +164,14 @@ int period_trim(struct period *period, uint64_t now_ms, uint64_t report_limit, u
                 uint64_t *ret_wanted);
 
 /* period_versions (lookup.c) visits a key's versions before the revision `before` in all periods,
- * the newest first. Without `gaps` it stops where one is missing. It returns PERIOD_ERASED if it
- * stops at an erased version, and PERIOD_LOST at one whose value the engine had lost. */
-#define PERIOD_ERASED 1
-#define PERIOD_LOST   2
+ * the newest first. It returns PERIOD_ERASED if it stops at an erased version, and PERIOD_LOST at
+ * one whose value the engine had lost. `options` is a set of the next two bits. */
+#define PERIOD_WITH_GAPS      1u /* Go on where a version is missing */
+#define PERIOD_WITHOUT_VALUES 2u /* Take no value from the engine: a value may be NULL */
+#define PERIOD_ERASED         1
+#define PERIOD_LOST           2
 int period_versions(struct period *period, const void *key, size_t key_len, uint64_t before,
-                    bool gaps, volume_series_change_visitor visit, void *context);
+                    unsigned options, volume_series_change_visitor visit, void *context);
 /* Returns the revision before which the key's versions are erased, though the files may still have
  * them (lookup.c). */
 uint64_t period_erased_before(struct period *period, const void *key, size_t key_len);

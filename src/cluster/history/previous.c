@@ -92,8 +92,8 @@ static int next_read(struct previous *previous, struct period *period,
     if (previous->bytes >= PREVIOUS_BYTES_MAX) {
         return 1;
     }
-    const int result = period_versions(period, change->key, change->key_len, change->revision,
-                                       false, version_take, &change->previous);
+    const int result = period_versions(period, change->key, change->key_len, change->revision, 0,
+                                       version_take, &change->previous);
     if (result != 0) {
         return result;
     }

@@ -9,7 +9,7 @@
 #include <string.h>
 
 /* If the query asks for no values, the answer still ends once its versions have this many bytes of
- * values, because the values are read from disk anyway. */
+ * values, because the history's files hold the metadata beside the values. */
 #define SKIPPED_BYTES_MAX (64u << 20)
 
 /* Appends a version to the answer. Returns 1 if the answer is full. */
@@ -61,8 +61,10 @@ int history_versions_find(struct period *period, struct history_query *query)
 {
     query->versions.oldest = period_oldest(period);
     query->versions.oldest_ms = period_oldest_ms(period);
-    const int error = period_versions(period, query->key, query->key_len, query->before,
-                                      query->gaps, version_add, query);
+    const unsigned options =
+        (query->gaps ? PERIOD_WITH_GAPS : 0) | (query->bytes_max == 0 ? PERIOD_WITHOUT_VALUES : 0);
+    const int error = period_versions(period, query->key, query->key_len, query->before, options,
+                                      version_add, query);
     if (volume_is_damage(error) && query->versions.n > 0) {
         /* Return the versions that were found before the damage. Only a follow-up query for the
          * older versions fails. */

@@ -15,6 +15,7 @@
  */
 #include "core/kv/call.h"
 #include "core/kv/secret.h"
+#include "tiers/description.h"
 
 #include <assert.h>
 
@@ -41,6 +42,7 @@ static enum kv_step history_failed(struct kv_call *call)
     return key_end(call, true);
 }
 
+/* Makes the result from an earlier version. If the read needs no value, that is a description. */
 static enum kv_step record_make(struct kv_call *call, struct kv_bytes value,
                                 const struct tiers_meta *meta, const struct tiers_claims *claims)
 {
@@ -49,7 +51,9 @@ static enum kv_step record_make(struct kv_call *call, struct kv_bytes value,
     if (!secret_permit(call, key, value.n)) {
         return KV_STEP_DONE;
     }
-    if (budget_account_reserve(&call->account, value.n)) {
+    if (!call->fetch.values) {
+        call->record = tiers_description_make(key.at, key.n, value.n, meta, claims);
+    } else if (budget_account_reserve(&call->account, value.n)) {
         call->record = tiers_record_make(key.at, key.n, value.at, value.n, meta, claims);
     }
     if (call->record == NULL) {
@@ -125,8 +129,11 @@ static enum kv_step version_taken(struct kv_call *call)
 
 static enum kv_step version_ask(struct kv_call *call)
 {
-    return kv_submit(call, replica_history_new(call->key.at, call->key.n, call->fetch.at + 1, 1, 1),
-                     version_taken);
+    const size_t bytes_max = call->fetch.values ? 1 : 0;
+
+    return kv_submit(
+        call, replica_history_new(call->key.at, call->key.n, call->fetch.at + 1, 1, bytes_max),
+        version_taken);
 }
 
 /* Takes the result from the version that the key's next change has replaced. Falls back to

@@ -113,6 +113,13 @@ TEST_WITH(versions_wait_for_a_missing_segment_and_a_copy_does_not, NULL, cluster
     assert_int_equal(file_replace(segments.gl_pathv[0], "", 0), 0);
     cluster_node_run(cluster, 0);
     expect(NODE(cluster, 0), "DELETE /key?prefix=gone/", 200, "");
+    /* An answer without the value needs no segment. */
+    for (size_t i = 0; i < KEYS; i += 3) {
+        expect(NODE(cluster, 0), "GET /history/gone/%zu?values=false", 200, "~'version':1", i);
+        expect(NODE(cluster, 0), "HEAD /key/gone/%zu?raw&revision=%" PRIu64, 200, "", i, before);
+        assert_string_equal(http_header(&answer, "content-length"),
+                            textf("%zu", strlen(value_of(i, VALUE_BYTES))));
+    }
     eventually(NODE(cluster, 0), "GET /backup/history?revision=%" PRIu64, 200, "", before + 1);
     assert_true(number_at(cluster, "/metrics", "\ntierkv_history_kept_versions ") > 0);
     cluster_node_stop(cluster, 0);

@@ -169,8 +169,10 @@ SERVER_TEST(head_tells_the_length_alone)
     struct fixture *f = start_with(test_state, find_three);
 
     for (int version = HTTP_1_1; version <= HTTP_2; version++) {
-        struct http_answer get = run(f, (enum http_version)version, "GET", "/history/a", NULL);
-        struct http_answer head = run(f, (enum http_version)version, "HEAD", "/history/a", NULL);
+        struct http_answer get =
+            run(f, (enum http_version)version, "GET", "/history/a?values=false", NULL);
+        struct http_answer head =
+            run(f, (enum http_version)version, "HEAD", "/history/a?values=false", NULL);
         char length[24];
         snprintf(length, sizeof(length), "%zu", get.body_len);
         assert_int_equal(head.status, 200);
@@ -368,4 +370,23 @@ SERVER_TEST(a_watch_after_a_revision_that_a_follower_lacks_is_sent_to_the_leader
              &answer);
     assert_non_null(strstr(answer.body, "event: error\ndata: {\"error\":{\"code\":\"not_leader\""));
     http_free(&answer);
+}
+
+SERVER_TEST(an_answer_without_a_body_asks_the_history_for_no_value)
+{
+    struct fixture *f = start_with(test_state, find_three);
+
+    asked.bytes_max = SIZE_MAX;
+    struct http_answer head = run(f, HTTP_1_1, "HEAD", "/history/a", NULL);
+    assert_int_equal(head.status, 200);
+    assert_null(http_header(&head, "content-length"));
+    assert_int_equal(asked.bytes_max, 0);
+    http_free(&head);
+
+    expect_status(f, "PUT", "/key/a", "new", 200);
+    asked.bytes_max = SIZE_MAX;
+    head = run(f, HTTP_1_1, "HEAD", "/key/a?raw&revision=1", NULL);
+    assert_string_equal(http_header(&head, "content-length"), "5");
+    assert_int_equal(asked.bytes_max, 0);
+    http_free(&head);
 }

@@ -100,8 +100,8 @@ static bool version_is_as_promised(uint64_t revision)
 {
     const uint64_t begin = volume_series_begin(&period.journal), until = neighbour(revision, 1);
     uint64_t found = 0, replaced = 0, place = UINT64_MAX;
-    MUST(period_versions(&period, &keys[revision], 1, present() + 1, true, version_note, &found) ==
-         0);
+    MUST(period_versions(&period, &keys[revision], 1, present() + 1, PERIOD_WITH_GAPS, version_note,
+                         &found) == 0);
     MUST(version_store_find(&period.replaced, &keys[revision], 1, revision + 1, &place,
                             version_note, &replaced) >= 0);
     if (promised->forgets) {

@@ -152,8 +152,9 @@ static size_t versions_of(size_t key)
 {
     size_t n = 0;
     assert_int_equal(period_sync(&period), 0);
-    assert_int_equal(period_versions(&period, &key, sizeof(key), PRESENT, true, version_count, &n),
-                     0);
+    assert_int_equal(
+        period_versions(&period, &key, sizeof(key), PRESENT, PERIOD_WITH_GAPS, version_count, &n),
+        0);
     return n;
 }
 

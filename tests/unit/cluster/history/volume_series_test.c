@@ -409,9 +409,9 @@ static void version_at_check(unsigned key, uint64_t revision)
     }
     check.changes[0] = version;
     check.seen = 0;
-    assert_int_equal(period_versions(&period, text, story_key(key, text), revision + 1, false,
-                                     version_seen, NULL),
-                     0);
+    assert_int_equal(
+        period_versions(&period, text, story_key(key, text), revision + 1, 0, version_seen, NULL),
+        0);
     if (version != NULL && !version->record->tombstone && is_replaced &&
         revision >= volume_series_begin(&period.journal)) {
         assert_int_equal(check.seen, 1);
