@@ -92,6 +92,12 @@ struct document_index_hits document_index_find(const struct document_index *inde
     return (struct document_index_hits){entry->positions, entry->n};
 }
 
+size_t document_index_last(const struct document_index *index, const char *term, size_t term_len)
+{
+    const struct document_index_hits hits = document_index_find(index, term, term_len);
+    return hits.n > 0 ? hits.positions[hits.n - 1] : 0;
+}
+
 static void term_free(void *term)
 {
     free(((struct term *)term)->positions);

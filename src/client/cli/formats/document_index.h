@@ -21,6 +21,8 @@ bool document_index_set(struct document_index *index, const char *term, size_t t
                         size_t position, bool has_term);
 struct document_index_hits document_index_find(const struct document_index *index, const char *term,
                                                size_t term_len);
+/* Returns the position of the last document with the term, or 0 if there is none. */
+size_t document_index_last(const struct document_index *index, const char *term, size_t term_len);
 /* Frees all terms, and leaves the index empty. */
 void document_index_free(struct document_index *index);
 
