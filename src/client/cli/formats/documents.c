@@ -11,6 +11,7 @@ void documents_free(struct documents *documents)
 {
     for (size_t i = 0; i < documents->n; i++) {
         settings_free(&documents->list[i].settings);
+        document_index_free(&documents->list[i].slots);
     }
     free(documents->list);
 }

@@ -4,6 +4,7 @@
 #define TIERKV_CLIENT_CLI_FORMATS_DOCUMENTS_H
 
 #include "base/syntax/settings.h"
+#include "client/cli/formats/document_index.h"
 
 struct document {
     /* Sorted by name; the names lack the document's folder, such as ---2/. */
@@ -12,7 +13,10 @@ struct document {
     /* The document was imported from a file: at least one setting records its position in that
      * file. */
     bool is_imported;
-    bool is_taken; /* The current layer has added or changed this document */
+    bool is_taken; /* The current layer has added or changed this object */
+    /* Private to document_part.c. */
+    struct document_index slots;
+    uint32_t last_place;
 };
 
 struct documents {

@@ -39,6 +39,7 @@
 #include "client/cli/formats/layers.h"
 
 #include "base/format/parse_tree.h"
+#include "client/cli/formats/document_part.h"
 #include "client/cli/formats/dotted.h"
 #include "client/cli/formats/kustomize.h"
 #include "client/cli/formats/pairing.h"
@@ -113,19 +114,48 @@ static enum merger_pairing pairing_find(const struct traits *traits, const struc
     return MERGER_BY_NUMBER;
 }
 
-/* Merges `upper` into `lower`. `is_overlay` is false for the settings of the first layer. */
+/* Merges `upper` into `lower` with `add`. `is_overlay` is false for the settings of the first layer. */
 static bool settings_lay(const struct merger *merger, struct settings *lower,
-                         const struct settings *upper, bool is_overlay)
+                         const struct settings *upper, bool is_overlay, typeof(overlay_add) *add)
 {
     if (!merger->has_objects || !is_overlay) {
-        return overlay_add(lower, upper, merger->kind) || syntax_fail_memory(merger->error);
+        return add(lower, upper, merger->kind) || syntax_fail_memory(merger->error);
     }
     struct settings plain = {0};
     bool ok = kustomize_overlay_read(lower, upper, &plain, merger->error);
-    if (ok && !overlay_add(lower, &plain, merger->kind)) {
+    if (ok && !add(lower, &plain, merger->kind)) {
         ok = syntax_fail_memory(merger->error);
     }
     settings_free(&plain);
+    return ok;
+}
+
+/* Merges an overlay's settings into a Spring document. Any number of documents may have the same
+ * partner, so only a part of it is read and changed. */
+static bool profile_lay(struct merger *merger, const struct settings *upper,
+                        struct document *partner)
+{
+    struct settings before = {0}, after = {0};
+    bool ok = false;
+
+    if (!document_part_copy(partner, upper, &before) ||
+        !document_part_copy(partner, upper, &after) ||
+        !pairing_profile_list(merger, partner, &before, false)) {
+        (void)syntax_fail_memory(merger->error);
+        goto done;
+    }
+    if (!settings_lay(merger, &after, upper, true, overlay_add_to_part)) {
+        goto done;
+    }
+    if (!document_part_store(partner, &before, &after, merger->kind)) {
+        (void)syntax_fail_memory(merger->error);
+        goto done;
+    }
+    settings_sort(&after);
+    ok = pairing_profile_list(merger, partner, &after, true) || syntax_fail_memory(merger->error);
+done:
+    settings_free(&before);
+    settings_free(&after);
     return ok;
 }
 
@@ -134,7 +164,11 @@ static bool document_lay(struct merger *merger, const struct document *upper,
                          struct document *partner, bool is_overlay)
 {
     struct documents *result = &merger->result;
+    const bool is_profile = merger->pairing == MERGER_BY_CONDITION;
 
+    if (is_profile && partner != NULL) {
+        return profile_lay(merger, &upper->settings, partner);
+    }
     if (partner == NULL) {
         const size_t number = result->n > 0 ? result->list[result->n - 1].number + 1 : 1;
         partner = document_append(result, upper->number > number ? upper->number : number);
@@ -143,14 +177,10 @@ static bool document_lay(struct merger *merger, const struct document *upper,
         return syntax_fail_memory(merger->error);
     }
     partner->is_taken = true;
-    const bool is_profile = merger->pairing == MERGER_BY_CONDITION;
-    if (is_profile && !pairing_profile_list(merger, partner, false)) {
-        return syntax_fail_memory(merger->error);
-    }
-    if (!settings_lay(merger, &partner->settings, &upper->settings, is_overlay)) {
+    if (!settings_lay(merger, &partner->settings, &upper->settings, is_overlay, overlay_add)) {
         return false;
     }
-    if (is_profile && !pairing_profile_list(merger, partner, true)) {
+    if (is_profile && !pairing_profile_list(merger, partner, &partner->settings, true)) {
         return syntax_fail_memory(merger->error);
     }
     return true;
@@ -204,7 +234,7 @@ static bool layers_add_by_number(const struct merger *merger, const struct setti
                                  size_t n, struct settings *joined)
 {
     for (size_t i = 0; i < n; i++) {
-        if (!settings_lay(merger, joined, &layers[i], joined->n > 0)) {
+        if (!settings_lay(merger, joined, &layers[i], joined->n > 0, overlay_add)) {
             return false;
         }
     }
@@ -298,6 +328,9 @@ static bool layers_add_by_document(struct merger *merger, const struct settings 
         if (!layer_add_by_document(merger, &layers[i])) {
             return false;
         }
+    }
+    for (size_t i = 0; i < merger->result.n; i++) {
+        document_part_close(&merger->result.list[i]);
     }
     const bool is_unconditional = merger->pairing == MERGER_BY_CONDITION && !traits->has_condition;
     if (is_unconditional && merger->kind == OVERLAY_INDEXED && !overridden_drop(&merger->result)) {

@@ -132,25 +132,40 @@ static int by_place(const void *left, const void *right)
     return a->line != b->line ? (a->line < b->line ? -1 : 1) : strcmp(a->name, b->name);
 }
 
-static bool copy_all(struct settings *all, const struct settings *from)
+/* Fills the empty list `all`, which stays empty if memory runs out. */
+static bool list_copy(struct settings *all, const struct settings *from)
 {
     for (size_t i = 0; i < from->n; i++) {
         if (settings_copy(all, &from->list[i]) == NULL) {
+            settings_free(all);
             return false;
         }
     }
     return true;
 }
 
-/* Merges both lists into `all`, by the steps at the top of this file. The caller frees `stems` and
- * `all`. Returns false if out of memory. */
+static void places_sort(struct settings *settings)
+{
+    if (settings->n > 1) {
+        qsort(settings->list, settings->n, sizeof(*settings->list), by_place);
+    }
+}
+
+void overlay_places_renumber(struct settings *settings)
+{
+    places_sort(settings);
+    for (size_t i = 0; i < settings->n; i++) {
+        settings->list[i].place = (uint32_t)i + 1;
+    }
+    settings_sort(settings);
+}
+
+/* Merges both lists into `all`, by the steps at the top of this file except the last. The caller
+ * frees `stems` and `all`. Returns false if out of memory. */
 static bool merge_lists(struct settings *all, const struct settings *lower,
                         const struct settings *upper, enum overlay_kind kind,
                         struct settings *stems)
 {
-    if (lower->n == 0) {
-        return copy_all(all, upper);
-    }
     if (!stems_collect(upper, kind, stems)) {
         return false;
     }
@@ -170,30 +185,37 @@ static bool merge_lists(struct settings *all, const struct settings *lower,
             return false;
         }
     }
-    if (all->n > 0) {
-        qsort(all->list, all->n, sizeof(*all->list), by_place);
-        for (size_t i = 0; i < all->n; i++) {
-            all->list[i].place = (uint32_t)i + 1;
-        }
-        settings_sort(all);
-    }
     return true;
 }
 
-bool overlay_add(struct settings *lower, const struct settings *upper, enum overlay_kind kind)
+bool overlay_add_to_part(struct settings *lower, const struct settings *upper,
+                         enum overlay_kind kind)
 {
     struct settings stems = {0}, all = {0};
-    if (upper->n == 0) {
-        return true;
-    }
     const bool ok = merge_lists(&all, lower, upper, kind, &stems);
     settings_free(&stems);
     if (!ok) {
         settings_free(&all);
         return false;
     }
+    places_sort(&all);
     settings_free(lower);
     *lower = all;
+    return true;
+}
+
+bool overlay_add(struct settings *lower, const struct settings *upper, enum overlay_kind kind)
+{
+    if (upper->n == 0) {
+        return true;
+    }
+    if (lower->n == 0) {
+        return list_copy(lower, upper);
+    }
+    if (!overlay_add_to_part(lower, upper, kind)) {
+        return false;
+    }
+    overlay_places_renumber(lower);
     return true;
 }
 

@@ -18,6 +18,13 @@ enum overlay_kind {
  * order, a setting takes the position of the setting that it replaces, and new settings come last.
  * Returns false if out of memory, and then leaves `lower` unchanged. */
 bool overlay_add(struct settings *lower, const struct settings *upper, enum overlay_kind kind);
+/* Like overlay_add(), if `lower` is only a part of a list. It ends up sorted by place, and the places
+ * are not renumbered. A setting of `upper` has the place that it takes over, or else UINT32_MAX. Its
+ * `line` orders equal places. The `line` of each other setting is 0. */
+bool overlay_add_to_part(struct settings *lower, const struct settings *upper,
+                         enum overlay_kind kind);
+/* Numbers the places from 1, in the order of place and line. Then sorts the list by name. */
+void overlay_places_renumber(struct settings *settings);
 /* Removes from `lower` the settings that overlay_add() would replace, and adds none. Returns false
  * if out of memory, and then leaves `lower` unchanged. */
 bool overlay_subtract(struct settings *lower, const struct settings *upper, enum overlay_kind kind);

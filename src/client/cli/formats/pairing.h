@@ -7,9 +7,10 @@
 
 /* ---- Spring's documents (pairing_profile.c) ---- */
 
-/* Enters a document of the result into the indexes, or with `is_listed` false, removes it. Returns
- * false if out of memory. */
-bool pairing_profile_list(struct merger *merger, const struct document *document, bool is_listed);
+/* Enters a document of the result into the indexes, or with `is_listed` false, removes it. `settings`
+ * are all of its settings, or a part (document_part.h). Returns false if out of memory. */
+bool pairing_profile_list(struct merger *merger, const struct document *document,
+                          const struct settings *settings, bool is_listed);
 /* A key like ---2/port that was written by hand, not imported, selects its document by number. */
 bool pairing_is_by_number(const struct document *upper);
 /* Finds the partner of a Spring document: the last earlier document with the same activation

@@ -3,6 +3,7 @@
 
 #include "base/number.h"
 #include "base/syntax/syntax.h"
+#include "client/cli/formats/document_part.h"
 #include "client/cli/formats/spring.h"
 
 #include <stdlib.h>
@@ -30,16 +31,17 @@ static const char *directive_term(unsigned bit)
     return bit == SPRING_IMPORT ? "import" : "include";
 }
 
-bool pairing_profile_list(struct merger *merger, const struct document *document, bool is_listed)
+bool pairing_profile_list(struct merger *merger, const struct document *document,
+                          const struct settings *settings, bool is_listed)
 {
     const size_t position = (size_t)(document - merger->result.list);
-    const unsigned directives = spring_directives_of(&document->settings);
-    const struct text conditions = conditions_term(&document->settings);
+    const unsigned directives = spring_directives_of(settings);
+    const struct text conditions = conditions_term(settings);
     struct settings spellings = {0};
     bool ok = !conditions.failed &&
               document_index_set(&merger->partners, conditions.bytes, conditions.n, position,
                                  is_listed) &&
-              spring_spellings_collect(&document->settings, merger->kind, &spellings);
+              spring_spellings_collect(settings, merger->kind, &spellings);
 
     for (size_t i = 0; ok && i < spellings.n; i++) {
         const struct setting *one = &spellings.list[i];
@@ -83,21 +85,28 @@ static size_t barrier_find(const struct merger *merger, const struct settings *u
     return barrier;
 }
 
-/* Returns the last document from `barrier` on that has these conditions, and that `upper` does not
- * clash with. Returns NULL if there is none. */
-static struct document *candidate_find(const struct merger *merger, const struct settings *upper,
-                                       const struct text *conditions, size_t barrier)
+/* Finds the last document from `barrier` on that has these conditions, and that `upper` does not
+ * clash with. If there is one, sets *ret_lower, and fills the empty list `part` with its part for
+ * `upper`. Returns false if out of memory. */
+static bool candidate_find(const struct merger *merger, const struct settings *upper,
+                           const struct text *conditions, size_t barrier,
+                           struct document **ret_lower, struct settings *part)
 {
     const struct document_index_hits hits =
         document_index_find(&merger->partners, conditions->bytes, conditions->n);
 
     for (size_t i = hits.n; i > 0 && hits.positions[i - 1] >= barrier; i--) {
         struct document *lower = &merger->result.list[hits.positions[i - 1]];
-        if (merger->kind != OVERLAY_NESTED || !spring_has_clash(&lower->settings, upper)) {
-            return lower;
+        if (!document_part_copy(lower, upper, part)) {
+            return false;
         }
+        if (merger->kind != OVERLAY_NESTED || !spring_has_clash(part, upper)) {
+            *ret_lower = lower;
+            return true;
+        }
+        settings_free(part);
     }
-    return NULL;
+    return true;
 }
 
 /* Whether `lower` sets a property of `upper` in another spelling, which a merge would not replace.
@@ -136,20 +145,22 @@ bool pairing_profile_find(const struct merger *merger, const struct document *up
         return true;
     }
     const struct text conditions = conditions_term(own);
-    struct settings own_spellings = {0}, spellings = {0};
+    struct settings own_spellings = {0}, spellings = {0}, part = {0};
     struct document *lower = NULL;
     bool ok = !conditions.failed && spring_spellings_collect(own, merger->kind, &own_spellings);
     if (ok) {
-        lower = candidate_find(merger, own, &conditions, barrier_find(merger, own, &own_spellings));
+        ok = candidate_find(merger, own, &conditions, barrier_find(merger, own, &own_spellings),
+                            &lower, &part);
     }
-    if (lower != NULL && !directives_forbid(&lower->settings, own)) {
-        ok = spring_spellings_collect(&lower->settings, merger->kind, &spellings);
+    if (lower != NULL && !directives_forbid(&part, own)) {
+        ok = spring_spellings_collect(&part, merger->kind, &spellings);
         if (ok && !has_rival(&spellings, &own_spellings)) {
             *ret_partner = lower;
         }
     }
     settings_free(&spellings);
     settings_free(&own_spellings);
+    settings_free(&part);
     free(conditions.bytes);
     return ok || syntax_fail_memory(merger->error);
 }

@@ -66,15 +66,27 @@ unsigned spring_directives_of(const struct settings *settings)
     return directives;
 }
 
-/* Appends the setting's entry to an index of spellings. Returns NULL if out of memory. */
-static struct setting *spelling_add(struct settings *spellings, const struct setting *one,
-                                    enum overlay_kind kind)
+/* Returns the length of the setting's name without the index of a list, and all that follows it. */
+static size_t unindexed_len(const struct setting *one)
 {
     size_t n = 0;
     while (n < one->name_len &&
            !(one->name[n] == '[' && isdigit((unsigned char)one->name[n + 1]))) {
         n++;
     }
+    return n;
+}
+
+size_t spring_name_normalize(const struct setting *setting, char *ret_name)
+{
+    return name_normalize(setting->name, unindexed_len(setting), ret_name);
+}
+
+/* Appends the setting's entry to an index of spellings. Returns NULL if out of memory. */
+static struct setting *spelling_add(struct settings *spellings, const struct setting *one,
+                                    enum overlay_kind kind)
+{
+    const size_t n = unindexed_len(one);
     struct setting *entry = settings_add(spellings, one->name, n, one->name,
                                          kind == OVERLAY_INDEXED ? n : one->name_len);
     if (entry != NULL) {

@@ -78,3 +78,51 @@ TEST(objects_are_not_compared_in_pairs)
     growth_check((struct shape){"yaml", "---\napiVersion: v1\nkind: Secret\nmetadata:\n  name: n",
                                 "\ndata", ": ", 4});
 }
+
+/* Merges `n` documents into the only one of a base with `n` settings. Each replaces one of these,
+ * adds one, and sets a common one again. */
+static size_t crowd_searches_count(const char *name, const char *separator, size_t n)
+{
+    const char *condition = "spring.config.activate.on-profile: p\n";
+    struct text files[2] = {0};
+    struct settings layers[2], joined = {0};
+    struct settings_format_error error = {0};
+    char lines[256];
+
+    text_add_string(&files[0], condition);
+    for (size_t i = 0; i < n; i++) {
+        snprintf(lines, sizeof(lines), "app.old%zu: base\n", i);
+        text_add_string(&files[0], lines);
+        snprintf(lines, sizeof(lines), "%s\n%sapp.old%zu: new\napp.new%zu: new\nport: %zu\n",
+                 separator, condition, n - 1 - i, i, i);
+        text_add_string(&files[1], lines);
+    }
+    for (size_t i = 0; i < 2; i++) {
+        assert_true(
+            format_read(format_named(name), files[i].bytes, files[i].n, &layers[i], &error));
+        free(files[i].bytes);
+    }
+    n_searches = 0;
+    assert_true(layers_merge_as(layers, 2, format_named(name), &joined, &error));
+    const size_t count = n_searches;
+    assert_int_equal(joined.n, 2 * n + 2);
+    for (size_t i = 0; i < joined.n; i++) {
+        assert_string_not_equal(joined.list[i].value, "base");
+    }
+    /* A setting keeps the place of the one that it replaces. */
+    assert_int_equal(settings_find(&joined, "app.old0", 8)->place, 2);
+    settings_free(&joined);
+    settings_free(&layers[0]);
+    settings_free(&layers[1]);
+    return count;
+}
+
+TEST(many_documents_with_one_partner_do_not_each_read_all_of_it)
+{
+    static const char *const formats[][2] = {{"yaml", "---"}, {"properties", "#---"}};
+
+    for (size_t i = 0; i < 2; i++) {
+        const size_t few = crowd_searches_count(formats[i][0], formats[i][1], 50);
+        assert_in_range(crowd_searches_count(formats[i][0], formats[i][1], 500), few + 1, 11 * few);
+    }
+}
