@@ -93,6 +93,7 @@ static bool members_read(struct parse_tree *parse_tree, struct parse_tree_node *
     const char *close = is_object ? "}" : "]";
 
     while (!token_take(cursor, close)) {
+        const size_t n_values = parse_tree->n_values;
         struct parse_tree_member member = {0};
         if (is_object) {
             if (!syntax_take(cursor, "\"")) {
@@ -106,15 +107,19 @@ static bool members_read(struct parse_tree *parse_tree, struct parse_tree_node *
             }
         }
         member.value = value_read(parse_tree, depth + 1);
-        if (member.value == NULL || !parse_tree_add(parse_tree, parent, member)) {
+        if (member.value == NULL) {
+            return false;
+        }
+        if (parse_tree->only_counts) {
+            parse_tree_drop(parse_tree, parent);
+        } else if (!parse_tree_add(parse_tree, parent, member)) {
             return false;
         }
         /* Check the limit on names while parsing, so that the rest of an oversized file takes no
-         * memory. */
-        if (parse_tree->is_file && member.value->n_members == 0 &&
+         * memory. A member counts unless its own members have. */
+        if (parse_tree->is_file && parse_tree->n_values == n_values &&
             ++parse_tree->n_values > SETTINGS_NAMES_MAX) {
-            return syntax_fail(cursor->error, cursor->line, "more than %d names; split the file",
-                               SETTINGS_NAMES_MAX);
+            return syntax_fail_names(cursor->error, cursor->line, SETTINGS_NAMES_MAX);
         }
         if (!token_take(cursor, ",") && *cursor->at != *close) {
             return expected(cursor, is_object ? "a comma or }" : "a comma or ]");
@@ -137,7 +142,7 @@ static const struct parse_tree_node *packed_read(struct parse_tree *parse_tree, 
     text_add(&text, "[", 1);
     while (!token_take(cursor, "]")) {
         const struct parse_tree_node *item = value_read(parse_tree, depth + 1);
-        if (item != NULL) {
+        if (item != NULL && !parse_tree->only_counts) {
             parse_tree_to_json(item, false, &text);
         }
         parse_tree_drop(parse_tree, kept);

@@ -390,6 +390,7 @@ bool parse_tree_read(parse_tree_parser *parse, struct syntax_cursor *cursor,
 {
     struct parse_tree parse_tree = parse_tree_begin(cursor);
     parse_tree.is_file = true;
+    parse_tree.only_counts = settings->only_counts;
     const struct parse_tree_node *root = parse(&parse_tree);
     struct text path = {0};
     bool ok = false;

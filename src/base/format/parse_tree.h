@@ -65,8 +65,9 @@ struct parse_tree {
     struct syntax_cursor *cursor;
     struct parse_tree_node *newest;
     uint64_t bytes_max, members_left;
-    size_t n_values; /* Number of settings that the JSON parser has found so far */
-    bool is_file;    /* True if the text is a file; false if it is the stored value of one key */
+    size_t n_values;  /* Number of settings so far. The YAML parser needs `only_counts` */
+    bool only_counts; /* The parser keeps no member, and only finds n_values */
+    bool is_file;     /* True if the text is a file; false if it is the stored value of one key */
 };
 
 syntax_reader format_read_json, format_read_yaml;

@@ -332,6 +332,51 @@ static const struct parse_tree_node *stream_read(struct reader *reader)
     return NULL;
 }
 
+/* Counts the names of the node that begins at the current event, and stops at its last event. A list
+ * or an alias counts as one value. Returns false on an error, and at one name too many. */
+static bool node_count(struct reader *reader, size_t depth)
+{
+    struct parse_tree *parse_tree = reader->parse_tree;
+    const yaml_event_t *event = &reader->event;
+    const bool is_mapping = event->type == YAML_MAPPING_START_EVENT;
+    const size_t n_outside = parse_tree->n_values;
+
+    if (!is_mapping && event->type != YAML_SEQUENCE_START_EVENT) {
+        return true;
+    }
+    while (parse_tree_check_depth(parse_tree, depth) && event_next(reader)) {
+        if (event->type == YAML_MAPPING_END_EVENT || event->type == YAML_SEQUENCE_END_EVENT) {
+            return true;
+        }
+        if (is_mapping && (!node_count(reader, depth + 1) || !event_next(reader))) {
+            return false;
+        }
+        const size_t n_before = parse_tree->n_values;
+        if (!node_count(reader, depth + 1)) {
+            return false;
+        }
+        if (!is_mapping) {
+            parse_tree->n_values = n_outside;
+        } else if (parse_tree->n_values == n_before &&
+                   ++parse_tree->n_values > SETTINGS_NAMES_MAX) {
+            return syntax_fail_names(reader->cursor->error, reader->cursor->line,
+                                     SETTINGS_NAMES_MAX);
+        }
+    }
+    return false;
+}
+
+/* Counts the names of all documents. Returns an empty object, or NULL on an error. */
+static const struct parse_tree_node *stream_count(struct reader *reader)
+{
+    while (event_next(reader) && node_count(reader, 0)) {
+        if (reader->event.type == YAML_STREAM_END_EVENT) {
+            return parse_tree_node_new(reader->parse_tree, PARSE_TREE_OBJECT, "", 0);
+        }
+    }
+    return NULL;
+}
+
 const struct parse_tree_node *parse_tree_from_yaml(struct parse_tree *parse_tree)
 {
     struct reader reader = {.parse_tree = parse_tree, .cursor = parse_tree->cursor};
@@ -346,7 +391,12 @@ const struct parse_tree_node *parse_tree_from_yaml(struct parse_tree *parse_tree
     }
     reader.code = ruby_code_scan_begin(text);
     yaml_parser_set_input_string(&reader.parser, (const unsigned char *)text, strlen(text));
-    const struct parse_tree_node *root = stream_read(&reader);
+    const struct parse_tree_node *root;
+    if (parse_tree->only_counts) {
+        root = stream_count(&reader);
+    } else {
+        root = stream_read(&reader);
+    }
     tdestroy(reader.anchors, free);
     yaml_event_delete(&reader.event);
     yaml_parser_delete(&reader.parser);

@@ -1,6 +1,7 @@
 /* The steps of reading a configuration file that all formats share: checks the encoding,
  * normalizes line endings, and rejects duplicate names. See syntax.h. */
 #include "base/syntax/unicode.h"
+#include "base/utf8.h"
 
 #include <stdlib.h>
 
@@ -86,4 +87,40 @@ bool syntax_file_read(syntax_reader *read, bool may_be_latin1, const char *bytes
         settings_free(&settings);
     }
     return ok;
+}
+
+/* Whether the file has enough separators for too many names. Each format needs one between two. */
+static bool may_have_too_many_names(const char *bytes, size_t n)
+{
+    size_t n_separators = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        n_separators += (size_t)((bytes[i] == '\n') | (bytes[i] == '\r') | (bytes[i] == ','));
+    }
+    return n_separators >= SETTINGS_NAMES_MAX;
+}
+
+bool syntax_file_names_check(syntax_reader *read, char *bytes, size_t n,
+                             struct settings_format_error *ret_error)
+{
+    if (!may_have_too_many_names(bytes, n)) {
+        return true;
+    }
+    /* Decoding would need a copy. The count does not depend on the characters outside of ASCII. */
+    const size_t mark = utf8_mark_bytes(bytes, n);
+    struct text text = {.bytes = bytes + mark, .n = n - mark};
+    for (size_t i = mark; i < n; i++) {
+        bytes[i] = (unsigned char)bytes[i] < 0x80 ? bytes[i] : 'x';
+    }
+    if (memchr(text.bytes, '\r', text.n) != NULL) {
+        lines_normalize(&text);
+    }
+    struct settings settings = {.only_counts = true};
+    struct settings_format_error error = {0};
+    (void)syntax_text_read(read, &text, &settings, &error);
+    settings_free(&settings);
+    if (error.has_too_many_names) {
+        *ret_error = error;
+    }
+    return !error.has_too_many_names;
 }

@@ -54,16 +54,20 @@ struct settings {
     struct setting *list;
     size_t n, capacity;
     size_t n_max; /* The most settings that a parser may add; 0 means SETTINGS_NAMES_MAX */
+    /* A parser keeps only its last setting, and counts the earlier ones in `n_dropped`. */
+    bool only_counts;
+    size_t n_dropped;
     /* The folders ---2/ and so on are documents that Spring reads in order, even if none of them
      * has an activation condition. */
     bool is_for_spring;
 };
 
 struct settings_format_error {
-    size_t line;       /* The line of the error, counted from 1; 0 if unknown */
-    size_t column;     /* Likewise */
-    const char *at;    /* Private to syntax_fail_at() and syntax_text_read() */
-    char message[512]; /* The cause and any remedy, without the file's name */
+    size_t line;             /* The line of the error, counted from 1; 0 if unknown */
+    size_t column;           /* Likewise */
+    const char *at;          /* Private to syntax_fail_at() and syntax_text_read() */
+    bool has_too_many_names; /* Set only by syntax_fail_names() */
+    char message[512];       /* The cause and any remedy, without the file's name */
 };
 
 /* Appends a setting with copies of the name and the value. The returned pointer is valid until the

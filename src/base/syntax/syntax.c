@@ -82,6 +82,13 @@ const char *syntax_error_describe(const struct settings_format_error *error,
     return description;
 }
 
+bool syntax_fail_names(struct settings_format_error *error, size_t line, size_t n_max)
+{
+    (void)syntax_fail(error, line, "more than %zu names; split the file", n_max);
+    error->has_too_many_names = true;
+    return false;
+}
+
 bool syntax_add(struct settings *settings, const struct text *name, const struct text *value,
                 size_t line, struct settings_format_error *error)
 {
@@ -91,8 +98,13 @@ bool syntax_add(struct settings *settings, const struct text *name, const struct
     if (name->n == 0) {
         return syntax_fail(error, line, "a value has no name");
     }
-    if (settings->n == (settings->n_max != 0 ? settings->n_max : SETTINGS_NAMES_MAX)) {
-        return syntax_fail(error, line, "more than %zu names; split the file", settings->n);
+    if (settings->only_counts && settings->n > 0) {
+        free(settings->list[--settings->n].name);
+        settings->n_dropped++;
+    }
+    const size_t n_max = settings->n_max != 0 ? settings->n_max : SETTINGS_NAMES_MAX;
+    if (settings->n_dropped + settings->n == n_max) {
+        return syntax_fail_names(error, line, n_max);
     }
     struct setting *setting = settings_add(settings, name->bytes, name->n, value->bytes, value->n);
     if (setting == NULL) {

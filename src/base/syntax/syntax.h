@@ -49,6 +49,12 @@ bool syntax_text_read(syntax_reader *read, const struct text *text, struct setti
 bool syntax_file_read(syntax_reader *read, bool may_be_latin1, const char *bytes, size_t n,
                       struct settings *ret_settings, struct settings_format_error *ret_error);
 
+/* Fails if a file has more than SETTINGS_NAMES_MAX names. Takes almost no memory, because `read` only
+ * counts them. Other faults are left to syntax_file_read(), and so are names that aliases add.
+ * Overwrites the bytes, which a NUL must follow. */
+bool syntax_file_names_check(syntax_reader *read, char *bytes, size_t n,
+                             struct settings_format_error *ret_error);
+
 /* The syntax_fail functions fill in `error`, and always return false. Messages show at most one
  * character of a value, because it may be a secret. */
 bool syntax_fail(struct settings_format_error *error, size_t line, const char *format, ...)
@@ -57,6 +63,7 @@ bool syntax_fail(struct settings_format_error *error, size_t line, const char *f
 bool syntax_fail_at(const struct syntax_cursor *cursor, const char *message);
 bool syntax_fail_encoding(struct settings_format_error *error, struct plain_text_place place);
 bool syntax_fail_memory(struct settings_format_error *error);
+bool syntax_fail_names(struct settings_format_error *error, size_t line, size_t n_max);
 bool syntax_fail_duplicate(struct settings_format_error *error, const char *name, size_t first_line,
                            size_t line);
 bool syntax_fail_key(struct settings_format_error *error, const struct setting *setting,

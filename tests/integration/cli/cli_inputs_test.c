@@ -83,6 +83,15 @@ TEST(a_huge_file_is_refused_by_its_size)
            "is compressed");
 }
 
+TEST(too_many_names_are_refused_before_they_take_memory)
+{
+    const char *refusal = "more than 1000000 names";
+    expect("seq -f 'a%.0f=1' 1000001 >many.env; t import many.env", 6, refusal);
+    expect("t import many.env --format properties", 6, refusal);
+    expect("seq -f 'a%.0f: 1' 1000001 >many.yaml; t import many.yaml", 6, refusal);
+    expect("(echo {; seq -f '\"a%.0f\":{\"b\":1},' 1000001; echo }) | t import -", 6, refusal);
+}
+
 TEST(many_tag_directives_are_refused)
 {
     expect("(seq -f '%%TAG !a%g! b' 60000; echo '--- {a: 1}') >tags.yaml; t import tags.yaml", 6,

@@ -249,6 +249,22 @@ static int file_parse(const char *path, const struct format *format, const char 
     return losses_judge(input, settings);
 }
 
+/* Reads all of input->file into `bytes`, unless it has too many names. A file of an unknown format
+ * can only be JSON. */
+static int counted_read(const struct format *format, struct input *input, char *bytes)
+{
+    const size_t n = input->file.n;
+    struct settings_format_error error;
+    const int code = spool_read(&input->file, 0, bytes, n);
+    if (code != CLI_OK || (format == NULL && format_stays_whole(input->path))) {
+        return code;
+    }
+    if (!format_names_check(format != NULL ? format : format_named("json"), bytes, n, &error)) {
+        return format_fail(input->path, &error);
+    }
+    return spool_read(&input->file, 0, bytes, n);
+}
+
 /* Reads all of input->file into memory, and parses it. */
 static int settings_read(const char *path, const struct format *format, struct settings *settings,
                          struct input *input)
@@ -263,7 +279,7 @@ static int settings_read(const char *path, const struct format *format, struct s
     if (bytes == NULL) {
         return cli_no_memory();
     }
-    int code = spool_read(&input->file, 0, bytes, n);
+    int code = counted_read(format, input, bytes);
     if (code == CLI_OK) {
         code = file_parse(path, format, bytes, n, settings, input);
     }

@@ -85,6 +85,12 @@ bool format_read(const struct format *format, const char *bytes, size_t n,
     return is_read;
 }
 
+bool format_names_check(const struct format *format, char *bytes, size_t n,
+                        struct settings_format_error *ret_error)
+{
+    return syntax_file_names_check(format->read, bytes, n, ret_error);
+}
+
 bool format_write(const struct format *format, const struct settings *settings, char **ret_text,
                   size_t *ret_n, struct settings_format_error *ret_error)
 {

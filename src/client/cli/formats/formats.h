@@ -25,6 +25,10 @@ bool format_decode(const char *bytes, size_t n, char **ret_text, size_t *ret_n,
  * The caller frees them after success. */
 bool format_read(const struct format *format, const char *bytes, size_t n,
                  struct settings *ret_settings, struct settings_format_error *ret_error);
+/* Fails if a file has too many names, and needs far less memory for that than format_read().
+ * Overwrites the bytes, which a NUL must follow. */
+bool format_names_check(const struct format *format, char *bytes, size_t n,
+                        struct settings_format_error *ret_error);
 /* Writes settings, which must be sorted by name, as the text of a file. Each setting's `place`
  * field gives its position in the text. format_read() returns the same settings from that text,
  * except that JSON output respells values that only YAML can leave unquoted (~ becomes null), and

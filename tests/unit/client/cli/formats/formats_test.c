@@ -259,6 +259,34 @@ TEST(json_may_have_as_many_names_as_other_files)
     free(file.bytes);
 }
 
+/* Checks a file of `head`, `n` times `line`, and `tail`. The count does not look for duplicates. */
+static bool names_fit(const char *format, const char *head, const char *line, size_t n,
+                      const char *tail)
+{
+    struct text file = {0};
+    struct settings_format_error error;
+
+    text_add_string(&file, head);
+    for (size_t i = 0; i < n; i++) {
+        text_add_string(&file, line);
+    }
+    text_add(&file, tail, strlen(tail) + 1);
+    const bool fits = format_names_check(format_named(format), file.bytes, file.n - 1, &error);
+    free(file.bytes);
+    return fits;
+}
+
+TEST(the_count_of_names_lets_the_largest_file_pass)
+{
+    const size_t n = SETTINGS_NAMES_MAX - 1;
+
+    assert_true(names_fit("env", "b='\nc=1\n'\n#d=1\n", "a=\n", n, ""));
+    assert_true(names_fit("properties", "b=\xe9\\\r\nc\r\n", "a\n", n, ""));
+    assert_false(names_fit("properties", "b=\xe9\rc\r", "a\n", n, ""));
+    assert_true(names_fit("json", "{\"b\":{\"c\":[{\"d\":1},2]},", "\"a\":1,", n, "}"));
+    assert_true(names_fit("yaml", "b:\n  c: [{d: 1}, 2]\n---\n", "a:\n", n, ""));
+}
+
 TEST(writers_quote_what_other_readers_would_change)
 {
     writes("env", "A=1.10|B=$x y|C=it's|D=|E=~|", "A=1.10\nB='$x y'\nC=\"it's\"\nD=\nE='~'\n");
