@@ -121,6 +121,11 @@ static bool is_covered(const json_t *self, const char *other, const void *prefix
     return false;
 }
 
+bool own_rights_cover_reading(struct cli *cli, const void *prefix, size_t prefix_len)
+{
+    return is_covered(self_read(cli, true), "read", prefix, prefix_len);
+}
+
 bool own_rights_cover(struct cli *cli, const void *prefix, size_t prefix_len)
 {
     return is_covered(self_read(cli, true), "write", prefix, prefix_len);

@@ -12,6 +12,8 @@
 bool own_rights_may_list(struct cli *cli, const void *prefix, size_t prefix_len);
 /* Returns true if the user may read and write all keys with this prefix, and false in doubt. */
 bool own_rights_cover(struct cli *cli, const void *prefix, size_t prefix_len);
+/* Like own_rights_cover(), for reading alone. */
+bool own_rights_cover_reading(struct cli *cli, const void *prefix, size_t prefix_len);
 /* Finds out whether the user may read all keys with this prefix, since a list silently omits the
  * others. Asks a node, unless `self`, a response of /whoami or NULL, proves it. Returns 0 if so, or
  * else a TIERKV_ code. */

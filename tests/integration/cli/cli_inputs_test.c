@@ -132,3 +132,16 @@ TEST(rules_do_not_multiply_the_passes_over_a_dump)
            "echo $few $many; test $many -lt $((few * 11 / 10))",
            0, "");
 }
+
+/* Other keys lie between those of the file: single ones, and a folder of several pages. */
+TEST(top_level_keys_share_their_requests)
+{
+    expect("requests() { curl -s $TIERKV_ENDPOINTS/metrics |"
+           "  awk '/^tierkv_http_requests_total/ {n += $2} END {print n}'; };"
+           "seq -f 'top%g=1' 2000 >top.env; seq -f 'top%gx=1' 1 7 2000 >between.env;"
+           "t import top.env --into top5/; t import between.env; before=$(requests);"
+           "t import top.env; t diff top.env; n=$(($(requests) - before)); echo $n requests;"
+           "test $n -gt 0; test $n -lt 200;"
+           "t put top999 2; t del top1000; t diff top.env | grep -c '^[-+]' | sed 's/$/ lines/'",
+           0, "\n3 lines");
+}

@@ -13,6 +13,7 @@
 #include "client/cli/files/dump_sort.h"
 #include "client/cli/files/import_flags.h"
 #include "client/cli/files/pace.h"
+#include "client/cli/files/part_list.h"
 #include "client/cli/files/tree.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/formats/shape.h"
@@ -575,6 +576,7 @@ struct comparing {
     input_differs *differs;
     void *context;
     struct pace pace;
+    struct part_list list;
 };
 
 /* Compares the rows from the cursor to the end of `part` with the stored keys below its prefix. */
@@ -583,10 +585,8 @@ static int part_compare(struct comparing *comparing, const struct part *part)
     struct input_cursor *cursor = comparing->cursor;
     const struct input *input = cursor->input;
     const struct tierkv_row *stored = NULL;
-    struct rows rows;
-    rows_open(&rows, comparing->cli, part->prefix, part->prefix_len, 0);
-    rows.takes_lost = true;
-    int code = rows_next(&rows, &stored);
+    part_list_begin(&comparing->list, part->prefix, part->prefix_len);
+    int code = part_list_next(&comparing->list, &stored);
     while (code == CLI_OK && cursor->code == CLI_OK &&
            (cursor->index < part->end || (part->is_whole && stored != NULL))) {
         const struct tierkv_row *own = cursor->index < part->end ? cursor->row : NULL;
@@ -599,13 +599,12 @@ static int part_compare(struct comparing *comparing, const struct part *part)
             code = comparing->differs(comparing->context, NULL, stored);
         }
         if (code == CLI_OK && order >= 0) {
-            code = rows_next(&rows, &stored);
+            code = part_list_next(&comparing->list, &stored);
         }
         if (input->is_dump) {
             pace_show(&comparing->pace, cursor->index, cursor->index, input->n);
         }
     }
-    rows_close(&rows);
     return code != CLI_OK ? code : cursor->code;
 }
 
@@ -634,17 +633,15 @@ static struct part part_whole(const struct input *input)
 
 /* Records in `origins` what the cluster stores for each row of `part` from `first` on. Raises *highest to the
  * highest "place" seen, which is the position in a file that a key's flags record. */
-static int part_survey(struct cli *cli, const struct input *input, size_t first,
-                       const struct part *part, uint32_t *highest)
+static int part_survey(struct part_list *list, size_t first, const struct part *part,
+                       uint32_t *highest)
 {
+    const struct input *input = list->input;
     struct input_origin *origins = input->origins;
     const struct tierkv_row *stored = NULL;
-    struct rows rows;
-    rows_open(&rows, cli, part->prefix, part->prefix_len, 0);
-    rows.options.keys_only = !input->is_env;
-    rows.takes_lost = true;
-    int code = rows_next(&rows, &stored);
-    for (size_t i = first; code == CLI_OK && stored != NULL; code = rows_next(&rows, &stored)) {
+    part_list_begin(list, part->prefix, part->prefix_len);
+    int code = part_list_next(list, &stored);
+    for (size_t i = first; code == CLI_OK && stored != NULL; code = part_list_next(list, &stored)) {
         const uint32_t place = format_flags_place(stored->flags);
         *highest = place > *highest ? place : *highest;
         while (i < part->end && row_compare(&input->rows[i], stored) < 0) {
@@ -661,7 +658,6 @@ static int part_survey(struct cli *cli, const struct input *input, size_t first,
             break;
         }
     }
-    rows_close(&rows);
     return code;
 }
 
@@ -670,6 +666,7 @@ static int flags_give(struct cli *cli, const struct input *input)
 {
     char prefix[TIERKV_LONG_KEY_BYTES_MAX + 1];
     struct input_cursor cursor;
+    struct part_list list = {.cli = cli, .input = input, .keys_only = !input->is_env};
     uint32_t highest = 0;
     int code = CLI_OK;
     input_cursor_open(&cursor, input);
@@ -678,9 +675,10 @@ static int flags_give(struct cli *cli, const struct input *input)
         if (input->prefix == NULL) {
             part = part_next(&cursor, prefix);
         }
-        code = part_survey(cli, input, first, &part, &highest);
+        code = part_survey(&list, first, &part, &highest);
         first = part.end;
     }
+    part_list_close(&list);
     code = input_cursor_close(&cursor, code);
     if (code != CLI_OK) {
         return code;
@@ -706,7 +704,8 @@ int input_cursor_compare(struct cli *cli, struct input_cursor *cursor, input_dif
                          void *context)
 {
     const struct input *input = cursor->input;
-    struct comparing comparing = {cli, cursor, differs, context, pace_begin("compare", 0)};
+    struct comparing comparing = {
+        cli, cursor, differs, context, pace_begin("compare", 0), {.cli = cli, .input = input}};
     int code = CLI_OK;
     if (input->has_shapes) {
         code = flags_give(cli, input);
@@ -720,6 +719,7 @@ int input_cursor_compare(struct cli *cli, struct input_cursor *cursor, input_dif
     } else {
         code = folders_compare(&comparing);
     }
+    part_list_close(&comparing.list);
     pace_end();
     return code;
 }

@@ -1,0 +1,111 @@
+/* Lists the stored keys of an input's parts. See part_list.h.
+ *
+ * Each of the first parts gets a list of its own prefix. The others share one list, which *seeks*
+ * to a part if its page ends before that. The store may be far larger than the input, so the pages
+ * grow only while the parts use them.
+ *
+ * A list silently omits keys that the user may not read. So it is shared only if there are none.
+ */
+#include "client/cli/files/part_list.h"
+
+#include "base/key.h"
+#include "base/number.h"
+#include "client/cli/own_rights.h"
+
+#define OWN_LISTS_MAX 8
+#define PAGE_KEYS_MIN 2
+#define PAGE_KEYS_MAX 1000
+/* A page is worth its size if the parts use at least one of this many rows. */
+#define ROWS_PER_USE_MAX 8
+
+/* Returns the prefix that all keys of the input have. */
+static struct tierkv_prefix common_prefix(const struct input *input)
+{
+    const struct tierkv_row *first = input->is_dump ? &input->ends[0] : &input->rows[0];
+    const struct tierkv_row *last = input->is_dump ? &input->ends[1] : &input->rows[input->n - 1];
+    const size_t n = key_shared(first->key, last->key, number_least(first->key_len, last->key_len));
+    return (struct tierkv_prefix){first->key, n};
+}
+
+static void rows_reopen(struct part_list *list, const char *prefix, size_t prefix_len)
+{
+    rows_close(&list->rows);
+    rows_open(&list->rows, list->cli, prefix, prefix_len, 0);
+    list->rows.options.keys_only = list->keys_only;
+    list->rows.takes_lost = true;
+}
+
+/* Moves to the first row of the page that is not before the part. Returns false if a later page may
+ * have rows before the part too. */
+static bool page_skip(struct part_list *list)
+{
+    struct rows *rows = &list->rows;
+    const struct tierkv_rows *page = rows->page;
+
+    if (page == NULL) {
+        return false;
+    }
+    for (rows->at -= rows->at > 0; rows->at < page->n; rows->at++) {
+        const struct tierkv_row *row = &page->rows[rows->at];
+        if (key_compare(row->key, row->key_len, list->prefix, list->prefix_len) >= 0) {
+            return true;
+        }
+    }
+    return rows->next == NULL;
+}
+
+/* Sets the size of the next page, by how many rows of the last one were used. */
+static void limit_adapt(struct part_list *list)
+{
+    const bool grows = list->n_used > 1 && list->n_used * ROWS_PER_USE_MAX >= list->limit;
+    const unsigned wanted = grows ? 2 * list->limit : list->limit / 2;
+    list->limit = (unsigned)number_least(number_most(wanted, PAGE_KEYS_MIN), PAGE_KEYS_MAX);
+    list->rows.options.limit = list->limit;
+    list->n_used = 0;
+}
+
+void part_list_begin(struct part_list *list, const char *prefix, size_t prefix_len)
+{
+    list->prefix = prefix;
+    list->prefix_len = prefix_len;
+    if (list->is_shared && page_skip(list)) {
+        return;
+    }
+    if (list->n_parts++ == OWN_LISTS_MAX) {
+        const struct tierkv_prefix common = common_prefix(list->input);
+        list->is_shared = own_rights_cover_reading(list->cli, common.prefix, common.prefix_len);
+    }
+    if (!list->is_shared) {
+        rows_reopen(list, prefix, prefix_len);
+        return;
+    }
+    const struct tierkv_prefix common = common_prefix(list->input);
+    rows_reopen(list, common.prefix, common.prefix_len);
+    list->rows.options.start = prefix;
+    list->rows.options.start_len = prefix_len;
+}
+
+int part_list_next(struct part_list *list, const struct tierkv_row **ret_row)
+{
+    struct rows *rows = &list->rows;
+    const struct tierkv_row *row = NULL;
+
+    if (list->is_shared && (rows->page == NULL || rows->at == rows->page->n)) {
+        limit_adapt(list);
+    }
+    const int code = rows_next(rows, &row);
+    if (code != CLI_OK) {
+        return code;
+    }
+    const bool is_inside =
+        row != NULL && row->key_len >= list->prefix_len &&
+        key_compare(row->key, list->prefix_len, list->prefix, list->prefix_len) == 0;
+    list->n_used += is_inside;
+    *ret_row = is_inside ? row : NULL;
+    return CLI_OK;
+}
+
+void part_list_close(struct part_list *list)
+{
+    rows_close(&list->rows);
+}
