@@ -52,6 +52,7 @@
     FEATURE(CLUSTER_VERSION_OF_TIME_QUERIES)   /* Members ask each other for a time's revision */  \
     FEATURE(CLUSTER_VERSION_OF_FINAL_ENDS)     /* No expired key or ending lease is revived */     \
     FEATURE(CLUSTER_VERSION_OF_FORMAT_FLAGS)   /* A put without flags keeps format flags */    \
+    FEATURE(CLUSTER_VERSION_OF_DNS_LIMIT)      /* The catalog's index for DNS has a limit */       \
     FEATURE(CLUSTER_VERSION_OF_DENSE_FILES)    /* Column blocks, packs, and their checkpoints */
 /* clang-format on */
 

@@ -6,6 +6,8 @@
  *
  * An update compares the old catalog with the new one. For each instance that a difference affects,
  * it removes the old entry from its groups, and adds the new one.
+ *
+ * The catalog limits the memory of this index in advance: see state/naming/dns_charge.h.
  */
 #include "node/dns_index.h"
 

@@ -232,7 +232,8 @@ static struct catalog_txn catalog_begin(struct catalog_rows *rows)
                                 .members = &rows->members,
                                 .revision = rows->store->revision + !rows->store->taken,
                                 .timer_new = timer_new,
-                                .context = rows};
+                                .context = rows,
+                                .limits_dns = rows->store->limits_dns};
 }
 
 static int catalog_store(struct catalog_rows *rows, struct catalog_txn *txn)

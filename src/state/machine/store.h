@@ -44,6 +44,8 @@ struct store {
     bool ends_are_final;
     /* A put without flags keeps the key's format flags: the cluster version is 7 or higher. */
     bool keeps_format_flags;
+    /* The catalog's index for DNS has a limit: the cluster version is 7 or higher. */
+    bool limits_dns;
     /* The cluster has exactly one member. Results of commands depend on this flag, so it must be
      * derived from the log alone. */
     bool is_only_state;

@@ -2,6 +2,8 @@
  * the sort keys, and keeps the indexes consistent. */
 #include "state/naming/catalog.h"
 
+#include "state/naming/dns_charge.h"
+
 /* The memory charged for an item's struct and its tree nodes. This figure decides when commands are
  * refused because the catalog is full, so it must never change. */
 #define ITEM_OVERHEAD_BYTES 320
@@ -89,6 +91,7 @@ bool naming_catalog_replace(struct naming_catalog *catalog, const struct naming_
                             const struct naming_item *after)
 {
     catalog->bytes = catalog->bytes + bytes_of(after) - bytes_of(before);
+    catalog->dns_bytes = catalog->dns_bytes + dns_charge_of(after) - dns_charge_of(before);
     for (enum naming_index i = 0; i < NAMING_INDEXES; i++) {
         if ((index_has(i, before) && !naming_tree_remove(&catalog->trees[i], keys[i], before)) ||
             (index_has(i, after) && !naming_tree_put(&catalog->trees[i], keys[i], after))) {

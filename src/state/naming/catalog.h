@@ -26,7 +26,8 @@ enum naming_index {
 /* A zeroed struct is an empty catalog. */
 struct naming_catalog {
     struct naming_tree *trees[NAMING_INDEXES];
-    uint64_t bytes; /* Estimated memory use; the same figure on every machine */
+    uint64_t bytes;     /* Estimated memory use; the same figure on every machine */
+    uint64_t dns_bytes; /* Likewise, the most that its index for DNS takes (dns_charge.h) */
 };
 
 struct naming_catalog naming_catalog_copy(const struct naming_catalog *catalog);

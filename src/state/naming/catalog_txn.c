@@ -249,7 +249,7 @@ static void node_register(struct catalog_txn *txn, const struct naming_item *bef
 static enum naming_refusal item_register(struct catalog_txn *txn, const struct naming_item *before,
                                          const struct naming_item *item)
 {
-    const uint64_t bytes_before = txn->catalog.bytes;
+    const uint64_t bytes_before = txn->catalog.bytes, dns_bytes_before = txn->catalog.dns_bytes;
     enum naming_refusal refusal = NAMING_ACCEPTED;
     if (item->kind == NAMING_SESSION_CHECK) {
         if (session_has_ended(txn, item->lease)) {
@@ -266,7 +266,10 @@ static enum naming_refusal item_register(struct catalog_txn *txn, const struct n
     } else {
         item_set(txn, before, *item, 0);
     }
-    const uint64_t bytes = txn->catalog.bytes;
+    const uint64_t bytes = txn->catalog.bytes, dns_bytes = txn->catalog.dns_bytes;
+    if (txn->limits_dns && dns_bytes > NAMING_DNS_BYTES_MAX && dns_bytes > dns_bytes_before) {
+        return NAMING_FULL;
+    }
     return bytes > NAMING_BYTES_MAX && bytes > bytes_before ? NAMING_FULL : refusal;
 }
 

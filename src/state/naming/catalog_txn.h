@@ -18,9 +18,10 @@
 
 #include "state/naming/catalog.h"
 
-#define NAMING_BYTES_MAX    (UINT64_C(128) << 20) /* Limit on the size of a catalog */
-#define NAMING_CHECKS_MAX   256 /* Limit on the checks of one service, and on a node's own checks */
-#define NAMING_MEMBER_CHECK "serfHealth"
+#define NAMING_BYTES_MAX     (UINT64_C(128) << 20) /* Limit on the size of a catalog */
+#define NAMING_DNS_BYTES_MAX (UINT64_C(256) << 20) /* Limit on the charge for its DNS index */
+#define NAMING_CHECKS_MAX    256 /* Limit on the checks of one service, and on a node's own checks */
+#define NAMING_MEMBER_CHECK  "serfHealth"
 
 /* What a step does with its item. The numbers are stored in the log, so they must not change. */
 enum naming_verb {
@@ -74,6 +75,7 @@ struct catalog_txn {
     uint64_t revision;                    /* The revision that changed items get */
     uint64_t (*timer_new)(void *context); /* Returns an unused lease id, or 0 on failure */
     void *context;
+    bool limits_dns;    /* NAMING_DNS_BYTES_MAX applies */
     size_t changes_max; /* The transaction fails beyond this many changes; 0 means no limit */
 
     struct naming_change *changes; /* The changes so far, in order */

@@ -6,6 +6,7 @@
 #include "lib/random.h"
 #include "node/dns_index.h"
 
+#include <malloc.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -211,3 +212,28 @@ INDEX_TEST(the_index_finds_what_a_walk_of_the_catalog_finds)
     index_update();
     assert_null(names.groups);
 }
+
+/* A sanitizer has an allocator of its own, which mallinfo2() does not see. */
+#ifndef TESTS_SANITIZED
+INDEX_TEST(the_catalog_charges_for_all_memory_of_the_index)
+{
+    char node[64], address[256], tag[255];
+    memset(address, 'a', sizeof(address) - 1);
+    address[sizeof(address) - 1] = '\0';
+    for (unsigned i = 0; i < 200; i++) {
+        snprintf(node, sizeof(node), "a.b.c.host%u", i);
+        node_set(node, address);
+        for (size_t at = 0; at < sizeof(tag); at++) {
+            tag[at] = at % 2 == 0 ? 'a' : '.';
+        }
+        tag[i] = '\0';
+        item_set((struct naming_item){NAMING_SERVICE, node, "id", node, .tags = {tag, 1}}, true);
+    }
+    const size_t before = mallinfo2().uordblks;
+    index_update();
+    const size_t taken = mallinfo2().uordblks - before;
+    print_message("catalog %zu, index %zu, charge %zu\n", (size_t)catalog.bytes, taken,
+                  (size_t)catalog.dns_bytes);
+    assert_in_range(taken, catalog.dns_bytes / 2, catalog.dns_bytes);
+}
+#endif

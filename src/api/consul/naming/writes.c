@@ -72,8 +72,10 @@ static void refusal_explain(struct form *form, size_t step, enum naming_refusal 
         form_fail(form, 400, "A service or a node has at most %d checks", NAMING_CHECKS_MAX);
         break;
     case NAMING_FULL:
-        form_fail(form, 500, "The catalog is full: it takes at most %d MiB",
-                  (int)(NAMING_BYTES_MAX >> 20));
+        form_fail(form, 500,
+                  "The catalog is full: it takes at most %d MiB, and its names and tags at most %d "
+                  "MiB for DNS",
+                  (int)(NAMING_BYTES_MAX >> 20), (int)(NAMING_DNS_BYTES_MAX >> 20));
         break;
     case NAMING_BEYOND_LIMIT:
         form_fail(form, 500, "The services of the node change too often: try again");

@@ -133,6 +133,16 @@ TEST_WITH(a_full_catalog_still_takes_heartbeats, set_up, tear_down)
     STEP(FULL, SET, .kind = NAMING_SERVICE, .id = "more");
 }
 
+TEST_WITH(a_full_dns_index_refuses_only_what_enlarges_it, set_up, tear_down)
+{
+    txn.catalog.dns_bytes = NAMING_DNS_BYTES_MAX;
+    STEP(ACCEPTED, SET, .kind = NAMING_SERVICE, .id = "more", .tags = {"a.b", 1});
+    txn.limits_dns = true;
+    STEP(ACCEPTED, DEFINE, CHECK);
+    STEP(ACCEPTED, SET, .kind = NAMING_SERVICE, .id = "more", .tags = {"a-b", 1});
+    STEP(FULL, SET, .kind = NAMING_SERVICE, .id = "more", .tags = {"a.b", 1});
+}
+
 TEST_WITH(a_limit_refuses_changes_of_services_that_it_does_not_list, set_up, tear_down)
 {
     STEP(ACCEPTED, EXPECT, .flags = NAMING_LIMIT, .tags = {"WEB", 1});
