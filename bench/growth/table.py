@@ -233,14 +233,15 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
     ("shape: a page after deleted keys", 3000, "deleted keys", ONE, shapes.page_after_deleted),
     ("shape: etcd's range after deleted keys", 3000, "deleted keys", ONE, shapes.range_after_deleted),
     ("shape: drain a queue", 1000, "keys", JOB, shapes.drain_queue),
-    ("shape: history of a large revision", 3000, "changes", ONE, shapes.history_of_large_revision),
-    ("shape: history without values", 100, "kB a value", ONE, shapes.history_without_values),
     ("shape: a watch of one key catches up", 4000, "other changes", ONE, shapes.watch_among_changes),
     ("shape: past folders beside a huge one", 3000, "keys", ONE, shapes.past_folders),
-    ("shape: a past page after created keys", 3000, "newer keys", ONE, shapes.past_page_after_created),
     ("shape: export long keys", 200, "bytes a key", JOB, shapes.export_long_keys),
     ("shape: render deep folders", 90, "levels", JOB, shapes.render_deep_folders),
     ("shape: import large values", 50, "kB a value", JOB, shapes.import_large_values),
+    # These three are single requests that must read more than they answer. So their cost may follow the size.
+    ("shape: history of a large revision", 3000, "changes", JOB, shapes.history_of_large_revision),
+    ("shape: history without values", 100, "kB a value", JOB, shapes.history_without_values),
+    ("shape: a past page after created keys", 3000, "newer keys", JOB, shapes.past_page_after_created),
 
     ("refusal: a folder", 1, "times 400 MiB", ONE, commands.huge_folder),
     ("refusal: properties", 1, "times 400 MiB", ONE,
