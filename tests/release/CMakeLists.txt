@@ -10,7 +10,7 @@ foreach(test data workflow)
 endforeach()
 
 target_link_libraries(release_data_test PRIVATE tierkv_tiers)
-tierkv_test(release/data integration 1 $<TARGET_FILE:release_data_test>)
+tierkv_test(release/data_test integration 1 $<TARGET_FILE:release_data_test>)
 
 target_compile_definitions(release_workflow_test PRIVATE TIERKVD_PATH="$<TARGET_FILE:tierkvd>"
                            TIERKV_PATH="$<TARGET_FILE:tierkv>" TIERBENCH_PATH="$<TARGET_FILE:tierbench>")
