@@ -105,39 +105,3 @@ if(NOT TIERKV_SANITIZE)
   get_directory_property(programs BUILDSYSTEM_TARGETS)
   add_dependencies(gate_tests ${programs})
 endif()
-
-# This test is small enough for every test run, but large enough to move values between all three tiers.
-set(tierbench $<TARGET_FILE:tierbench>)
-tierkv_test(integration/tierbench/run "integration;concurrent" 1
-            ${tierbench} run --keys 20000 --value-bytes 512 --hot-bytes 1MiB --warm-bytes 4MiB
-            --threads 2 --warmup 0.2 --seconds 1)
-# This test covers two policies, a trace, a modelled disk, and machine-readable output.
-tierkv_test(integration/tierbench/run_trace "integration;concurrent" 1
-            ${tierbench} run --generate scan:requests=20000,keys=2000,period=4000,scan=1000
-            --requests 20000 --value-bytes 64-4KiB --policy lru,s3fifo --threads 2
-            --hot-bytes 1MiB --warm-bytes 1MiB --interval 0.1 --target-us 100
-            --cold-model seek_ms=0.05,mb_per_s=500 --series series.csv)
-tierkv_test(integration/tierbench/run_json "integration;concurrent" 1
-            ${tierbench} run --keys 2000 --warmup 0 --seconds 0.3 --interval 0.1 --format json)
-# Simulates every policy, on two threads.
-tierkv_test(integration/tierbench/simulate "integration;concurrent" 1
-            ${tierbench} simulate --generate scan:requests=50000,keys=2000,period=10000,scan=4000 --threads 2)
-
-set(checks ${PROJECT_SOURCE_DIR}/tests/system/bench)
-tierkv_test(system/bench/report bench 1 ${checks}/report)
-tierkv_test(system/bench/league_traces_test "integration;unsanitized" 1 ${checks}/league_traces_test.py)
-
-# Short smoke tests for the parts of bench/server that have the most baselines.
-foreach(part random folder tenants fleet steady growth reads cost hard-disk past delete large)
-  tierkv_test(system/bench/server_${part} bench 4 ${checks}/server_smoke ${PROJECT_BINARY_DIR} ${part})
-endforeach()
-# This test mostly waits, so it reserves only one processor.
-set_tests_properties(system/bench/server_hard-disk PROPERTIES PROCESSORS 1 SKIP_RETURN_CODE 77)
-
-# A short smoke test for each part of bench/tiers. It checks that the figures are printed, not their values.
-foreach(part hot range warm cold stream space memory curve simulate)
-  tierkv_test(system/bench/tiers_${part} bench 2 ${checks}/tiers_smoke ${PROJECT_BINARY_DIR} ${part})
-endforeach()
-
-# Checks the answers of each load of bench/scaling, and no time.
-tierkv_test(system/bench/scaling bench 1 ${CMAKE_CURRENT_SOURCE_DIR}/scaling --tiny --build ${PROJECT_BINARY_DIR})

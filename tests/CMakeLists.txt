@@ -266,6 +266,23 @@ file(GLOB generators CONFIGURE_DEPENDS integration/api/valid_requests/*.c)
 target_sources(integration_valid_requests_test PRIVATE ${generators})
 target_compile_options(integration_valid_requests_test PRIVATE -Wno-missing-field-initializers) # In its tables
 
+# This test is small enough for every test run, but large enough to move values between all three tiers.
+set(tierbench $<TARGET_FILE:tierbench>)
+tierkv_test(integration/tierbench/run "integration;concurrent" 1
+            ${tierbench} run --keys 20000 --value-bytes 512 --hot-bytes 1MiB --warm-bytes 4MiB
+            --threads 2 --warmup 0.2 --seconds 1)
+# This test covers two policies, a trace, a modelled disk, and machine-readable output.
+tierkv_test(integration/tierbench/run_trace "integration;concurrent" 1
+            ${tierbench} run --generate scan:requests=20000,keys=2000,period=4000,scan=1000
+            --requests 20000 --value-bytes 64-4KiB --policy lru,s3fifo --threads 2
+            --hot-bytes 1MiB --warm-bytes 1MiB --interval 0.1 --target-us 100
+            --cold-model seek_ms=0.05,mb_per_s=500 --series series.csv)
+tierkv_test(integration/tierbench/run_json "integration;concurrent" 1
+            ${tierbench} run --keys 2000 --warmup 0 --seconds 0.3 --interval 0.1 --format json)
+# Simulates every policy, on two threads.
+tierkv_test(integration/tierbench/simulate "integration;concurrent" 1
+            ${tierbench} simulate --generate scan:requests=50000,keys=2000,period=10000,scan=4000 --threads 2)
+
 # The program behind tests/chaos/run. Some integration tests run its workloads, too.
 file(GLOB chaos_sources CONFIGURE_DEPENDS chaos/*.c)
 list(FILTER chaos_sources EXCLUDE REGEX "/main\\.c$")
@@ -342,59 +359,7 @@ tierkv_test(lint/call_circles_cli static 1 ${CMAKE_CURRENT_SOURCE_DIR}/lint/call
 add_executable(settings_page lint/settings_page.c)
 target_link_libraries(settings_page PRIVATE tierkv_runtime)
 
-set(system ${CMAKE_CURRENT_SOURCE_DIR}/system)
-set(server $<TARGET_FILE:tierkvd>)
-tierkv_test(system/deployment install 1 ${system}/deployment/run ${server})
-if(NOT TIERKV_SANITIZE)
-  tierkv_test(system/deployment/systems install 1 ${system}/deployment/systems)
-  tierkv_test(system/tarball/optimise install 2 ${PROJECT_SOURCE_DIR}/deploy/packaging/optimise ${PROJECT_BINARY_DIR})
-  tierkv_test(system/tarball install 2 ${system}/tarball/run ${PROJECT_BINARY_DIR}/optimised/programs/tierkvd
-              $<TARGET_FILE:tierbench>)
-  set_tests_properties(system/tarball/optimise PROPERTIES FIXTURES_SETUP optimised RUN_SERIAL ON SKIP_RETURN_CODE 77)
-  set_tests_properties(system/tarball PROPERTIES FIXTURES_REQUIRED optimised)
-  tierkv_test(system/deployment/machines install 1 ${system}/deployment/machines ${server})
-  tierkv_test(system/deployment/recovery install 1 ${system}/deployment/recovery ${server})
-  set_property(TEST system/deployment/machines system/deployment/recovery system/tarball PROPERTY SKIP_RETURN_CODE 77)
-  tierkv_test(system/install install 3 ${system}/install/run ${PROJECT_BINARY_DIR})
-  file(GLOB stories CONFIGURE_DEPENDS RELATIVE ${system}/clients ${system}/clients/*/story*)
-  list(TRANSFORM stories REPLACE "/.*" "")
-  foreach(story ${stories})
-    tierkv_test(system/clients/${story} clients 1 ${system}/clients/run --short --server ${server} ${story})
-  endforeach()
-  tierkv_test(system/guide clients 1 ${system}/guide/run $<TARGET_FILE:tierkv> ${server} -k page)
-  tierkv_test(system/guide/examples clients 1 ${system}/guide/run $<TARGET_FILE:tierkv> ${server} -k edit -k units)
-  tierkv_test(system/caches clients 1 ${system}/caches/run $<TARGET_FILE:tierkv> ${server})
-  tierkv_test(system/recipes clients 1 ${system}/recipes/run ${server})
-  tierkv_test(system/tenants clients 1 ${system}/tenants/run ${server})
-  tierkv_test(system/rollout clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Rollouts)
-  tierkv_test(system/rollout/return clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Returns)
-  tierkv_test(system/rollout/rivals clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Rivals)
-  tierkv_test(system/rollout/urls clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Urls)
-  tierkv_test(system/tutorial clients 1 ${system}/tutorial/run $<TARGET_FILE:tierkv> ${server})
-  tierkv_test(system/secrets clients 1 ${system}/secrets/run $<TARGET_FILE:tierkv> ${server})
-  tierkv_test(system/sign_in clients 1 ${system}/sign_in/run $<TARGET_FILE:tierkv> ${server})
-  tierkv_test(system/prediction clients 1 ${system}/prediction/run $<TARGET_FILE:tierkv> ${server}
-              $<TARGET_FILE:tierbench>)
-  tierkv_test(system/prediction/folders clients 1 ${system}/prediction/run $<TARGET_FILE:tierkv> ${server}
-              $<TARGET_FILE:tierbench> folders)
-  tierkv_test(system/references clients 1 ${system}/references/run --check $<TARGET_FILE:tierkv> ${server}
-              $<TARGET_FILE:settings_page>)
-  tierkv_test(system/round_trip clients 1 ${system}/round_trip/run $<TARGET_FILE:tierkv> ${server})
-  tierkv_test(system/dumps clients 1 ${system}/dumps/run $<TARGET_FILE:tierkv> ${server})
-  tierkv_test(system/http2 clients 1 ${system}/http2/run ${server})
-  tierkv_test(system/readers clients 1 ${system}/readers/run ${server})
-  tierkv_test(system/proxy clients 1 ${system}/proxy/run $<TARGET_FILE:tierkv> ${server})
-  tierkv_test(system/openapi clients 1 ${system}/openapi/run ${server})
-  tierkv_test(system/year year 4 ${system}/year/run --programs $<TARGET_FILE_DIR:tierkvd>)
-  set_tests_properties(system/year PROPERTIES RUN_SERIAL ON SKIP_RETURN_CODE 77)
-  add_dependencies(all_tests tierkvd tierkv)
-  tierkv_test(system/browser/report browser 1 ${system}/browser/run $<TARGET_FILE:tierbench> ${server})
-  foreach(part keys editor access screens ops rules fleet undo health sign_in)
-    tierkv_test(system/browser/console_${part} browser 1 ${system}/browser/run --console ${part} ${server})
-  endforeach()
-  tierkv_test(system/browser/console_sample browser 1 ${system}/browser/run --console keys ${server}
-              -k two_drafts -k second_writer -k odd_names -k reader_of_one_prefix)
-endif()
+add_subdirectory(system)
 
 # system/arm64/emulated preloads it.
 add_library(growing_maps MODULE EXCLUDE_FROM_ALL system/arm64/growing_maps.c)
