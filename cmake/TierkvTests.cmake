@@ -79,7 +79,19 @@ function(tierkv_test_levels name labels)
   return(PROPAGATE levels)
 endfunction()
 
+# A name must lead to the test's files. A system test may need packages that the quick level does not install, so
+# it is never quick by default.
+function(tierkv_test_name_check name)
+  string(REGEX MATCH "^system/[^/]+|^.+/|^.+" folder ${name})
+  if(NOT IS_DIRECTORY ${PROJECT_SOURCE_DIR}/tests/${folder})
+    message(SEND_ERROR "The test '${name}' must be named by its path: there is no folder tests/${folder}")
+  elseif(name MATCHES "^system/" AND NOT name IN_LIST listed_tests)
+    message(SEND_ERROR "tests/levels: the system test '${name}' needs a line")
+  endif()
+endfunction()
+
 # tierkv_test(NAME LABELS PROCESSORS COMMAND...)
+# NAME is the test's path below tests/, with a part at its end where one file or folder has several tests.
 # PROCESSORS counts in halves: 2 for a test that computes, 1 for a test that mostly waits. The command names our
 # programs by $<TARGET_FILE:...>. A test with the label unsanitized exists only in builds without a sanitizer.
 # One with partly_unsanitized skips cases under a sanitizer, so the gate runs it in the release build too.
@@ -87,6 +99,7 @@ function(tierkv_test name labels processors)
   if(TIERKV_SANITIZE AND unsanitized IN_LIST labels)
     return()
   endif()
+  tierkv_test_name_check(${name})
   tierkv_test_levels(${name} "${labels}")
   string(REGEX MATCHALL "TARGET_FILE:[^>]+" programs "${ARGN}")
   list(TRANSFORM programs REPLACE "TARGET_FILE:" "")
