@@ -1,6 +1,7 @@
 /* See sim_checks.h. This file checks logs and states: what is stored, committed and applied. */
 #include "sim/sim_checks_private.h"
 
+#include "cluster/raft/backend.h"
 #include "cluster/replica/replica_private.h"
 #include "sim/sim_members.h"
 #include "sim/sim_model.h"

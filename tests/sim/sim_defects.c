@@ -1,9 +1,12 @@
 /* Plants defects into the tested code, of the kinds that the simulation has to find. The linker
  * uses these functions instead of the real ones. */
 #include "base/cluster_version_table.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/lease/leases.h"
 #include "cluster/replica/quota/verdict.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/transfer/download.h"
+#include "cluster/replica/write/batch.h"
 #include "core/kv/call.h"
 #include "core/watch/erased.h"
 #include "record/record.h"
@@ -244,7 +247,7 @@ void leases_maybe(struct replica *replica) __asm__("__wrap_leases_turn");
 /* Only the time that a new leader adds lies beyond the end of a lease that is renewed now. */
 void leases_maybe(struct replica *replica)
 {
-    struct leases *leases = &replica->leases;
+    struct leases *leases = replica->leases;
 
     leases_really(replica);
     if (sim_world->story->defect != SIM_DEFECT_LEASES_NOT_EXTENDED || leases->entries == NULL) {
@@ -395,7 +398,7 @@ int read_maybe(struct driver *driver, struct driver_witness witness, driver_read
 /* Acknowledges the writes in the entry that was just submitted. */
 static void batch_acknowledge(const struct replica *replica)
 {
-    const struct write_batch *batch = replica->batcher.batches;
+    const struct write_batch *batch = replica->batcher->batches;
 
     while (batch != NULL && batch->next != NULL) {
         batch = batch->next;

@@ -1,6 +1,7 @@
 /* See sim_erasure.h. */
 #include "sim/sim_erasure.h"
 
+#include "cluster/raft/backend.h"
 #include "cluster/replica/replica_private.h"
 #include "core/kv/write.h"
 #include "lib/damage.h"
@@ -199,7 +200,7 @@ void sim_erasures_end(const struct sim_erasures *erasures)
         if (!node->founded) {
             continue;
         }
-        if (log_first(node->replica->backend.log) <= last_index) {
+        if (log_first(node->replica->backend->log) <= last_index) {
             sim_fail("%s has finished all erasures, but its log has the erased value of index "
                      "%" PRIu64,
                      node->name, last_index);

@@ -2,7 +2,16 @@
  * serves its type. Requests for a read index go straight to the Raft driver. */
 #include "cluster/replica/dispatch.h"
 
+#include "cluster/replica/forward/mail.h"
+#include "cluster/replica/health/agreement.h"
+#include "cluster/replica/history/memory.h"
+#include "cluster/replica/history/sharing.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/lease/leases.h"
+#include "cluster/replica/members/change.h"
+#include "cluster/replica/operation_return.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/write.h"
 
 static void read_done(void *owner, int status, raft_index index)
 {
@@ -11,7 +20,7 @@ static void read_done(void *owner, int status, raft_index index)
     operation->index = index;
     if (status == RAFT_SHUTDOWN) {
         status = REPLICA_SHUTDOWN;
-    } else if (status != 0 || !agreement_holds(&replica->agreement)) {
+    } else if (status != 0 || !agreement_holds(replica->agreement)) {
         operation->index = 0;
         status = replica_not_leader_status(replica);
     }
@@ -39,7 +48,7 @@ void dispatch_take_from(struct replica *replica, struct replica_operation *opera
     }
     switch (operation->type) {
     case REPLICA_WRITE:
-        if (driver_is_leader(&replica->driver) && !agreement_holds(&replica->agreement)) {
+        if (driver_is_leader(&replica->driver) && !agreement_holds(replica->agreement)) {
             operation_return(replica, operation, REPLICA_NO_LEADER);
         } else {
             write_take(replica, operation);

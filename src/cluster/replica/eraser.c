@@ -13,8 +13,12 @@
 #include "cluster/replica/eraser.h"
 
 #include "cluster/history/history.h"
+#include "cluster/raft/backend.h"
+#include "cluster/replica/history_feed.h"
 #include "cluster/replica/history_leftover.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/transfer/transfer.h"
+#include "cluster/replica/truncate.h"
 #include "runtime/log.h"
 #include "state/machine/erasure_rows.h"
 #include "tiers/purge.h"
@@ -32,17 +36,17 @@ void eraser_add(void *context, const struct state_erasure *erasure)
 {
     struct replica *replica = context;
     const struct replica_options *options = &replica->options;
-    replica->eraser.last = erasure->serial;
-    if (replica->history_feed.history != NULL) {
+    replica->eraser->last = erasure->serial;
+    if (replica->history_feed->history != NULL) {
         const struct history_erasure versions = {.serial = erasure->serial,
                                                  .revision = erasure->revision,
                                                  .keys = {.from = erasure->from,
                                                           .from_len = erasure->from_len,
                                                           .to = erasure->to,
                                                           .to_len = erasure->to_len}};
-        history_erase(replica->history_feed.history, &versions);
+        history_erase(replica->history_feed->history, &versions);
     }
-    history_leftover_erase(replica->history_feed.left, erasure->serial);
+    history_leftover_erase(replica->history_feed->left, erasure->serial);
     if (options->on_erased != NULL) {
         options->on_erased(options->context, erasure->revision, erasure->from, erasure->from_len,
                            erasure->to, erasure->to_len);
@@ -62,24 +66,26 @@ static uint64_t least(uint64_t a, uint64_t b)
  * finished. */
 static uint64_t finished(const struct replica *replica)
 {
-    struct history_status history = {.erased = history_leftover_erased(replica->history_feed.left)};
-    if (replica->history_feed.history != NULL) {
-        history_status(replica->history_feed.history, &history);
+    struct history_status history = {.erased =
+                                         history_leftover_erased(replica->history_feed->left)};
+    if (replica->history_feed->history != NULL) {
+        history_status(replica->history_feed->history, &history);
     }
-    return least(least(replica->eraser.last, history.erased),
-                 least(tiers_purged(replica->tiers), log_purged(replica->backend.log)));
+    return least(least(replica->eraser->last, history.erased),
+                 least(tiers_purged(replica->tiers), log_purged(replica->backend->log)));
 }
 
 bool eraser_is_full(const struct replica *replica, uint64_t n_unapplied)
 {
-    return replica->eraser.last - finished(replica) + n_unapplied >= PENDING_MAX;
+    return replica->eraser->last - finished(replica) + n_unapplied >= PENDING_MAX;
 }
 
 int eraser_open(struct replica *replica)
 {
     const int error = state_erasures(replica->state, eraser_add, replica);
-    replica->eraser.logged = least(replica->eraser.last, least(tiers_purged(replica->tiers),
-                                                               log_purged(replica->backend.log)));
+    replica->eraser->logged =
+        least(replica->eraser->last,
+              least(tiers_purged(replica->tiers), log_purged(replica->backend->log)));
     return error;
 }
 
@@ -88,7 +94,7 @@ int eraser_open(struct replica *replica)
 /* Whether a member lacks entries up to `index`, and may still get them soon. */
 static bool is_awaited(struct replica *replica, raft_index index)
 {
-    struct eraser *eraser = &replica->eraser;
+    struct eraser *eraser = replica->eraser;
     const raft_index slowest = truncate_wanted_by_members(replica);
     if (slowest != eraser->slowest) {
         eraser->slowest = slowest;
@@ -102,10 +108,10 @@ static bool is_awaited(struct replica *replica, raft_index index)
 /* Begins or continues a purge of the log. The head of this file lists the steps. */
 static void log_pass(struct replica *replica)
 {
-    struct eraser *eraser = &replica->eraser;
+    struct eraser *eraser = replica->eraser;
     const struct driver *driver = &replica->driver;
     const uint64_t now = replica_now_ms(replica);
-    if (eraser->serial <= log_purged(replica->backend.log)) {
+    if (eraser->serial <= log_purged(replica->backend->log)) {
         eraser->begins_ms = eraser->begins_ms != 0 ? eraser->begins_ms : now + GATHER_MS;
         if (now < eraser->begins_ms) {
             return;
@@ -119,7 +125,7 @@ static void log_pass(struct replica *replica)
     if (driver->committed_seen < eraser->index || driver->raft.last_stored < eraser->index) {
         return;
     }
-    const raft_index last_old = log_purge(replica->backend.log, eraser->serial);
+    const raft_index last_old = log_purge(replica->backend->log, eraser->serial);
     if (last_old != 0 && !is_awaited(replica, last_old)) {
         truncate_up_to(replica, last_old);
     }
@@ -127,15 +133,15 @@ static void log_pass(struct replica *replica)
 
 void eraser_turn(struct replica *replica)
 {
-    struct eraser *eraser = &replica->eraser;
+    struct eraser *eraser = replica->eraser;
     if (eraser->logged == eraser->last) {
         return;
     }
     /* Do not purge the log while a copy of another node's state is being received. That copy may
      * hold erased versions, and no purge covers it. If the log's purge finished, a restart would
      * take these erasures for done. */
-    if (log_purged(replica->backend.log) < eraser->last && !replica->fetching.has_part &&
-        replica->fetching.fetch == NULL) {
+    if (log_purged(replica->backend->log) < eraser->last && !replica->fetching->has_part &&
+        replica->fetching->fetch == NULL) {
         log_pass(replica);
     }
     const uint64_t serial = finished(replica);
@@ -149,9 +155,9 @@ void eraser_status(const struct replica *replica, struct replica_status *status)
 {
     /* A closing replica has closed its Raft log, which finished() would read. Use the last known
      * serial then. */
-    const uint64_t serial = replica->driver.closing || replica->eraser.last == 0
-                                ? replica->eraser.logged
+    const uint64_t serial = replica->driver.closing || replica->eraser->last == 0
+                                ? replica->eraser->logged
                                 : finished(replica);
-    status->erasures = replica->eraser.last;
-    status->erasures_pending = replica->eraser.last - serial;
+    status->erasures = replica->eraser->last;
+    status->erasures_pending = replica->eraser->last - serial;
 }

@@ -3,6 +3,8 @@
  * repeats the keys of its hot tier. */
 #include "cluster/replica/hint_relay.h"
 
+#include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/leadership.h"
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/forward/transport.h"
@@ -55,7 +57,7 @@ static bool is_present(const struct hint_receiver *receiver, uint64_t now_ms)
 
 void hint_relay_asked(struct replica *replica, const struct forward_frame *frame)
 {
-    struct hint_receiver *receivers = replica->hint_relay.receivers, *place = NULL;
+    struct hint_receiver *receivers = replica->hint_relay->receivers, *place = NULL;
     const uint64_t now_ms = replica_now_ms(replica);
     if (!driver_is_leader(&replica->driver) ||
         driver_server_find(&replica->driver, frame->from) == NULL) {
@@ -92,7 +94,7 @@ static bool is_ready(struct replica *replica, const struct hint_receiver *receiv
 /* Takes one batch of hints from the engine, and sends it to each member that is ready for it. */
 static void hints_send(struct replica *replica, uint64_t now_ms)
 {
-    struct hint_relay *relay = &replica->hint_relay;
+    struct hint_relay *relay = replica->hint_relay;
     size_t n_present = 0, n_ready = 0;
     for (size_t i = 0; i < REPLICA_MEMBERS_MAX; i++) {
         if (is_present(&relay->receivers[i], now_ms)) {
@@ -127,9 +129,9 @@ static void hints_send(struct replica *replica, uint64_t now_ms)
 static void hints_ask(struct replica *replica, uint64_t now_ms)
 {
     static const uint64_t zeros = 0;
-    struct hint_relay *relay = &replica->hint_relay;
+    struct hint_relay *relay = replica->hint_relay;
     const raft_id leader = leadership_leader(replica);
-    const uint64_t current_ms = atomic_load(&replica->catch_up.current_ms);
+    const uint64_t current_ms = atomic_load(&replica->catch_up->current_ms);
     if (leader == 0 || current_ms == 0 ||
         now_ms > current_ms + replica->options.heartbeat_ms + LAG_MS_MAX) {
         relay->ask_ms = 0;
@@ -143,7 +145,7 @@ static void hints_ask(struct replica *replica, uint64_t now_ms)
 
 void hint_relay_receive(struct replica *replica, const struct forward_frame *frame)
 {
-    struct hint_relay *relay = &replica->hint_relay;
+    struct hint_relay *relay = replica->hint_relay;
     if (frame->from != relay->asked) {
         return;
     }
@@ -158,10 +160,10 @@ void hint_relay_receive(struct replica *replica, const struct forward_frame *fra
 void hint_relay_turn(struct replica *replica)
 {
     if (driver_is_leader(&replica->driver)) {
-        replica->hint_relay.asked = 0;
+        replica->hint_relay->asked = 0;
         hints_send(replica, replica_now_ms(replica));
     } else {
-        memset(replica->hint_relay.receivers, 0, sizeof(replica->hint_relay.receivers));
+        memset(replica->hint_relay->receivers, 0, sizeof(replica->hint_relay->receivers));
         hints_ask(replica, replica_now_ms(replica));
     }
 }

@@ -14,8 +14,13 @@
 
 #include "base/number.h"
 #include "cluster/history/history.h"
+#include "cluster/raft/backend.h"
+#include "cluster/replica/eraser.h"
+#include "cluster/replica/health/health.h"
+#include "cluster/replica/history/sharing.h"
 #include "cluster/replica/history_leftover.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/throttle.h"
 #include "runtime/log.h"
 #include "runtime/scrub_rates.h"
 #include "state/command/compression.h"
@@ -122,7 +127,7 @@ int history_feed_open(struct replica *replica)
     }
     if (options->history_bytes == 0) {
         tiers_keep_limit(replica->tiers, 0);
-        return history_leftover_open(options->history_directory, &replica->history_feed.left);
+        return history_leftover_open(options->history_directory, &replica->history_feed->left);
     }
     struct disk_room room;
     disk_room_open(&room, options->disk_free_bytes_min);
@@ -142,15 +147,15 @@ int history_feed_open(struct replica *replica)
         .cluster_id_before = state_cluster_id_before(replica->state),
         .ask = ask,
         .context = replica};
-    replica->history_feed.limit = replica->history_feed.told = UINT64_MAX;
-    replica->history_feed.history = history_start(&history);
-    return replica->history_feed.history != NULL ? 0 : -1;
+    replica->history_feed->limit = replica->history_feed->told = UINT64_MAX;
+    replica->history_feed->history = history_start(&history);
+    return replica->history_feed->history != NULL ? 0 : -1;
 }
 
 void history_feed_stop(struct replica *replica, uint64_t wait_ms)
 {
-    if (replica->history_feed.history != NULL) {
-        history_stop(replica->history_feed.history, wait_ms);
+    if (replica->history_feed->history != NULL) {
+        history_stop(replica->history_feed->history, wait_ms);
         /* The history has stopped, so it will allow the engine to flush no further entries. Release
          * any backup or state transfer that waits for such a flush. */
         tiers_flush_limit_abandon(replica->tiers);
@@ -159,15 +164,15 @@ void history_feed_stop(struct replica *replica, uint64_t wait_ms)
 
 void history_feed_close(struct replica *replica)
 {
-    struct history *history = replica->history_feed.history;
+    struct history *history = replica->history_feed->history;
     if (history != NULL) {
         tiers_flush_limit(replica->tiers, history_needs(history));
         tiers_apply_observe_replaced(replica->tiers, 0, NULL, NULL);
         history_free(history);
-        loan_end(&replica->history_feed);
+        loan_end(replica->history_feed);
     }
-    history_leftover_close(replica->history_feed.left);
-    replica->history_feed.left = NULL;
+    history_leftover_close(replica->history_feed->left);
+    replica->history_feed->left = NULL;
 }
 
 static bool is_urgent(const struct history_feed *feed)
@@ -194,8 +199,8 @@ static raft_index last_readable(const struct driver *driver)
 
 static void set_engine_flush_limit(struct replica *replica, uint64_t limit)
 {
-    if (limit != replica->history_feed.told) {
-        replica->history_feed.told = limit;
+    if (limit != replica->history_feed->told) {
+        replica->history_feed->told = limit;
         tiers_flush_limit(replica->tiers, limit);
     }
 }
@@ -213,7 +218,7 @@ static void set_engine_flush_limit(struct replica *replica, uint64_t limit)
  */
 static void flush_limit(struct replica *replica)
 {
-    struct history_feed *feed = &replica->history_feed;
+    struct history_feed *feed = replica->history_feed;
     uint64_t limit = history_needs(feed->history);
     uint64_t now = replica_now_ms(replica);
     bool pressed = limit != UINT64_MAX && throttle_engine_is_short(replica);
@@ -242,20 +247,20 @@ static void flush_limit(struct replica *replica)
     if (pressed && needed && feed->pressed_ms == 0) {
         feed->pressed_ms = now;
     }
-    if (is_urgent(feed) || replica->throttle.pressure > 0) {
+    if (is_urgent(feed) || replica->throttle->pressure > 0) {
         (void)history_durable(feed->history, true);
     }
     bool waits = needed ? feed->pressed_ms == 0 || now - feed->pressed_ms < PRESSED_MS_MAX
                         : !pressed && feed->limited_bytes < replica->options.log_cache_bytes / 2;
     waits = waits && now - feed->limited_ms < LIMIT_MS_MAX &&
-            replica->health.cold_disk.state != REPLICA_COLD_HANGS;
+            replica->health->cold_disk.state != REPLICA_COLD_HANGS;
     feed->gave_up = needed && !waits;
     set_engine_flush_limit(replica, waits ? limit : UINT64_MAX);
 }
 
 void history_feed_applying(struct replica *replica, raft_index index)
 {
-    const struct history_feed *feed = &replica->history_feed;
+    const struct history_feed *feed = replica->history_feed;
     if (feed->told > index && !feed->gave_up) {
         set_engine_flush_limit(replica, index);
     }
@@ -265,7 +270,7 @@ void history_feed_applying(struct replica *replica, raft_index index)
  */
 static void large_note(struct replica *replica, raft_index index, bool is_awaited)
 {
-    struct history_feed *feed = &replica->history_feed;
+    struct history_feed *feed = replica->history_feed;
     feed->urgent = feed->large = index;
     feed->large_ms = replica_now_ms(replica);
     if (is_awaited) {
@@ -282,7 +287,7 @@ static void large_note(struct replica *replica, raft_index index, bool is_awaite
  */
 static void replaced_await(struct replica *replica, bool is_crowded)
 {
-    struct history_feed *feed = &replica->history_feed;
+    struct history_feed *feed = replica->history_feed;
     history_feed_applying(replica, feed->applying);
     feed->needed = feed->applying;
     if (is_crowded && feed->limit > feed->awaited) {
@@ -295,7 +300,7 @@ static void replaced(void *context, const struct tiers_record *by, uint64_t revi
                      const struct tiers_record *record, bool is_durable)
 {
     struct replica *replica = context;
-    const struct history_feed *feed = &replica->history_feed;
+    const struct history_feed *feed = replica->history_feed;
     const bool is_crowded =
         history_replaced(feed->history, feed->applying, by, revision, record, is_durable);
     replaced_await(replica, is_crowded);
@@ -305,7 +310,7 @@ static void replaced_packed(void *context, const struct tiers_record *by,
                             const struct tiers_packed *version)
 {
     struct replica *replica = context;
-    const struct history_feed *feed = &replica->history_feed;
+    const struct history_feed *feed = replica->history_feed;
     const bool is_crowded = history_replaced_packed(feed->history, feed->applying, by, version);
     replaced_await(replica, is_crowded);
 }
@@ -314,13 +319,13 @@ static void replaced_packed(void *context, const struct tiers_record *by,
  * erasure, because its dictionaries may still contain pieces of the erased values. */
 static void packed_values_allow(struct replica *replica)
 {
-    const bool is_erasing = tiers_purged(replica->tiers) < replica->eraser.last;
+    const bool is_erasing = tiers_purged(replica->tiers) < replica->eraser->last;
     tiers_apply_observe_packed(replica->tiers, is_erasing ? NULL : replaced_packed);
 }
 
 void history_feed_begin(struct replica *replica, raft_index index)
 {
-    struct history_feed *feed = &replica->history_feed;
+    struct history_feed *feed = replica->history_feed;
     if (feed->history != NULL) {
         /* By now the engine has received the pending erasures again, as this call requires. */
         tiers_keep_begin(replica->tiers);
@@ -337,19 +342,19 @@ void history_feed_begin(struct replica *replica, raft_index index)
  * is urgent. */
 static bool can_wait(struct replica *replica, const struct log_place *place)
 {
-    struct history_feed *feed = &replica->history_feed;
+    struct history_feed *feed = replica->history_feed;
     uint64_t now = replica_now_ms(replica);
     feed->waits_ms = feed->waits_ms == 0 ? now : feed->waits_ms;
     return !history_hurries(feed->history) && !is_urgent(feed) &&
            place->end - place->offset < piece_bytes(replica) &&
            feed->waiting_bytes < piece_plain_bytes(replica) &&
-           place->last == log_last(replica->backend.log) && now - feed->waits_ms < PIECE_MS;
+           place->last == log_last(replica->backend->log) && now - feed->waits_ms < PIECE_MS;
 }
 
 void history_feed_applied(struct replica *replica, raft_index index, size_t bytes,
                           const struct state_effects *effects)
 {
-    struct history_feed *feed = &replica->history_feed;
+    struct history_feed *feed = replica->history_feed;
     if (effects->outcome_needed) {
         feed->needed = index;
     }
@@ -384,20 +389,20 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
 
 bool history_feed_lags(const struct replica *replica)
 {
-    const struct history_feed *feed = &replica->history_feed;
+    const struct history_feed *feed = replica->history_feed;
     return feed->limit <= feed->large && feed->history != NULL && !feed->gave_up &&
            replica_now_ms(replica) - feed->large_ms < PRESSED_MS_MAX;
 }
 
 bool history_feed_is_busy(const struct replica *replica)
 {
-    return replica->history_feed.limit <= replica->history_feed.awaited &&
+    return replica->history_feed->limit <= replica->history_feed->awaited &&
            history_feed_lags(replica);
 }
 
 bool history_feed_hurry(struct replica *replica, raft_index index)
 {
-    struct history_feed *feed = &replica->history_feed;
+    struct history_feed *feed = replica->history_feed;
     if (feed->history == NULL) {
         return true;
     }
@@ -408,20 +413,20 @@ bool history_feed_hurry(struct replica *replica, raft_index index)
 
 void history_feed_turn(struct replica *replica)
 {
-    struct history *history = replica->history_feed.history;
+    struct history *history = replica->history_feed->history;
     uint64_t index = history != NULL ? history_asks(history) : 0;
     tiers_keep_begin(replica->tiers);
-    if (history != NULL && replica->history_feed.limit != UINT64_MAX) {
+    if (history != NULL && replica->history_feed->limit != UINT64_MAX) {
         flush_limit(replica);
     }
     if (index != 0) {
-        loan_end(&replica->history_feed);
+        loan_end(replica->history_feed);
     }
-    if (index == 0 || (replica_now_ms(replica) < replica->history_feed.looked_ms + LOOK_MS &&
-                       !history_hurries(history) && !is_urgent(&replica->history_feed))) {
+    if (index == 0 || (replica_now_ms(replica) < replica->history_feed->looked_ms + LOOK_MS &&
+                       !history_hurries(history) && !is_urgent(replica->history_feed))) {
         return;
     }
-    struct log *log = replica->backend.log;
+    struct log *log = replica->backend->log;
     struct tiers_position applied;
     tiers_position_applied(replica->tiers, &applied);
     /* Wait if the requested entry is not readable yet. Do not wait if the history is ahead of both
@@ -433,12 +438,12 @@ void history_feed_turn(struct replica *replica)
     struct log_place place;
     if (index != HISTORY_LOST && log_locate(log, index, &place) == 0) {
         if (can_wait(replica, &place)) {
-            replica->history_feed.looked_ms = replica_now_ms(replica);
+            replica->history_feed->looked_ms = replica_now_ms(replica);
             return;
         }
         const uint64_t upto = number_least(place.last, readable);
-        struct history_loan *loan = replica->history_feed.loan = loan_new(replica, index, upto);
-        replica->history_feed.waits_ms = replica->history_feed.waiting_bytes = 0;
+        struct history_loan *loan = replica->history_feed->loan = loan_new(replica, index, upto);
+        replica->history_feed->waits_ms = replica->history_feed->waiting_bytes = 0;
         if (loan != NULL) {
             history_tell(history, &place, loan->entries, loan->n, index + loan->n - 1,
                          applied.index, applied.revision);
@@ -457,12 +462,12 @@ void history_feed_turn(struct replica *replica)
 
 raft_index history_feed_wants(struct replica *replica, bool soon)
 {
-    if (replica->history_feed.history == NULL) {
+    if (replica->history_feed->history == NULL) {
         return UINT64_MAX;
     }
-    raft_index first = history_durable(replica->history_feed.history, soon) + 1;
+    raft_index first = history_durable(replica->history_feed->history, soon) + 1;
     const struct replica_options *options = &replica->options;
-    return log_bytes_from(replica->backend.log, first) <
+    return log_bytes_from(replica->backend->log, first) <
                    options->log_retained_bytes + options->log_cache_bytes
                ? first
                : UINT64_MAX;
@@ -470,21 +475,21 @@ raft_index history_feed_wants(struct replica *replica, bool soon)
 
 void history_feed_status(const struct replica *replica, struct replica_status *status)
 {
-    if (replica->history_feed.history == NULL) {
+    if (replica->history_feed->history == NULL) {
         return;
     }
     /* Check here whether the log has dropped entries that the history lacks. After a state
      * transfer, the history itself takes a moment to notice that gap. */
     const bool is_before_gap =
-        !replica->driver.closing &&
-        history_durable(replica->history_feed.history, false) + 1 < log_first(replica->backend.log);
+        !replica->driver.closing && history_durable(replica->history_feed->history, false) + 1 <
+                                        log_first(replica->backend->log);
     struct history_status history;
-    history_status(replica->history_feed.history, &history);
+    history_status(replica->history_feed->history, &history);
     status->history_bytes = history.bytes;
     status->history_oldest = history.oldest;
     status->history_oldest_ms = history.oldest_ms;
     status->history_copying = history.wanted != 0 || (!history.failing && is_before_gap);
-    status->history_received_bytes = replica->sharing.received_bytes;
-    status->history_copied_bytes = replica->sharing.copier.copied_bytes;
+    status->history_received_bytes = replica->sharing->received_bytes;
+    status->history_copied_bytes = replica->sharing->copier.copied_bytes;
     status->history_failing = history.failing;
 }

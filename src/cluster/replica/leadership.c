@@ -1,6 +1,10 @@
 /* Derives this node's role, and the current leader, from the state of libraft. */
 #include "cluster/replica/leadership.h"
 
+#include "cluster/raft/driver/leader_trust.h"
+#include "cluster/replica/health/agreement.h"
+#include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/members/cluster_version.h"
 #include "cluster/replica/replica_private.h"
 
 #include "base/cluster_version_table.h"
@@ -37,7 +41,7 @@ enum replica_role leadership_role(const struct replica *replica)
 static bool leader_is_silent(const struct replica *replica)
 {
     enum replica_role role = leadership_role(replica);
-    uint64_t heard_ms = replica->catch_up.last_contact_ms;
+    uint64_t heard_ms = replica->catch_up->last_contact_ms;
     return (role == REPLICA_OBSERVER || role == REPLICA_JOINING) && heard_ms != 0 &&
            replica_now_ms(replica) - heard_ms >
                (uint64_t)SILENT_LEADER_TIMEOUTS * replica->options.election_timeout_ms;
@@ -54,7 +58,7 @@ raft_id leadership_leader(const struct replica *replica)
 
 unsigned leadership_cluster_version(const struct replica *replica)
 {
-    const struct cluster_version *raise = &replica->cluster_version;
+    const struct cluster_version *raise = replica->cluster_version;
     if (raise->proposed_term != 0 && raise->proposed_term == replica->driver.raft.current_term) {
         return raise->proposed;
     }
@@ -63,11 +67,11 @@ unsigned leadership_cluster_version(const struct replica *replica)
 
 uint64_t leadership_trusted_until_ms(const struct replica *replica)
 {
-    if (!agreement_holds(&replica->agreement) ||
+    if (!agreement_holds(replica->agreement) ||
         leadership_cluster_version(replica) < CLUSTER_VERSION_OLDEST) {
         return 0;
     }
-    return leader_trust_until_ms(&replica->leader_trust, &replica->driver);
+    return leader_trust_until_ms(replica->leader_trust, &replica->driver);
 }
 
 bool leadership_is_trusted(const struct replica *replica)

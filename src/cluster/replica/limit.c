@@ -2,6 +2,8 @@
  * the rules. */
 #include "cluster/replica/limit.h"
 
+#include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/health/health.h"
 #include "cluster/replica/replica_private.h"
 #include "state/command/codec.h"
 
@@ -113,7 +115,7 @@ int replica_admit(struct replica *replica, const struct replica_operation *opera
         return REPLICA_NO_LEADER;
     }
     if (operation->type == REPLICA_WRITE &&
-        (tiers_no_space(replica->tiers) || health_refuses(&replica->health, operation->deletes))) {
+        (tiers_no_space(replica->tiers) || health_refuses(replica->health, operation->deletes))) {
         return REPLICA_NO_SPACE;
     }
     if (load_add(limit, operation, limit->max) || reserve_add(limit, operation)) {

@@ -11,7 +11,45 @@
  */
 #include "cluster/replica/loop.h"
 
+#include "cluster/raft/backend.h"
+#include "cluster/raft/driver/leader_trust.h"
+#include "cluster/replica/dispatch.h"
+#include "cluster/replica/eraser.h"
+#include "cluster/replica/forward/client.h"
+#include "cluster/replica/forward/confirm.h"
+#include "cluster/replica/forward/mail.h"
+#include "cluster/replica/forward/server.h"
+#include "cluster/replica/health/absence_log.h"
+#include "cluster/replica/health/agreement.h"
+#include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/health/health.h"
+#include "cluster/replica/health/pulse.h"
+#include "cluster/replica/health/rival.h"
+#include "cluster/replica/hint_relay.h"
+#include "cluster/replica/history/memory.h"
+#include "cluster/replica/history/sharing.h"
+#include "cluster/replica/history_feed.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/lease/leases.h"
+#include "cluster/replica/lease/session_orphans.h"
+#include "cluster/replica/lease/timekeeper.h"
+#include "cluster/replica/members/admission.h"
+#include "cluster/replica/members/change.h"
+#include "cluster/replica/members/cluster_version.h"
+#include "cluster/replica/members/forming.h"
+#include "cluster/replica/members/own_member.h"
+#include "cluster/replica/quota/quotas.h"
+#include "cluster/replica/repair/repair.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/throttle.h"
+#include "cluster/replica/transfer/transfer.h"
+#include "cluster/replica/truncate.h"
+#include "cluster/replica/write/batch.h"
+#include "cluster/replica/write/locks.h"
+#include "cluster/replica/write/pacer.h"
+#include "cluster/replica/write/precedence.h"
+#include "cluster/replica/write/write.h"
+#include "state/command/compression.h"
 
 #include "cluster/replica/forward/messages.h"
 #include "cluster/replica/recent_changes.h"
@@ -81,7 +119,7 @@ static void set_timer(void *context, uint64_t at_ms)
 static bool is_observed(const struct replica *replica)
 {
     return replica_loop_is_watched(&replica->loop) || locks_are_awaited(&replica->queue) ||
-           replica->history_feed.history == NULL;
+           replica->history_feed->history == NULL;
 }
 
 static void lease_changed(void *context, const struct state_lease *lease)
@@ -92,7 +130,7 @@ static void lease_changed(void *context, const struct state_lease *lease)
         locks_lease_ended(replica, lease->id);
     }
     if (lease->is_session && lease->left_ms <= STATE_LEASE_ENDS) {
-        session_orphans_wake(&replica->orphans);
+        session_orphans_wake(replica->orphans);
     }
 }
 
@@ -158,10 +196,10 @@ void replica_loop_hooks_set(struct replica *replica)
     struct replica_loop *loop = &replica->loop;
     loop->observed = is_observed(replica);
     const struct state_hooks hooks = {
-        .outcomes = replica->history_feed.history != NULL,
+        .outcomes = replica->history_feed->history != NULL,
         .outcome_due = outcome_due,
         .changes = loop->observed,
-        .formers = loop->observed && replica->history_feed.history != NULL,
+        .formers = loop->observed && replica->history_feed->history != NULL,
         .lease = lease_changed,
         .compacted = compacted,
         .erased = eraser_add,
@@ -249,7 +287,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
 {
     struct replica *replica = context;
     struct state_effects effects = {0};
-    const uint64_t erasure = replica->eraser.last;
+    const uint64_t erasure = replica->eraser->last;
     if (is_observed(replica) != replica->loop.observed) {
         replica_loop_hooks_set(replica);
     }
@@ -260,7 +298,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         index <= replica->loop.replayed_index && term <= replica->loop.replayed_term;
     state_replay_set(replica->state, replica->loop.replays);
     history_feed_begin(replica, index);
-    quotas_applying(&replica->quotas, index);
+    quotas_applying(replica->quotas, index);
     void *plain = NULL;
     int rv;
     if (type == RAFT_COMMAND) {
@@ -282,13 +320,13 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
     }
     if (effects.changes_lost || effects.import_changed) {
         recent_changes_forget(replica->recent, effects.revision);
-    } else if (replica->eraser.last != erasure) {
+    } else if (replica->eraser->last != erasure) {
         recent_changes_erase(replica->recent);
     }
     write_rules_follow(replica);
     if (type == RAFT_COMMAND) {
         const size_t bytes = command_entry_bytes(payload->base, payload->len);
-        brake_charge(&replica->throttle.applying, bytes);
+        brake_charge(&replica->throttle->applying, bytes);
         truncate_applied(replica, bytes);
     }
     agreement_applied(replica);
@@ -343,7 +381,7 @@ static bool entry_is_preloaded(struct replica *replica)
         struct log_slot *slot = log_cache_at(&driver->log, index);
         struct raft_buffer entry = {0};
         if (slot->type == RAFT_COMMAND) {
-            entry = batcher_commands(&replica->batcher, slot);
+            entry = batcher_commands(replica->batcher, slot);
         }
         bytes += command_entry_bytes(slot->payload.base, slot->payload.len);
         has_room = state_preload_entry(replica->state, index, entry.base, entry.len);
@@ -360,7 +398,7 @@ static bool apply_ready(void *context)
         return false;
     }
     return !loop->is_frozen && tiers_apply_ready(replica->tiers) &&
-           brake_until_ms(&replica->throttle.applying) == 0 && !history_feed_is_busy(replica) &&
+           brake_until_ms(&replica->throttle->applying) == 0 && !history_feed_is_busy(replica) &&
            entry_is_preloaded(replica);
 }
 
@@ -394,18 +432,18 @@ static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer
 
 static int vote_store(void *context, raft_term term, raft_id vote)
 {
-    return backend_vote_store(&((struct replica *)context)->backend, term, vote);
+    return backend_vote_store(((struct replica *)context)->backend, term, vote);
 }
 
 static raft_index stored_first(void *context)
 {
-    return log_first(((struct replica *)context)->backend.log);
+    return log_first(((struct replica *)context)->backend->log);
 }
 
 static int stored_read(void *context, raft_index index, size_t bytes_max, unsigned n_max,
                        struct raft_entry *entries, unsigned *ret_n, void **ret_base)
 {
-    return backend_read(&((struct replica *)context)->backend, index, bytes_max, n_max, entries,
+    return backend_read(((struct replica *)context)->backend, index, bytes_max, n_max, entries,
                         ret_n, ret_base);
 }
 
@@ -609,10 +647,10 @@ static uint64_t earlier_ms(uint64_t one_ms, uint64_t other_ms)
  */
 static void writes_turn(struct replica *replica)
 {
-    const struct batcher *batcher = &replica->batcher;
+    const struct batcher *batcher = replica->batcher;
     write_turn(replica);
     wire_cork(replica->wire, true);
-    const bool responds = replica->server.done != NULL;
+    const bool responds = replica->server->done != NULL;
     forward_turn(replica);
     wire_cork(replica->wire, responds && batcher->lingers_until_ms != 0);
     session_orphans_turn(replica);
@@ -620,7 +658,7 @@ static void writes_turn(struct replica *replica)
     wire_cork(replica->wire, false);
     const uint64_t writes_ms =
         batcher->lingers_until_ms != 0 ? batcher->lingers_until_ms : throttle_until_ms(replica);
-    const uint64_t stages_ms = earlier_ms(quotas_due_ms(&replica->quotas), pacer_due_ms(replica));
+    const uint64_t stages_ms = earlier_ms(quotas_due_ms(replica->quotas), pacer_due_ms(replica));
     const uint64_t until_ms = earlier_ms(writes_ms, stages_ms);
     const uint64_t now = replica_now_ms(replica);
     if (until_ms != 0) {
@@ -667,11 +705,11 @@ static void run_turn(struct replica *replica)
 {
     /* 1. Decide */
     agreement_turn(replica);
-    if (!agreement_holds(&replica->agreement) && !replica->driver.closing) {
+    if (!agreement_holds(replica->agreement) && !replica->driver.closing) {
         transfer_serve_cancel(replica);
     }
     queue_flush(&replica->queue);
-    leader_trust_turn(&replica->leader_trust, &replica->driver, replica_now_ms(replica));
+    leader_trust_turn(replica->leader_trust, &replica->driver, replica_now_ms(replica));
     if (replica->driver.closing || replica->driver.failed) {
         return;
     }
@@ -699,7 +737,7 @@ static void run_turn(struct replica *replica)
     writes_turn(replica);
 
     /* 5. Publish */
-    leader_trust_settle(&replica->leader_trust, &replica->driver);
+    leader_trust_settle(replica->leader_trust, &replica->driver);
     read_lease_turn(replica);
     history_feed_turn(replica);
     history_sharing_turn(replica);
@@ -742,7 +780,7 @@ static void on_housekeeping(uv_timer_t *timer)
     health_check(replica);
     pulse_turn(replica);
     rival_turn(replica);
-    absence_log_turn(&replica->roll_call, &replica->status.published,
+    absence_log_turn(replica->roll_call, &replica->status.published,
                      replica->options.election_timeout_ms);
     leases_turn(replica);
     locks_turn(replica);
@@ -784,13 +822,13 @@ static void begin_stop(struct replica *replica)
         return;
     }
     take_operations(replica);
-    session_orphans_close(&replica->orphans);
+    session_orphans_close(replica->orphans);
     operations_end(replica, REPLICA_SHUTDOWN);
     transfer_serve_stop(replica);
     transfer_fetch_stop(replica);
     driver_stop(&replica->driver);
     wire_close(replica->wire);
-    backend_close(&replica->backend);
+    backend_close(replica->backend);
     driver_close(&replica->driver);
     replica_loop_close(replica);
 }
@@ -806,7 +844,7 @@ static void on_wake(uv_async_t *handle)
         thread_notify(&replica->thread);
         thread_unlock(&replica->thread);
     } else if (!replica->driver.failed) {
-        if (replica->leases.is_preloading || replica->leases.is_reading) {
+        if (replica->leases->is_preloading || replica->leases->is_reading) {
             leases_turn(replica);
         }
         transfer_serve_poll(replica);

@@ -2,11 +2,14 @@
  * returns it to its requester. */
 #include "cluster/replica/operation_return.h"
 
+#include "cluster/replica/forward/client.h"
+#include "cluster/replica/forward/confirm.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/pacer.h"
 
 void operation_return(struct replica *replica, struct replica_operation *operation, int status)
 {
-    pacer_settle(&replica->pacer, operation);
+    pacer_settle(replica->pacer, operation);
     /* Do not wait for a leader on a node that was removed. It finds none unless it is added again.
      */
     const bool is_lost = status == REPLICA_NO_LEADER && atomic_load(&replica->status.removed);

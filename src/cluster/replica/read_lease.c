@@ -1,6 +1,7 @@
 /* Publishes and renews the read lease. See read_lease.h. */
 #include "cluster/replica/read_lease.h"
 
+#include "cluster/replica/health/agreement.h"
 #include "cluster/replica/replica_private.h"
 
 #include "base/clock.h"
@@ -55,8 +56,7 @@ void read_lease_turn(struct replica *replica)
             lease->is_renewing = false;
         }
     }
-    const bool may_serve =
-        agreement_holds(&replica->agreement) && version >= CLUSTER_VERSION_OLDEST;
+    const bool may_serve = agreement_holds(replica->agreement) && version >= CLUSTER_VERSION_OLDEST;
     time_publish(&lease->renew_ms, lease->is_renewing ? UINT64_MAX : driver->read_lease.renew_ms);
     time_publish(&lease->until_ms, may_serve ? driver_read_lease_until_ms(driver) : 0);
     if (is_wanted) {

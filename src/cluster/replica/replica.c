@@ -6,9 +6,28 @@
 #include "cluster/replica/replica_private.h"
 
 #include "base/file.h"
+#include "cluster/raft/backend.h"
 #include "cluster/raft/takeover/takeover.h"
+#include "cluster/replica/eraser.h"
+#include "cluster/replica/forward/client.h"
+#include "cluster/replica/forward/mail.h"
+#include "cluster/replica/forward/server.h"
+#include "cluster/replica/health/agreement.h"
+#include "cluster/replica/history/sharing.h"
+#include "cluster/replica/history_feed.h"
+#include "cluster/replica/lease/timekeeper.h"
+#include "cluster/replica/members/forming.h"
+#include "cluster/replica/members/moved_members.h"
+#include "cluster/replica/members/own_member.h"
+#include "cluster/replica/members/recovery.h"
+#include "cluster/replica/members/wrong_data.h"
+#include "cluster/replica/parts.h"
+#include "cluster/replica/quota/quotas.h"
 #include "cluster/replica/recent_changes.h"
+#include "cluster/replica/repair/repair.h"
 #include "cluster/replica/transfer/manifest.h"
+#include "cluster/replica/transfer/transfer.h"
+#include "cluster/replica/write/batch.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/log.h"
 #include "runtime/memory_budget.h"
@@ -71,10 +90,10 @@ static void replica_free(struct replica *replica)
     batcher_close(replica);
     forward_client_close(replica);
     forward_server_close(replica);
-    mail_close(&replica->mail);
-    history_sharing_close(&replica->sharing);
+    mail_close(replica->mail);
+    history_sharing_close(replica->sharing);
     repair_free(replica->repair);
-    timekeeper_close(&replica->timekeeper);
+    timekeeper_close(replica->timekeeper);
     text_free(replica->options.directory);
     text_free(replica->options.former_directory);
     text_free(replica->options.identity_path);
@@ -87,7 +106,8 @@ static void replica_free(struct replica *replica)
     text_free(replica->options.manifest_path);
     text_free(replica->options.history_directory);
     status_close(&replica->status);
-    moved_close(&replica->moved);
+    moved_close(replica->moved);
+    parts_free(replica);
     free(replica);
 }
 
@@ -97,8 +117,12 @@ static struct replica *replica_new(const struct replica_options *options)
     if (replica == NULL) {
         return NULL;
     }
+    if (!parts_allocate(replica)) {
+        free(replica);
+        return NULL;
+    }
     status_open(&replica->status);
-    moved_open(&replica->moved);
+    moved_open(replica->moved);
     replica->tiers = options->tiers;
     forward_client_open(replica);
     forward_server_open(replica);
@@ -108,7 +132,7 @@ static struct replica *replica_new(const struct replica_options *options)
     if (quotas_open(replica) != 0 || replica->repair == NULL || replica->recent == NULL ||
         options_copy(&replica->options, options) != 0 ||
         queue_open(&replica->queue, options) != 0 || batcher_open(replica) != 0 ||
-        mail_open(&replica->mail) != 0 || history_sharing_open(&replica->sharing) != 0) {
+        mail_open(replica->mail) != 0 || history_sharing_open(replica->sharing) != 0) {
         replica_free(replica);
         return NULL;
     }
@@ -135,16 +159,16 @@ static int log_continue_state(struct replica *replica, char *error_text, size_t 
                  rv == RAFT_IOERR ? strerror(errno) : raft_strerror(rv));
         return -1;
     }
-    if (!backend_knows(&replica->backend, manifest.index, manifest.term)) {
+    if (!backend_knows(replica->backend, manifest.index, manifest.term)) {
         struct segment_base base = {.index = manifest.index,
                                     .term = manifest.term,
                                     .configuration = manifest.configuration,
                                     .configuration_index = manifest.configuration_index,
                                     .cluster_id = manifest.cluster_id};
-        rv = backend_restart(&replica->backend, &base);
+        rv = backend_restart(replica->backend, &base);
         if (rv != 0) {
             snprintf(error_text, error_text_size, "%s: the log cannot follow the state: %s (%s)",
-                     replica->options.directory, raft_strerror(rv), replica->backend.io.errmsg);
+                     replica->options.directory, raft_strerror(rv), replica->backend->io.errmsg);
         } else {
             log_info("log replaced: it continues the state that was received",
                      LOG_U64("index", manifest.index));
@@ -200,7 +224,7 @@ static int restored_log_begin(struct replica *replica, raft_index applied)
     int rv =
         first_configuration_make(replica, replica->options.initial_voters, &base.configuration);
     if (rv == 0) {
-        rv = backend_restart(&replica->backend, &base);
+        rv = backend_restart(replica->backend, &base);
     }
     raft_configuration_close(&base.configuration);
     return rv;
@@ -211,14 +235,14 @@ static int restored_log_begin(struct replica *replica, raft_index applied)
 static int configure_alone(struct replica *replica, raft_index applied)
 {
     bool founds = replica->options.bootstrap && applied == 0 && replica->identity.cluster_id == 0 &&
-                  backend_is_new(&replica->backend);
-    if (!replica->recovery.due && !founds) {
+                  backend_is_new(replica->backend);
+    if (!replica->recovery->due && !founds) {
         return 0;
     }
     struct raft_configuration only;
     int rv = first_configuration_make(replica, founds ? replica->options.initial_voters : 1, &only);
     if (rv == 0) {
-        rv = backend_configure(&replica->backend, &only);
+        rv = backend_configure(replica->backend, &only);
     }
     raft_configuration_close(&only);
     return rv;
@@ -229,7 +253,7 @@ static int configure_alone(struct replica *replica, raft_index applied)
 static int driver_open(struct replica *replica, raft_index applied, char *error_text,
                        size_t error_text_size)
 {
-    if (backend_open_around(replica->options.bad_blocks, &replica->backend, &replica->loop.uv,
+    if (backend_open_around(replica->options.bad_blocks, replica->backend, &replica->loop.uv,
                             replica->options.directory, replica->state, applied,
                             replica->options.log_cache_bytes, error_text, error_text_size) != 0) {
         return -1;
@@ -241,7 +265,7 @@ static int driver_open(struct replica *replica, raft_index applied, char *error_
         return -1;
     }
     int rv;
-    if (is_restored(replica) && backend_is_new(&replica->backend)) {
+    if (is_restored(replica) && backend_is_new(replica->backend)) {
         rv = restored_log_begin(replica, applied);
     } else {
         rv = configure_alone(replica, applied);
@@ -254,13 +278,13 @@ static int driver_open(struct replica *replica, raft_index applied, char *error_
             .heartbeat_ms = replica->options.heartbeat_ms,
             .seed = (unsigned)(uv_hrtime() ^ replica->identity.incarnation),
             .applied = applied,
-            .lost = {replica->backend.lost.index, replica->backend.lost.term}};
-        rv = driver_init(&replica->driver, &replica->backend.io, &options,
+            .lost = {replica->backend->lost.index, replica->backend->lost.term}};
+        rv = driver_init(&replica->driver, &replica->backend->io, &options,
                          &replica_loop_driver_callbacks, replica);
     }
     if (rv != 0) {
         snprintf(error_text, error_text_size, "%s: %s (%s)", replica->options.directory,
-                 raft_strerror(rv), replica->backend.io.errmsg);
+                 raft_strerror(rv), replica->backend->io.errmsg);
         return -1;
     }
     replica->stage = REPLICA_STAGE_DRIVER;
@@ -459,7 +483,7 @@ static void loop_take_down(struct replica *replica)
         wire_close(replica->wire);
     }
     if (stage >= REPLICA_STAGE_BACKEND) {
-        backend_close(&replica->backend);
+        backend_close(replica->backend);
     }
     if (stage >= REPLICA_STAGE_DRIVER) {
         driver_close(&replica->driver);

@@ -1,65 +1,30 @@
-/* Defines struct replica, which holds all parts of the replica. Each part has its own header, and
- * only the part's own file writes its struct. Other files call its functions, or read the fields
- * that its header documents. Everything belongs to the Raft loop unless marked otherwise. */
+/* Defines struct replica: a small core that all files of the replica share, and pointers to its
+ * parts, grouped by folder. This header includes no part. A file that uses a part includes the
+ * part's header, so its includes show which parts it touches.
+ *
+ * Only a part's own file writes its struct. Other files call its functions, or read the fields that
+ * its header documents.
+ *
+ * The Raft loop (loop.c) owns the core and every part. Other threads reach them only through
+ * inboxes, atomic fields and fields with a mutex:
+ * - The threads that serve clients use `queue`, `status` and `read_lease`. They also read what
+ *   `loop`, `health`, `catch_up` and `quotas` publish, and take questions from `mail`.
+ * - The engine reports flushes to `truncation`, and damaged values to `repair`.
+ * - The history's thread returns finished queries to `sharing`.
+ * - The thread that joins a cluster reports new addresses to `moved`.
+ * Each state transfer has a thread of its own (transfer/transfer.h). */
 #ifndef TIERKV_CLUSTER_REPLICA_REPLICA_PRIVATE_H
 #define TIERKV_CLUSTER_REPLICA_REPLICA_PRIVATE_H
 
-#include "base/cluster_version_table.h"
 #include "base/thread.h"
 #include "cluster/peer/identity.h"
-#include "cluster/raft/backend.h"
 #include "cluster/raft/driver/driver.h"
-#include "cluster/raft/driver/leader_trust.h"
 #include "cluster/replica/clock.h"
-#include "cluster/replica/dispatch.h"
-#include "cluster/replica/eraser.h"
-#include "cluster/replica/forward/client.h"
-#include "cluster/replica/forward/confirm.h"
-#include "cluster/replica/forward/mail.h"
-#include "cluster/replica/forward/server.h"
-#include "cluster/replica/health/absence_log.h"
-#include "cluster/replica/health/agreement.h"
-#include "cluster/replica/health/catch_up.h"
-#include "cluster/replica/health/health.h"
-#include "cluster/replica/health/pulse.h"
-#include "cluster/replica/health/rival.h"
-#include "cluster/replica/hint_relay.h"
-#include "cluster/replica/history/memory.h"
-#include "cluster/replica/history/sharing.h"
-#include "cluster/replica/history_feed.h"
-#include "cluster/replica/leadership.h"
-#include "cluster/replica/lease/leases.h"
-#include "cluster/replica/lease/session_orphans.h"
-#include "cluster/replica/lease/timekeeper.h"
 #include "cluster/replica/loop.h"
-#include "cluster/replica/members/address_claims.h"
-#include "cluster/replica/members/admission.h"
-#include "cluster/replica/members/change.h"
-#include "cluster/replica/members/cluster_version.h"
-#include "cluster/replica/members/forming.h"
-#include "cluster/replica/members/moved_members.h"
-#include "cluster/replica/members/own_member.h"
-#include "cluster/replica/members/recovery.h"
-#include "cluster/replica/members/releases.h"
-#include "cluster/replica/members/wrong_data.h"
-#include "cluster/replica/operation_return.h"
 #include "cluster/replica/queue.h"
-#include "cluster/replica/quota/quotas.h"
 #include "cluster/replica/read_lease.h"
-#include "cluster/replica/repair/repair.h"
 #include "cluster/replica/replica.h"
 #include "cluster/replica/status_private.h"
-#include "cluster/replica/throttle.h"
-#include "cluster/replica/transfer/transfer.h"
-#include "cluster/replica/truncate.h"
-#include "cluster/replica/write/batch.h"
-#include "cluster/replica/write/locks.h"
-#include "cluster/replica/write/pacer.h"
-#include "cluster/replica/write/precedence.h"
-#include "cluster/replica/write/stage.h"
-#include "cluster/replica/write/write.h"
-#include "state/command/command.h"
-#include "state/command/compression.h"
 #include "state/machine/state.h"
 
 /* How far the start has come. After a failure, each stage tells what has to be closed. */
@@ -87,65 +52,74 @@ struct replica {
     /* The cause of has_wrong_data is a state that differs from the cluster's. */
     bool has_other_state;
 
-    struct identity identity; /* This node's name and ids */
-    struct replica_loop loop; /* The Raft loop and its handles */
-    struct queue queue;       /* The operations in the replica */
-    struct status status;     /* The status for other threads */
-
-    struct driver driver;             /* Feeds libraft with events */
-    struct leader_trust leader_trust; /* How long this node may trust that it leads */
-    struct read_lease read_lease;     /* How long other threads may answer `default` reads */
-    struct backend backend;           /* The log's files */
-    struct truncate_state truncation; /* Keeps the log short */
-    struct recent_changes *recent;    /* The latest changes of keys, in memory */
-    /* Queries for changes that the field `recent` may be able to answer. */
-    struct history_memory history_memory;
-    /* Passes applied entries to the history, the archive of past changes on disk. */
-    struct history_feed history_feed;
-    struct history_sharing sharing; /* Access to the histories of other members */
-    struct repair *repair; /* Replaces damaged values with intact copies from other members. */
-    struct eraser eraser;  /* Removes erased versions from the files */
+    /* The core. */
+    struct identity identity;     /* This node's name and ids */
+    struct replica_loop loop;     /* The Raft loop and its handles */
+    struct queue queue;           /* The operations in the replica */
+    struct status status;         /* The status for other threads */
+    struct driver driver;         /* Feeds libraft with events */
+    struct read_lease read_lease; /* How long other threads may answer `default` reads */
     /* Writes that had to wait, for example for a lock, and may now continue (write/stage.h). */
     struct replica_queue released;
-    struct batcher batcher;       /* Packs writes into log entries */
-    struct throttle throttle;     /* Slows writes down when flushes fall behind */
-    struct forward_client client; /* Forwards operations to the leader */
-    struct forward_server server; /* Serves operations that followers forward */
-    struct mail mail;             /* Requests to one particular member */
-    /* Delays the response to a change of users, roles or rules for key prefixes until all members
-     * have flushed the change to disk, or until a timeout. */
-    struct confirm confirm;
-    struct catch_up catch_up;     /* Whether this node has applied what was committed */
-    struct health health;         /* Whether this node can take writes */
-    struct absence_log roll_call; /* Tracks and logs which peers do not answer the leader */
-    struct pulse pulse; /* Checks that the leader hears this node, and that their states agree */
-    struct agreement agreement; /* Whether this node's state matches the cluster's */
-    /* Tracks another running cluster that stems from the same original cluster as this one, for
-     * example by a restore from a backup. */
-    struct rival rival;
-    struct leases leases;         /* How long the leases of keys still last */
-    struct timekeeper timekeeper; /* The cluster's clock, by which keys expire */
-    struct locks locks;           /* Writes that wait for a lock */
-    /* Writes that wait because their key is reserved for another writer. */
-    struct precedence precedence;
-    struct pacer pacer;             /* Paces large deletes */
-    struct quotas quotas;           /* Enforces the quotas of key prefixes */
-    struct session_orphans orphans; /* Keys of sessions that have ended */
-    struct hint_relay hint_relay;   /* Tells followers which keys are read often */
 
-    struct changes changes;                 /* Changes of the membership */
-    struct own_member own_member;           /* This node's row in the member table */
-    struct cluster_version cluster_version; /* Which commands the cluster may use */
-    struct releases releases;               /* Which release each member runs */
-    struct address_claims
-        claims; /* Decides which member gets an address that several members report */
-    struct admission admission; /* Which peers may connect */
-    struct moved moved;         /* Members found at new addresses */
-    struct forming forming;     /* Refuses writes until a new cluster has enough nodes */
-    struct recovery recovery;   /* Recovery from the loss of a majority */
+    /* The memory of the parts below (parts.h). No pointer changes while the replica runs. */
+    struct replica_parts *parts;
 
-    struct transfer_serving servings[TRANSFERS_MAX]; /* State transfers to other nodes */
-    struct transfer_fetching fetching;               /* The state transfer to this node */
+    /* The Raft log and the leader's term */
+    struct backend *backend;           /* The log's files */
+    struct truncate_state *truncation; /* Keeps the log short */
+    struct leader_trust *leader_trust; /* How long this node may trust that it leads */
+
+    /* write/ and quota/: a write's way into the log */
+    struct locks *locks;           /* Writes that wait for a lock */
+    struct precedence *precedence; /* Writes whose key is reserved for another writer */
+    struct quotas *quotas;         /* Enforces the quotas of key prefixes */
+    struct pacer *pacer;           /* Paces large deletes */
+    struct batcher *batcher;       /* Packs writes into log entries */
+    struct throttle *throttle;     /* Slows writes down when flushes fall behind */
+
+    /* forward/: requests between members */
+    struct forward_client *client; /* Forwards operations to the leader */
+    struct forward_server *server; /* Serves operations that followers forward */
+    struct mail *mail;             /* Requests to one particular member */
+    struct confirm *confirm;       /* Waits until all members have flushed a change of rights */
+    struct hint_relay *hint_relay; /* Tells followers which keys are read often */
+
+    /* lease/: whatever expires */
+    struct timekeeper *timekeeper;   /* The cluster's clock, by which keys expire */
+    struct leases *leases;           /* How long the leases of keys still last */
+    struct session_orphans *orphans; /* Keys of sessions that have ended */
+
+    /* history/: past changes of keys */
+    struct recent_changes *recent;         /* The latest changes, in memory */
+    struct history_memory *history_memory; /* Queries that `recent` may be able to answer */
+    struct history_feed *history_feed;     /* Passes applied entries to the history on disk */
+    struct history_sharing *sharing;       /* Access to the histories of other members */
+    struct eraser *eraser;                 /* Removes erased versions from the files */
+
+    /* health/: whether this node may serve */
+    struct catch_up *catch_up;     /* Whether it has applied what was committed */
+    struct health *health;         /* Whether it can take writes */
+    struct pulse *pulse;           /* Whether the leader hears it */
+    struct agreement *agreement;   /* Whether its state matches the cluster's */
+    struct absence_log *roll_call; /* Which peers do not answer the leader */
+    struct rival *rival;           /* Another running cluster with the same origin */
+
+    /* members/: who belongs to the cluster */
+    struct changes *changes;                 /* Changes of the membership */
+    struct own_member *own_member;           /* This node's row in the member table */
+    struct cluster_version *cluster_version; /* Which commands the cluster may use */
+    struct releases *releases;               /* Which release each member runs */
+    struct address_claims *claims;           /* Who gets an address that several members report */
+    struct admission *admission;             /* Which peers may connect */
+    struct moved *moved;                     /* Members found at new addresses */
+    struct forming *forming;   /* Refuses writes until a new cluster has enough nodes */
+    struct recovery *recovery; /* Recovery from the loss of a majority */
+
+    /* transfer/ and repair/: copies from one member for another */
+    struct transfer_serving *servings;  /* TRANSFERS_MAX state transfers to other nodes */
+    struct transfer_fetching *fetching; /* The state transfer to this node */
+    struct repair *repair;              /* Replaces damaged values with intact copies */
 };
 
 #endif

@@ -1,7 +1,24 @@
 /* The status of the replica for other threads: a copy that the Raft loop publishes. */
 #include "cluster/replica/status_private.h"
 
+#include "cluster/history/history.h"
+#include "cluster/raft/backend.h"
+#include "cluster/raft/driver/leader_trust.h"
+#include "cluster/replica/eraser.h"
+#include "cluster/replica/health/agreement.h"
+#include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/health/health.h"
+#include "cluster/replica/health/pulse.h"
+#include "cluster/replica/health/rival.h"
+#include "cluster/replica/history_feed.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/members/address_claims.h"
+#include "cluster/replica/members/forming.h"
+#include "cluster/replica/members/own_member.h"
+#include "cluster/replica/repair/repair.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/transfer/transfer.h"
+#include "cluster/replica/write/batch.h"
 
 #include "base/clock.h"
 
@@ -72,7 +89,7 @@ static void fill_member(const struct replica *replica, const struct raft_server 
             fill_contact(replica, server->id, member);
         }
     } else if (server->id == replica->driver.raft.id) {
-        member->too_far_behind = replica->catch_up.too_far_behind;
+        member->too_far_behind = replica->catch_up->too_far_behind;
     }
     member->match_index = match;
     member->lag_base_index = match;
@@ -95,12 +112,12 @@ static void damage_fill(const struct replica *replica, struct replica_status *st
 {
     repair_status(replica->repair, status);
     status->rebuilds = replica->options.rebuilds;
-    const struct log_faults faults = log_faults(replica->backend.log);
+    const struct log_faults faults = log_faults(replica->backend->log);
     status->log_damaged_files = faults.files;
     status->log_damages = faults.total;
-    if (replica->history_feed.history != NULL) {
+    if (replica->history_feed->history != NULL) {
         struct history_status history;
-        history_status(replica->history_feed.history, &history);
+        history_status(replica->history_feed->history, &history);
         status->history_damaged_files = history.damaged_files;
         status->history_damages = history.damages_total;
         status->history_scrubbed_bytes = history.scrubbed_bytes_total;
@@ -117,13 +134,13 @@ static uint64_t kept_revision(const struct state *state)
 
 static bool is_caught_up(const struct replica *replica)
 {
-    return atomic_load(&replica->catch_up.current_ms) != 0 && agreement_holds(&replica->agreement);
+    return atomic_load(&replica->catch_up->current_ms) != 0 && agreement_holds(replica->agreement);
 }
 
 static bool state_differs(const struct replica *replica)
 {
-    return replica->pulse.state_differs || replica->has_other_state ||
-           !agreement_holds(&replica->agreement) || driver_refuses_leader(&replica->driver);
+    return replica->pulse->state_differs || replica->has_other_state ||
+           !agreement_holds(replica->agreement) || driver_refuses_leader(&replica->driver);
 }
 
 static void status_fill(const struct replica *replica, struct replica_status *status)
@@ -147,26 +164,26 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->last_log_index = driver->log.last;
     status->first_log_index = driver->log.first;
     status->log_bytes = driver->log.bytes;
-    if (status->role != REPLICA_LEADER && replica->catch_up.last_contact_ms != 0) {
-        status->last_contact_ms = replica_now_ms(replica) - replica->catch_up.last_contact_ms;
+    if (status->role != REPLICA_LEADER && replica->catch_up->last_contact_ms != 0) {
+        status->last_contact_ms = replica_now_ms(replica) - replica->catch_up->last_contact_ms;
     }
     status->proposals_waiting = atomic_load(&replica->queue.limit.n);
     status->caught_up = is_caught_up(replica);
     status->unheard = pulse_is_unheard(replica, status->leader_id);
-    status->clock_skew_ms = replica->pulse.clock_skew_ms;
+    status->clock_skew_ms = replica->pulse->clock_skew_ms;
     status->state_differs = state_differs(replica);
-    status->rival = replica->rival.known;
+    status->rival = replica->rival->known;
     status->origin_id = state_cluster_id_before(replica->state);
-    status->leader_in_wrong_cluster = replica->pulse.leader_in_wrong_cluster;
+    status->leader_in_wrong_cluster = replica->pulse->leader_in_wrong_cluster;
     status->wrong_data = replica->has_wrong_data;
-    status->too_far_behind = replica->catch_up.too_far_behind;
-    status->no_space = atomic_load(&replica->health.no_space);
+    status->too_far_behind = replica->catch_up->too_far_behind;
+    status->no_space = atomic_load(&replica->health->no_space);
     status->followers_full = status->no_space && driver->health != DRIVER_SHORT_OF_SPACE;
     const bool only_lags = status->too_far_behind && !status->no_space;
-    const char *refusal = only_lags ? transfer_fetch_shortage(replica) : replica->health.refusal;
+    const char *refusal = only_lags ? transfer_fetch_shortage(replica) : replica->health->refusal;
     memcpy(status->refusal, refusal, strlen(refusal) + 1);
-    status->disk_hangs = replica->health.disk_hangs;
-    status->cold_disk = replica->health.cold_disk;
+    status->disk_hangs = replica->health->disk_hangs;
+    status->cold_disk = replica->health->cold_disk;
     status->registered = own_member_is_registered(replica);
     const struct raft_configuration *configuration = &driver->raft.configuration;
     status->empty =
@@ -184,14 +201,14 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     if (status->cluster_id == 0) {
         status->cluster_id = state_cluster_id(replica->state);
     }
-    status->entries_appended = replica->batcher.entries_appended;
-    status->batches_appended = replica->batcher.batches_appended;
-    status->proposed_bytes = replica->batcher.proposed_bytes;
-    status->proposed_log_bytes = replica->batcher.proposed_log_bytes;
+    status->entries_appended = replica->batcher->entries_appended;
+    status->batches_appended = replica->batcher->batches_appended;
+    status->proposed_bytes = replica->batcher->proposed_bytes;
+    status->proposed_log_bytes = replica->batcher->proposed_log_bytes;
     status->read_rounds = driver->read_rounds;
     status->elections = driver->elections;
     status->damaged_connections =
-        replica->fetching.n_damaged +
+        replica->fetching->n_damaged +
         (replica->wire != NULL && !driver->closing ? wire_damaged(replica->wire) : 0);
     status->cluster_version = state_cluster_version(replica->state);
     history_feed_status(replica, status);
@@ -224,7 +241,7 @@ static bool is_led(const struct replica_status *status)
 
 void status_publish(struct replica *replica)
 {
-    leader_trust_turn(&replica->leader_trust, &replica->driver, replica_now_ms(replica));
+    leader_trust_turn(replica->leader_trust, &replica->driver, replica_now_ms(replica));
     struct replica_status latest;
     status_fill(replica, &latest);
     struct status *status = &replica->status;
@@ -401,7 +418,7 @@ static void adjust_for_age(struct replica_status *status, uint64_t age_ms, bool 
 static void age_fill(const struct replica *replica, uint64_t settled_ms,
                      struct replica_status *status)
 {
-    const uint64_t current_ms = atomic_load(&replica->catch_up.current_ms);
+    const uint64_t current_ms = atomic_load(&replica->catch_up->current_ms);
     const uint64_t since_ms = current_ms > settled_ms ? current_ms : settled_ms;
     const uint64_t now_ms = clock_now_ms();
     if (atomic_load(&replica->status.leads_until_ms) != LEADER_TRUST_FOR_EVER) {

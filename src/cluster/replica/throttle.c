@@ -13,6 +13,8 @@
 #include "cluster/replica/throttle.h"
 
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/truncate.h"
+#include "cluster/replica/write/batch.h"
 
 #include "tiers/backlog.h"
 
@@ -32,7 +34,7 @@ static double engine_pressure(const struct replica *replica, uint64_t *ret_bytes
 {
     struct tiers_backlog backlog;
     tiers_backlog(replica->tiers, &backlog);
-    for (const struct write_batch *batch = replica->batcher.batches; batch != NULL;
+    for (const struct write_batch *batch = replica->batcher->batches; batch != NULL;
          batch = batch->next) {
         backlog.bytes += batch->bytes;
     }
@@ -42,7 +44,7 @@ static double engine_pressure(const struct replica *replica, uint64_t *ret_bytes
 
 static double majority_pressure(struct replica *replica, uint64_t now_ms)
 {
-    struct throttle *throttle = &replica->throttle;
+    struct throttle *throttle = replica->throttle;
     if (now_ms - throttle->sampled_ms >= CURRENT_MS) {
         throttle->sampled_ms = now_ms;
         throttle->commit_before = throttle->commit_sampled;
@@ -54,7 +56,7 @@ static double majority_pressure(struct replica *replica, uint64_t now_ms)
 
 void throttle_update(struct replica *replica)
 {
-    struct throttle *throttle = &replica->throttle;
+    struct throttle *throttle = replica->throttle;
     const uint64_t now_ms = replica_now_ms(replica);
     const uint64_t log_bytes_max = truncate_unflushed_bytes_max(replica);
     uint64_t dirty_bytes_max;
@@ -83,10 +85,11 @@ uint64_t throttle_until_ms(const struct replica *replica)
 {
     const struct driver *driver = &replica->driver;
     if (driver_is_leader(driver)) {
-        return replica->batcher.pending.n > 0 ? brake_until_ms(&replica->throttle.proposals) : 0;
+        return replica->batcher->pending.n > 0 ? brake_until_ms(&replica->throttle->proposals) : 0;
     }
-    return driver->applied < driver->raft.commit_index ? brake_until_ms(&replica->throttle.applying)
-                                                       : 0;
+    return driver->applied < driver->raft.commit_index
+               ? brake_until_ms(&replica->throttle->applying)
+               : 0;
 }
 
 bool throttle_is_full(struct replica *replica)
@@ -97,7 +100,7 @@ bool throttle_is_full(struct replica *replica)
 
 bool throttle_waits_for_flush(struct replica *replica)
 {
-    return replica->throttle.pressure > 0 || throttle_is_full(replica);
+    return replica->throttle->pressure > 0 || throttle_is_full(replica);
 }
 
 bool throttle_engine_is_short(struct replica *replica)

@@ -11,7 +11,11 @@
  */
 #include "cluster/replica/truncate.h"
 
+#include "cluster/raft/backend.h"
+#include "cluster/replica/forward/confirm.h"
+#include "cluster/replica/history_feed.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/transfer/transfer.h"
 
 #include "base/disk.h"
 #include "runtime/scrub_rates.h"
@@ -84,7 +88,7 @@ static unsigned trailing_entries(const struct log_cache *log, raft_index index, 
  * the log's first entry changes. */
 static raft_index index_worth_it(struct replica *replica)
 {
-    struct truncate_state *truncation = &replica->truncation;
+    struct truncate_state *truncation = replica->truncation;
     const struct log_cache *log = &replica->driver.log;
     if (truncation->first_seen == log->first && truncation->worth_it <= log->last) {
         return truncation->worth_it;
@@ -109,12 +113,12 @@ static raft_index first_by_files(const struct replica *replica)
 {
     const uint64_t bytes_max = 2 * kept_bytes(replica) + PADDING_BYTES;
     raft_index low = replica->driver.log.first, high = replica->driver.log.last;
-    if (log_bytes_from(replica->backend.log, low) <= bytes_max) {
+    if (log_bytes_from(replica->backend->log, low) <= bytes_max) {
         return 0;
     }
     while (low < high) {
         const raft_index middle = low + (high - low) / 2;
-        if (log_bytes_from(replica->backend.log, middle) > bytes_max / 2) {
+        if (log_bytes_from(replica->backend->log, middle) > bytes_max / 2) {
             low = middle + 1;
         } else {
             high = middle;
@@ -125,7 +129,7 @@ static raft_index first_by_files(const struct replica *replica)
 
 static raft_index wanted_by_absent(const struct replica *replica)
 {
-    const struct truncate_state *truncation = &replica->truncation;
+    const struct truncate_state *truncation = replica->truncation;
     return replica_now_ms(replica) < truncation->absent_until_ms &&
                    truncation->absent_index >= driver_log_first(&replica->driver)
                ? truncation->absent_index
@@ -135,8 +139,8 @@ static raft_index wanted_by_absent(const struct replica *replica)
 void truncate_keep_for_absent(struct replica *replica, raft_index index)
 {
     const raft_index earlier = wanted_by_absent(replica);
-    replica->truncation.absent_index = earlier < index ? earlier : index;
-    replica->truncation.absent_until_ms = replica_now_ms(replica) + ABSENT_MS_MAX;
+    replica->truncation->absent_index = earlier < index ? earlier : index;
+    replica->truncation->absent_until_ms = replica_now_ms(replica) + ABSENT_MS_MAX;
 }
 
 /* Returns the last confirmed entry of the member that is furthest behind, or UINT64_MAX. Members
@@ -160,7 +164,7 @@ static raft_index wanted_by_members(const struct replica *replica)
 raft_index truncate_wanted_by_members(const struct replica *replica)
 {
     return driver_is_leader(&replica->driver) &&
-                   log_bytes(replica->backend.log) < replica->options.log_retained_bytes
+                   log_bytes(replica->backend->log) < replica->options.log_retained_bytes
                ? wanted_by_members(replica)
                : UINT64_MAX;
 }
@@ -170,7 +174,7 @@ static bool disk_has_room(const struct replica *replica)
 {
     const struct replica_options *options = &replica->options;
     struct statvfs fs;
-    return log_bytes(replica->backend.log) <
+    return log_bytes(replica->backend->log) <
                options->log_retained_bytes + options->transfer_log_bytes_max &&
            (statvfs(options->directory, &fs) != 0 ||
             disk_free_bytes(&fs) >= 2 * options->disk_free_bytes_min);
@@ -186,7 +190,7 @@ static raft_index wanted_by_others(struct replica *replica)
 
 void truncate_flush_ask(const struct replica *replica, raft_index *asked)
 {
-    raft_index durable = atomic_load(&replica->truncation.durable_index);
+    raft_index durable = atomic_load(&replica->truncation->durable_index);
     if (*asked != durable + 1) {
         *asked = durable + 1;
         tiers_flush_soon(replica->tiers);
@@ -201,7 +205,7 @@ void truncate_flush_ask(const struct replica *replica, raft_index *asked)
  */
 static bool needs_flush(const struct replica *replica)
 {
-    const struct truncate_state *truncation = &replica->truncation;
+    const struct truncate_state *truncation = replica->truncation;
     const raft_index durable = atomic_load(&truncation->durable_index);
     const size_t bytes = truncate_unflushed_bytes_max(replica) / 8 * 3;
     const bool replay_is_long = truncation->applied_after == durable &&
@@ -213,7 +217,7 @@ static bool needs_flush(const struct replica *replica)
 
 void truncate_applied(struct replica *replica, size_t bytes)
 {
-    struct truncate_state *truncation = &replica->truncation;
+    struct truncate_state *truncation = replica->truncation;
     const raft_index durable = atomic_load(&truncation->durable_index);
     if (truncation->applied_after != durable) {
         truncation->applied_after = durable;
@@ -230,10 +234,10 @@ void truncate_applied(struct replica *replica, size_t bytes)
 static raft_index index_settled(const struct replica *replica)
 {
     const struct driver *driver = &replica->driver;
-    raft_index index = atomic_load(&replica->truncation.durable_index);
+    raft_index index = atomic_load(&replica->truncation->durable_index);
     index = index < driver->committed_seen ? index : driver->committed_seen;
     index = index < driver->raft.last_stored ? index : driver->raft.last_stored;
-    return replica->fetching.fetch != NULL || replica->fetching.done ? 0 : index;
+    return replica->fetching->fetch != NULL || replica->fetching->done ? 0 : index;
 }
 
 static void snapshot_take(struct replica *replica, raft_index index, unsigned trailing,
@@ -253,9 +257,9 @@ static void log_shorten(struct replica *replica)
     /* Drop the entries that were kept for a state transfer once it has ended, even if no write
      * follows. */
     if (wanted == UINT64_MAX &&
-        log_bytes(replica->backend.log) > replica->options.log_retained_bytes) {
+        log_bytes(replica->backend->log) > replica->options.log_retained_bytes) {
         raft_index history = history_feed_wants(replica, false);
-        log_trim(replica->backend.log, 0,
+        log_trim(replica->backend->log, 0,
                  history < driver->log.first ? history : driver->log.first);
     }
     const bool is_small = driver->log.bytes < 2 * kept_bytes(replica);
@@ -294,7 +298,7 @@ void truncate_up_to(struct replica *replica, raft_index index)
         snapshot_take(replica, settled, (unsigned)(settled - index + 1), index);
     }
     if (settled != 0 && driver->snapshot_index >= index) {
-        log_trim(replica->backend.log, driver->snapshot_index, index + 1);
+        log_trim(replica->backend->log, driver->snapshot_index, index + 1);
     } else if (driver->applied >= index && settled < driver->applied) {
         confirm_flush_want(replica, driver->applied);
     }
@@ -302,7 +306,7 @@ void truncate_up_to(struct replica *replica, raft_index index)
 
 bool truncate_salvage_is_due(const struct replica *replica)
 {
-    return log_first(replica->backend.log) <= state_salvaged(replica->state);
+    return log_first(replica->backend->log) <= state_salvaged(replica->state);
 }
 
 void truncate_salvage_turn(struct replica *replica)
@@ -310,7 +314,7 @@ void truncate_salvage_turn(struct replica *replica)
     if (!truncate_salvage_is_due(replica)) {
         return;
     }
-    const raft_index last_old = log_leave(replica->backend.log, state_salvaged(replica->state));
+    const raft_index last_old = log_leave(replica->backend->log, state_salvaged(replica->state));
     if (last_old != 0) {
         truncate_up_to(replica, last_old);
     }
@@ -323,15 +327,15 @@ void truncate_scrub_turn(struct replica *replica)
         .interval_ms = replica->options.scrub_interval_ms,
         .bytes_per_second_max = scrub_rates_of(replica->options.scrub_bytes_per_second_max).log,
         .is_suspected = history_fails || replica->driver.stored_unreadable};
-    const raft_index last_old = log_scrub(replica->backend.log, &options, replica_now_ms(replica));
-    if (last_old == 0 || last_old > log_last(replica->backend.log)) {
+    const raft_index last_old = log_scrub(replica->backend->log, &options, replica_now_ms(replica));
+    if (last_old == 0 || last_old > log_last(replica->backend->log)) {
         return;
     }
     if (history_fails) {
         /* Hide the damaged entries from the history (the archive of past changes), which would
          * otherwise try to read them for ever. The gap in the history is filled from other members.
          */
-        log_hide(replica->backend.log, last_old);
+        log_hide(replica->backend->log, last_old);
     }
     truncate_up_to(replica, last_old);
 }
@@ -340,21 +344,21 @@ void truncate_log_if_long(struct replica *replica)
 {
     /* Read the durable index before truncating. If a flush ends meanwhile, the next truncation will
      * free memory, so no new flush is needed yet. */
-    const raft_index durable = atomic_load(&replica->truncation.durable_index);
+    const raft_index durable = atomic_load(&replica->truncation->durable_index);
     log_shorten(replica);
     if (!replica->driver.failed && !replica->driver.closing && needs_flush(replica) &&
-        durable == atomic_load(&replica->truncation.durable_index)) {
+        durable == atomic_load(&replica->truncation->durable_index)) {
         /* Ask the history (the archive of past changes) to sync its files soon, because the
          * engine's flush may wait for that sync. */
         (void)history_feed_wants(replica, true);
-        truncate_flush_ask(replica, &replica->truncation.flush_asked);
+        truncate_flush_ask(replica, &replica->truncation->flush_asked);
     }
 }
 
 void truncate_turn(struct replica *replica)
 {
     if (needs_flush(replica) &&
-        replica->truncation.flush_asked != atomic_load(&replica->truncation.durable_index) + 1) {
+        replica->truncation->flush_asked != atomic_load(&replica->truncation->durable_index) + 1) {
         truncate_log_if_long(replica);
     }
 }
@@ -363,9 +367,9 @@ void replica_on_durable(struct replica *replica, uint64_t index)
 {
     /* Only ever raise the index: two threads may report at once, and the older index may come last.
      */
-    uint64_t known = atomic_load(&replica->truncation.durable_index);
+    uint64_t known = atomic_load(&replica->truncation->durable_index);
     while (known < index &&
-           !atomic_compare_exchange_weak(&replica->truncation.durable_index, &known, index)) {
+           !atomic_compare_exchange_weak(&replica->truncation->durable_index, &known, index)) {
     }
     replica_loop_wake(replica);
 }

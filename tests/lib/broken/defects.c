@@ -1,7 +1,11 @@
 /* Defects put into a tierkvd of the tests' own, tierkvd_broken, to show that the judges of
  * histories find them. The linker puts these functions in the place of the driver's; BROKEN in the
  * environment says which defect it has. Nothing of this is in tierkvd. */
+#include "cluster/replica/health/pulse.h"
+#include "cluster/replica/operation_return.h"
+#include "cluster/replica/quota/quotas.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/batch.h"
 #include "state/command/codec.h"
 #include "state/machine/saved_results.h"
 
@@ -72,7 +76,7 @@ int read_maybe(struct driver *driver, struct driver_witness witness, driver_read
 /* Of the entry that was just submitted, which must not have been applied at once. */
 static void batch_acknowledge(struct replica *replica)
 {
-    struct write_batch *batch = replica->batcher.batches;
+    struct write_batch *batch = replica->batcher->batches;
 
     while (batch != NULL && batch->next != NULL) {
         batch = batch->next;
@@ -80,7 +84,7 @@ static void batch_acknowledge(struct replica *replica)
     for (size_t i = 0; batch != NULL && i < batch->n; i++) {
         batch->operations[i]->index = batch->index;
         queue_leave(&replica->queue, batch->operations[i], OPERATION_IN_LOG);
-        quotas_settle(&replica->quotas, batch->operations[i], false);
+        quotas_settle(replica->quotas, batch->operations[i], false);
         operation_return(replica, batch->operations[i], 0);
     }
     if (batch != NULL) {
@@ -96,7 +100,7 @@ int submit_and_tell(struct driver *driver, enum raft_entry_type type, struct raf
     struct replica *replica = driver->context;
 
     /* Not the very first write, for which there is no room for results yet. */
-    if (rv == 0 && type == RAFT_COMMAND && replica->batcher.results != NULL &&
+    if (rv == 0 && type == RAFT_COMMAND && replica->batcher->results != NULL &&
         is_broken("answer before commit")) {
         batch_acknowledge(replica);
     }

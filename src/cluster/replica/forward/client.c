@@ -17,6 +17,9 @@
 #include "cluster/replica/forward/client.h"
 
 #include "base/bytes.h"
+#include "cluster/replica/health/agreement.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/operation_return.h"
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/forward/codec.h"
@@ -111,14 +114,14 @@ static struct request *request_remove(struct forward_request_list *requests, str
 
 void forward_client_open(struct replica *replica)
 {
-    requests_open(&replica->client.waiting);
-    requests_open(&replica->client.sent);
-    requests_open(&replica->client.answered);
+    requests_open(&replica->client->waiting);
+    requests_open(&replica->client->sent);
+    requests_open(&replica->client->answered);
 }
 
 void forward_client_close(struct replica *replica)
 {
-    forward_batch_free(&replica->client.batch);
+    forward_batch_free(&replica->client->batch);
 }
 
 /* ---- Accepting operations for forwarding, and returning them ---- */
@@ -167,7 +170,7 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
         replica->driver.failed || operation->is_abandoned) {
         return false;
     }
-    struct forward_client *client = &replica->client;
+    struct forward_client *client = replica->client;
     struct request *request = calloc(1, sizeof(*request));
     if (request == NULL) {
         return false;
@@ -201,7 +204,7 @@ static void request_repeat(struct replica *replica, struct request *request)
     } else if (late) {
         request_return(replica, request, REPLICA_NO_LEADER);
     } else {
-        request_wait(&replica->client.waiting, request);
+        request_wait(&replica->client->waiting, request);
     }
 }
 
@@ -211,13 +214,13 @@ static bool is_under_way(struct replica *replica, const struct request *request)
 {
     return request->operation->type == REPLICA_WRITE &&
            !is_late(replica, request, request->travel_ms) &&
-           wire_is_unbroken(replica->wire, replica->client.leader, request->sent_ms);
+           wire_is_unbroken(replica->wire, replica->client->leader, request->sent_ms);
 }
 
 /* Repeats requests without a response: all of them, or those that are due. */
 static void sent_repeat(struct replica *replica, bool all)
 {
-    struct forward_request_list *sent = &replica->client.sent;
+    struct forward_request_list *sent = &replica->client->sent;
     struct request **link = &sent->first;
     uint64_t retry_ms = replica->options.election_timeout_ms;
     while (*link != NULL) {
@@ -236,8 +239,8 @@ static void sent_repeat(struct replica *replica, bool all)
 
 static void waiting_expire(struct replica *replica)
 {
-    struct forward_request_list waiting = replica->client.waiting;
-    requests_open(&replica->client.waiting);
+    struct forward_request_list waiting = replica->client->waiting;
+    requests_open(&replica->client->waiting);
     while (waiting.first != NULL) {
         struct request *request = waiting.first;
         waiting.first = request->next;
@@ -258,7 +261,7 @@ static bool batch_takes(const struct forward_client *client, const struct reques
  * caller. Returns false if none could be sent. */
 static bool requests_send(struct replica *replica)
 {
-    struct forward_client *client = &replica->client;
+    struct forward_client *client = replica->client;
     uint64_t now = replica_now_ms(replica);
     const struct request *last = NULL;
     forward_batch_begin(&client->batch, FORWARD_REQUESTS, replica->run);
@@ -294,7 +297,7 @@ static bool requests_send(struct replica *replica)
  * indexes are committed, so that wait is short. */
 static void answered_return(struct replica *replica)
 {
-    struct forward_request_list *answered = &replica->client.answered;
+    struct forward_request_list *answered = &replica->client->answered;
     while (answered->first != NULL &&
            answered->first->operation->index <= replica->driver.applied) {
         struct request *request = request_remove(answered, &answered->first);
@@ -307,14 +310,14 @@ static void answered_return(struct replica *replica)
         /* This node's state may differ from the leader's, so retry the read. The leader's state may
          * be the wrong one, and then another node will soon lead. */
         operation->index = 0;
-        replica->client.again_ms = replica_now_ms(replica) + AGAIN_MS;
+        replica->client->again_ms = replica_now_ms(replica) + AGAIN_MS;
         request_repeat(replica, request);
     }
 }
 
 bool forward_client_turn(struct replica *replica)
 {
-    struct forward_client *client = &replica->client;
+    struct forward_client *client = replica->client;
     answered_return(replica);
     if (client->waiting.first == NULL && client->sent.first == NULL) {
         return false;
@@ -364,7 +367,7 @@ static void request_refused(struct replica *replica, struct request *request)
         return;
     }
     request->may_be_in_log = request->may_be_in_log || (lost && is_proposed(request->operation));
-    replica->client.again_ms = replica_now_ms(replica) + AGAIN_MS;
+    replica->client->again_ms = replica_now_ms(replica) + AGAIN_MS;
     request_repeat(replica, request);
 }
 
@@ -392,7 +395,7 @@ static bool request_id_refused(struct replica *replica, struct request *request)
 
 void forward_client_receive(struct replica *replica, const struct forward_frame *frame)
 {
-    struct forward_client *client = &replica->client;
+    struct forward_client *client = replica->client;
     struct request **link = &client->sent.first;
     while (*link != NULL && (*link)->number != frame->number) {
         link = &(*link)->next;
@@ -421,7 +424,7 @@ void forward_client_receive(struct replica *replica, const struct forward_frame 
 
 void forward_client_abandon(struct replica *replica, int status)
 {
-    struct forward_client *client = &replica->client;
+    struct forward_client *client = replica->client;
     struct forward_request_list *all[] = {&client->waiting, &client->sent, &client->answered};
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
         while (all[i]->first != NULL) {

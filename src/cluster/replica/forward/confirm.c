@@ -9,7 +9,9 @@
  */
 #include "cluster/replica/forward/confirm.h"
 
+#include "cluster/replica/history_feed.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/truncate.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -32,8 +34,8 @@ static raft_index durable_index(struct replica *replica)
 static struct confirm_peer *peer_of(struct replica *replica, raft_id id)
 {
     struct confirm_peer *unused = NULL;
-    for (struct confirm_peer *peer = replica->confirm.peers;
-         peer < replica->confirm.peers + PEERS_N; peer++) {
+    for (struct confirm_peer *peer = replica->confirm->peers;
+         peer < replica->confirm->peers + PEERS_N; peer++) {
         if (peer->id == id) {
             return peer;
         }
@@ -64,8 +66,8 @@ static void frame_send(struct replica *replica, enum forward_kind kind, raft_id 
 
 void confirm_flush_want(struct replica *replica, raft_index index)
 {
-    replica->confirm.flush_to =
-        index > replica->confirm.flush_to ? index : replica->confirm.flush_to;
+    replica->confirm->flush_to =
+        index > replica->confirm->flush_to ? index : replica->confirm->flush_to;
 }
 
 void confirm_receive(struct replica *replica, const struct forward_frame *frame)
@@ -82,7 +84,7 @@ void confirm_receive(struct replica *replica, const struct forward_frame *frame)
 
 static void flush_and_confirm(struct replica *replica)
 {
-    struct confirm *confirm = &replica->confirm;
+    struct confirm *confirm = replica->confirm;
     const raft_index durable = durable_index(replica);
     for (struct confirm_peer *peer = confirm->peers; peer < confirm->peers + PEERS_N; peer++) {
         if (peer->wanted != 0 && peer->wanted <= durable) {
@@ -106,7 +108,7 @@ void confirm_take(struct replica *replica, struct replica_operation *operation)
     operation->everywhere = false;
     operation->until_ms =
         replica_now_ms(replica) + CONFIRM_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
-    queue_push(&replica->queue, &replica->confirm.waiting, operation, OPERATION_WAITS_FOR_MEMBERS);
+    queue_push(&replica->queue, &replica->confirm->waiting, operation, OPERATION_WAITS_FOR_MEMBERS);
     confirm_flush_want(replica, operation->index);
 }
 
@@ -154,7 +156,7 @@ static void write_return(struct replica *replica, struct replica_operation *oper
 static void members_ask(struct replica *replica, raft_index index)
 {
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
-    struct confirm *confirm = &replica->confirm;
+    struct confirm *confirm = replica->confirm;
     const uint64_t now = replica_now_ms(replica);
     if (index <= confirm->asked && now - confirm->asked_ms < AGAIN_MS) {
         return;
@@ -171,7 +173,7 @@ static void members_ask(struct replica *replica, raft_index index)
 
 static void waiting_serve(struct replica *replica)
 {
-    struct replica_queue *waiting = &replica->confirm.waiting;
+    struct replica_queue *waiting = &replica->confirm->waiting;
     raft_index newest = 0;
     for (size_t n = waiting->n; n > 0; n--) {
         struct replica_operation *operation = queue_pop(&replica->queue, waiting);
@@ -190,8 +192,8 @@ static void waiting_serve(struct replica *replica)
 
 void confirm_abandon(struct replica *replica)
 {
-    while (replica->confirm.waiting.n > 0) {
-        write_return(replica, queue_pop(&replica->queue, &replica->confirm.waiting));
+    while (replica->confirm->waiting.n > 0) {
+        write_return(replica, queue_pop(&replica->queue, &replica->confirm->waiting));
     }
 }
 
@@ -204,7 +206,7 @@ void confirm_abandon(struct replica *replica)
  * out. */
 static void sample_policy_version(struct replica *replica)
 {
-    struct confirm *confirm = &replica->confirm;
+    struct confirm *confirm = replica->confirm;
     const uint64_t now = replica_now_ms(replica);
     if (confirm->looked_ms != 0 &&
         now - confirm->looked_ms < replica->options.election_timeout_ms / 2) {
@@ -219,13 +221,13 @@ static void sample_policy_version(struct replica *replica)
 bool confirm_is_outdated(const struct replica *replica, const struct replica_operation *operation)
 {
     return operation->allowed_by != 0 &&
-           operation->allowed_by - 1 < replica->confirm.version_settled;
+           operation->allowed_by - 1 < replica->confirm->version_settled;
 }
 
 void confirm_turn(struct replica *replica)
 {
     sample_policy_version(replica);
-    if (replica->confirm.flush_to != 0) {
+    if (replica->confirm->flush_to != 0) {
         flush_and_confirm(replica);
     }
     waiting_serve(replica);

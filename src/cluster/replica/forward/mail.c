@@ -7,6 +7,9 @@
  */
 #include "cluster/replica/forward/mail.h"
 
+#include "cluster/replica/forward/confirm.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/members/change.h"
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/forward/mail_codec.h"
@@ -71,12 +74,12 @@ void mail_close(struct mail *mail)
 
 struct inbox *replica_questions(const struct replica *replica)
 {
-    return replica->mail.questions;
+    return replica->mail->questions;
 }
 
 struct inbox *replica_check_questions(const struct replica *replica)
 {
-    return replica->mail.check_questions;
+    return replica->mail->check_questions;
 }
 
 /* ---- Sending requests and handling their replies ---- */
@@ -100,7 +103,7 @@ static bool has_room(const struct mail *mail, raft_id to)
 static int letter_send(struct replica *replica, struct replica_operation *operation, raft_id to,
                        uint64_t wait_ms)
 {
-    struct mail *mail = &replica->mail;
+    struct mail *mail = replica->mail;
     struct letter *letter = NULL;
     if (has_room(mail, to)) {
         letter = malloc(sizeof(*letter));
@@ -204,7 +207,7 @@ static struct raft_buffer buffer_of(const struct forward_frame *frame)
 void mail_reply_receive(struct replica *replica, const struct forward_frame *frame)
 {
     const struct raft_buffer buffer = buffer_of(frame);
-    struct letter **link = &replica->mail.letters;
+    struct letter **link = &replica->mail->letters;
     while (*link != NULL && ((*link)->number != frame->number || (*link)->to != frame->from)) {
         link = &(*link)->next;
     }
@@ -226,7 +229,7 @@ void mail_reply_receive(struct replica *replica, const struct forward_frame *fra
 
 void mail_turn(struct replica *replica)
 {
-    struct letter **link = &replica->mail.letters;
+    struct letter **link = &replica->mail->letters;
     for (struct letter *letter; (letter = *link) != NULL;) {
         const uint64_t now = replica_now_ms(replica);
         const raft_id leader = leadership_leader(replica);
@@ -238,7 +241,7 @@ void mail_turn(struct replica *replica)
         }
         if (letter->is_declined && is_replaced && leader != 0) {
             change_take(replica, letter_remove(link));
-            link = &replica->mail.letters; /* change_take may have changed the list */
+            link = &replica->mail->letters; /* change_take may have changed the list */
         } else if (now >= letter->deadline_ms) {
             letter_give_up(replica, link);
         } else {
@@ -249,8 +252,8 @@ void mail_turn(struct replica *replica)
 
 void mail_abandon(struct replica *replica)
 {
-    while (replica->mail.letters != NULL) {
-        letter_give_up(replica, &replica->mail.letters);
+    while (replica->mail->letters != NULL) {
+        letter_give_up(replica, &replica->mail->letters);
     }
 }
 
@@ -259,7 +262,7 @@ void mail_abandon(struct replica *replica)
 static void errand_reply(struct replica *replica, struct replica_operation *operation)
 {
     const struct errand *errand = (struct errand *)(void *)operation;
-    struct mail *mail = &replica->mail;
+    struct mail *mail = replica->mail;
     forward_batch_begin(&mail->batch, FORWARD_REPLY, errand->run);
     if (!replica->driver.closing && mail_encode(&mail->batch, errand->number, operation)) {
         forward_batch_send_at(&mail->batch, &replica->driver, errand->from, errand->address);
@@ -277,7 +280,7 @@ static int errand_admit(struct replica *replica, const struct errand *errand)
     if (driver_server_find(&replica->driver, errand->from) == NULL) {
         return REPLICA_NO_LEADER;
     }
-    if (replica->mail.n_errands > ERRANDS_MAX ||
+    if (replica->mail->n_errands > ERRANDS_MAX ||
         (operation->type != REPLICA_ANSWER && confirm_is_outdated(replica, operation))) {
         return REPLICA_BUSY;
     }
@@ -296,7 +299,7 @@ void mail_letter_receive(struct replica *replica, const struct forward_frame *fr
     snprintf(errand->address, sizeof(errand->address), "%s", frame->address);
     errand->run = frame->run;
     errand->number = frame->number;
-    replica->mail.n_errands++;
+    replica->mail->n_errands++;
 
     struct replica_operation *operation = &errand->operation;
     operation->returned = errand_reply;
@@ -304,8 +307,8 @@ void mail_letter_receive(struct replica *replica, const struct forward_frame *fr
     if (operation->status != 0) {
         errand_reply(replica, operation);
     } else if (operation->type == REPLICA_ANSWER) {
-        inbox_put_chain(operation->is_about_checks ? replica->mail.check_questions
-                                                   : replica->mail.questions,
+        inbox_put_chain(operation->is_about_checks ? replica->mail->check_questions
+                                                   : replica->mail->questions,
                         &operation->item, &operation->item);
     } else {
         queue_activate(operation);

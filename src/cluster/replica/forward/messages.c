@@ -2,6 +2,16 @@
  * handlers. Each such message is a "frame", and frames of one kind travel together in a "batch". */
 #include "cluster/replica/forward/messages.h"
 
+#include "cluster/replica/forward/client.h"
+#include "cluster/replica/forward/confirm.h"
+#include "cluster/replica/forward/mail.h"
+#include "cluster/replica/forward/server.h"
+#include "cluster/replica/health/pulse.h"
+#include "cluster/replica/hint_relay.h"
+#include "cluster/replica/history/sharing.h"
+#include "cluster/replica/lease/timekeeper.h"
+#include "cluster/replica/members/releases.h"
+#include "cluster/replica/repair/repair.h"
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/peer/messages.h"
@@ -71,10 +81,10 @@ static void deliver_to_self(struct replica *replica, const struct forward_batch 
 void forward_turn(struct replica *replica)
 {
     while (forward_client_turn(replica)) {
-        deliver_to_self(replica, &replica->client.batch);
+        deliver_to_self(replica, &replica->client->batch);
     }
     while (forward_server_turn(replica)) {
-        deliver_to_self(replica, &replica->server.batch);
+        deliver_to_self(replica, &replica->server->batch);
     }
     confirm_turn(replica);
     mail_turn(replica);

@@ -8,6 +8,10 @@
  */
 #include "cluster/replica/forward/server.h"
 
+#include "cluster/replica/dispatch.h"
+#include "cluster/replica/forward/confirm.h"
+#include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/health/pulse.h"
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/forward/codec.h"
@@ -24,32 +28,32 @@ struct response {
 
 void forward_server_open(struct replica *replica)
 {
-    replica->server.done_end = &replica->server.done;
+    replica->server->done_end = &replica->server->done;
 }
 
 static void done_append(struct replica *replica, struct response *response)
 {
     response->next = NULL;
-    *replica->server.done_end = response;
-    replica->server.done_end = &response->next;
+    *replica->server->done_end = response;
+    replica->server->done_end = &response->next;
 }
 
 static struct response *done_remove(struct replica *replica)
 {
-    struct response *response = replica->server.done;
-    replica->server.done = response->next;
-    if (replica->server.done == NULL) {
-        replica->server.done_end = &replica->server.done;
+    struct response *response = replica->server->done;
+    replica->server->done = response->next;
+    if (replica->server->done == NULL) {
+        replica->server->done_end = &replica->server->done;
     }
     return response;
 }
 
 void forward_server_close(struct replica *replica)
 {
-    while (replica->server.done != NULL) {
+    while (replica->server->done != NULL) {
         replica_operation_free(&done_remove(replica)->operation);
     }
-    forward_batch_free(&replica->server.batch);
+    forward_batch_free(&replica->server->batch);
 }
 
 static void operation_returned(struct replica *replica, struct replica_operation *operation)
@@ -92,7 +96,7 @@ void forward_server_take(struct replica *replica, const struct forward_frame *fr
 
 bool forward_server_turn(struct replica *replica)
 {
-    struct forward_server *server = &replica->server;
+    struct forward_server *server = replica->server;
     while (server->done != NULL) {
         raft_id from = server->done->from;
         uint64_t run = server->done->run;

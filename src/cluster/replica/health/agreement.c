@@ -3,6 +3,8 @@
  * "dispute" is a difference that no majority has decided yet. See agreement.h. */
 #include "cluster/replica/health/agreement.h"
 
+#include "cluster/replica/health/pulse.h"
+#include "cluster/replica/members/wrong_data.h"
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/transfer/manifest.h"
@@ -30,7 +32,7 @@ void agreement_applied(struct replica *replica)
 {
     struct tiers_position position;
     tiers_position_applied(replica->tiers, &position);
-    replica->agreement.samples[position.index % AGREEMENT_SAMPLES] = (struct agreement_sample){
+    replica->agreement->samples[position.index % AGREEMENT_SAMPLES] = (struct agreement_sample){
         position.index, agreement_fingerprint(position.revision, position.state_hash)};
 }
 
@@ -38,7 +40,7 @@ void agreement_open(struct replica *replica)
 {
     const char *path = replica->options.manifest_path;
     const raft_index applied = replica->driver.applied;
-    replica->agreement.start_index = applied;
+    replica->agreement->start_index = applied;
     agreement_applied(replica);
     driver_leader_conflict_open(&replica->driver,
                                 path != NULL && manifest_lacks_term(path, applied));
@@ -46,7 +48,7 @@ void agreement_open(struct replica *replica)
 
 void agreement_dispute(struct replica *replica, bool is_disputed)
 {
-    struct agreement *agreement = &replica->agreement;
+    struct agreement *agreement = replica->agreement;
     if (agreement->standing != (is_disputed ? AGREEMENT_AGREED : AGREEMENT_DISPUTED)) {
         return;
     }
@@ -59,7 +61,7 @@ void agreement_dispute(struct replica *replica, bool is_disputed)
 
 static void outvote(struct replica *replica, const char *finding, uint64_t index)
 {
-    struct agreement *agreement = &replica->agreement;
+    struct agreement *agreement = replica->agreement;
     agreement->standing = AGREEMENT_OUTVOTED;
     agreement->finding = finding;
     agreement->finding_index = index;
@@ -73,7 +75,7 @@ void agreement_outvote(struct replica *replica, uint64_t index)
 
 bool agreement_allows_read(struct replica *replica, uint64_t index, uint64_t leader_fingerprint)
 {
-    const struct agreement *agreement = &replica->agreement;
+    const struct agreement *agreement = replica->agreement;
     assert(index <= replica->driver.applied);
     /* `index` is a read index: at some time after this node's start, a majority confirmed that no
      * later entry was committed. If this node had already applied later entries when it started, it
@@ -84,7 +86,7 @@ bool agreement_allows_read(struct replica *replica, uint64_t index, uint64_t lea
     }
     const uint64_t own = agreement_fingerprint_at(agreement, index);
     const bool is_compared = own != 0 && leader_fingerprint != 0;
-    const bool differs = is_compared ? own != leader_fingerprint : replica->pulse.state_differs;
+    const bool differs = is_compared ? own != leader_fingerprint : replica->pulse->state_differs;
     /* A follower that still knows its own fingerprint at `index` compares it with the leader's,
      * which begins or ends a dispute. A leader decides from the reports of all members instead
      * (census.h). */
@@ -97,12 +99,12 @@ bool agreement_allows_read(struct replica *replica, uint64_t index, uint64_t lea
 
 bool agreement_allows_copy(const struct replica *replica)
 {
-    return agreement_holds(&replica->agreement) && !driver_refuses_leader(&replica->driver);
+    return agreement_holds(replica->agreement) && !driver_refuses_leader(&replica->driver);
 }
 
 void agreement_turn(struct replica *replica)
 {
-    const struct agreement *agreement = &replica->agreement;
+    const struct agreement *agreement = replica->agreement;
     struct driver *driver = &replica->driver;
     if (driver->failed || driver->closing) {
         return;

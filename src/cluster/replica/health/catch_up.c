@@ -2,6 +2,9 @@
  * read index. See catch_up.h. */
 #include "cluster/replica/health/catch_up.h"
 
+#include "cluster/replica/dispatch.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/members/recovery.h"
 #include "cluster/replica/replica_private.h"
 
 #include "base/cluster_version_table.h"
@@ -11,7 +14,7 @@
 
 void catch_up_received(struct replica *replica, const struct raft_message *message)
 {
-    struct catch_up *catch_up = &replica->catch_up;
+    struct catch_up *catch_up = replica->catch_up;
     if (message->type != RAFT_APPEND_ENTRIES ||
         message->append_entries.term < replica->driver.raft.current_term) {
         return;
@@ -24,7 +27,7 @@ void catch_up_received(struct replica *replica, const struct raft_message *messa
 
 void catch_up_snapshot_offered(struct replica *replica, raft_index index)
 {
-    struct catch_up *catch_up = &replica->catch_up;
+    struct catch_up *catch_up = replica->catch_up;
     if (!catch_up->too_far_behind) {
         log_warning("too far behind: the leader no longer has the log entries that this node "
                     "needs, and sends the whole state",
@@ -37,7 +40,7 @@ void catch_up_snapshot_offered(struct replica *replica, raft_index index)
 
 static void current_note(struct replica *replica, uint64_t at_ms)
 {
-    _Atomic uint64_t *current_ms = &replica->catch_up.current_ms;
+    _Atomic uint64_t *current_ms = &replica->catch_up->current_ms;
     const uint64_t before_ms = atomic_load_explicit(current_ms, memory_order_relaxed);
     if (at_ms > before_ms) {
         atomic_store_explicit(current_ms, at_ms, memory_order_release);
@@ -49,9 +52,9 @@ static void current_note(struct replica *replica, uint64_t at_ms)
 
 static void probe_returned(struct replica *replica, struct replica_operation *operation)
 {
-    replica->catch_up.probes = false;
+    replica->catch_up->probes = false;
     if (operation->status == 0) {
-        current_note(replica, replica->catch_up.probed_ms);
+        current_note(replica, replica->catch_up->probed_ms);
     }
 }
 
@@ -65,7 +68,7 @@ static uint64_t probe_interval_ms(const struct replica *replica)
 
 void catch_up_turn(struct replica *replica)
 {
-    struct catch_up *catch_up = &replica->catch_up;
+    struct catch_up *catch_up = replica->catch_up;
     const uint64_t now = replica_now_ms(replica);
     if (recovery_is_under_way(replica) ||
         state_cluster_version(replica->state) < CLUSTER_VERSION_OLDEST) {

@@ -15,7 +15,15 @@
  */
 #include "cluster/replica/health/health.h"
 
+#include "cluster/raft/backend.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/members/change.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/throttle.h"
+#include "cluster/replica/transfer/transfer.h"
+#include "cluster/replica/truncate.h"
+#include "cluster/replica/write/batch.h"
+#include "state/command/compression.h"
 
 #include "base/disk.h"
 #include "runtime/log.h"
@@ -126,7 +134,7 @@ static uint64_t unflushed_bytes(const struct replica *replica)
 /* Measures the free space of the log's disk, unless the last check was less than `every_ms` ago. */
 static void measure_free_space(struct replica *replica, uint64_t every_ms)
 {
-    struct health *health = &replica->health;
+    struct health *health = replica->health;
     uint64_t now_ms = replica_now_ms(replica);
     if (health->looked_ms != 0 && now_ms - health->looked_ms < every_ms) {
         return;
@@ -144,7 +152,7 @@ static void measure_free_space(struct replica *replica, uint64_t every_ms)
         /* If statvfs fails, the disk does not count as full. */
         look.free_bytes = DISK_BYTES_UNKNOWN;
     } else if ((fs.f_files == 0 || fs.f_favail >= FILES_FREE_MIN) &&
-               backend_trouble(&replica->backend, now_ms) == 0) {
+               backend_trouble(replica->backend, now_ms) == 0) {
         /* Free space counts only if the log can create new files, which takes inodes and disk
          * quota. */
         look.free_bytes = disk_free_bytes(&fs);
@@ -156,7 +164,7 @@ static void measure_free_space(struct replica *replica, uint64_t every_ms)
 
 static void defragment_if_short(struct replica *replica)
 {
-    struct health *health = &replica->health;
+    struct health *health = replica->health;
     const bool is_packing =
         health->room.is_short &&
         tiers_defragment_status(replica->tiers, health->packing_ticket) == TIERS_PENDING;
@@ -170,7 +178,7 @@ static void defragment_if_short(struct replica *replica)
  * writes wait for that: only then is it known how much space is left. */
 static bool room_take(struct replica *replica, uint64_t bytes)
 {
-    struct disk_room *room = &replica->health.room;
+    struct disk_room *room = &replica->health->room;
     /* Measure again well before the space is used up, because values that move to the cold tier
      * take space too. */
     if (!room->is_short && (bytes > room->left_bytes || room->taken_bytes > room->left_bytes / 8)) {
@@ -183,7 +191,7 @@ static bool room_take(struct replica *replica, uint64_t bytes)
         /* Tell the leader without waiting for the next health_check. */
         driver_set_health(&replica->driver, DRIVER_SHORT_OF_SPACE);
     } else {
-        truncate_flush_ask(replica, &replica->health.flush_asked);
+        truncate_flush_ask(replica, &replica->health->flush_asked);
     }
     return false;
 }
@@ -197,13 +205,13 @@ bool health_reserve(struct replica *replica, size_t bytes, bool needed)
     }
     /* Count the bytes twice: for the log and for the warm tier. */
     return room_take(replica, 2 * (uint64_t)bytes) ||
-           (needed && disk_room_reserve(&replica->health.room, bytes, true));
+           (needed && disk_room_reserve(&replica->health->room, bytes, true));
 }
 
 /* Records since when this follower has had no space for the next log entry. */
 static void record_refused_entry(struct replica *replica)
 {
-    struct health *health = &replica->health;
+    struct health *health = replica->health;
     if (health->lacks_ms == 0 || health->lacks_behind != replica->driver.log.last) {
         health->lacks_ms = replica_now_ms(replica) + 1;
         health->lacks_behind = replica->driver.log.last;
@@ -215,7 +223,7 @@ bool health_log_takes(struct replica *replica, const struct raft_buffer *payload
     if (room_take(replica, payload->len + command_entry_bytes(payload->base, payload->len))) {
         return true;
     }
-    struct disk_room *room = &replica->health.room;
+    struct disk_room *room = &replica->health->room;
     bool needed = former || !command_entry_puts_keys(payload->base, payload->len);
     if ((needed || room->is_short) && disk_room_reserve(room, payload->len, needed)) {
         return true;
@@ -228,8 +236,8 @@ bool health_log_takes(struct replica *replica, const struct raft_buffer *payload
 
 bool health_deletes_apart(const struct replica *replica)
 {
-    return atomic_load_explicit(&replica->health.no_space, memory_order_relaxed) ||
-           replica->health.room.is_short;
+    return atomic_load_explicit(&replica->health->no_space, memory_order_relaxed) ||
+           replica->health->room.is_short;
 }
 
 /* Asks for a state transfer if this follower has no space for the next entries. Those entries hold
@@ -237,7 +245,7 @@ bool health_deletes_apart(const struct replica *replica)
  * be small enough to fit beside the old one, which is deleted afterwards. */
 static void fetch_state_if_stuck(struct replica *replica)
 {
-    struct health *health = &replica->health;
+    struct health *health = replica->health;
     uint64_t now_ms = replica_now_ms(replica);
     if (!health->room.is_short || driver_is_leader(&replica->driver) ||
         replica->driver.log.last != health->lacks_behind) {
@@ -245,7 +253,7 @@ static void fetch_state_if_stuck(struct replica *replica)
         health->fetch_after_ms = health->fetch_pause_ms = 0;
     }
     if (health->lacks_ms == 0 || now_ms < health->lacks_ms + LACKS_MS_MIN ||
-        now_ms < health->fetch_after_ms || replica->fetching.fetch != NULL) {
+        now_ms < health->fetch_after_ms || replica->fetching->fetch != NULL) {
         return;
     }
     health->fetch_pause_ms =
@@ -263,7 +271,7 @@ static void fetch_state_if_stuck(struct replica *replica)
  * the clock, so that a pause of the process does not look like a hanging disk. */
 static bool disk_hangs(struct replica *replica)
 {
-    struct health *health = &replica->health;
+    struct health *health = replica->health;
     const struct driver *driver = &replica->driver;
     if (driver->appends_begun == driver->appends_done ||
         driver->appends_done != health->appends_done) {
@@ -279,7 +287,7 @@ static bool disk_hangs(struct replica *replica)
  * misses this case, because a leader that waits for a flush does not write to its log. */
 static bool flush_hangs(struct replica *replica)
 {
-    struct health *health = &replica->health;
+    struct health *health = replica->health;
     struct tiers_position durable;
     tiers_position_durable(replica->tiers, &durable);
     if (durable.index != health->durable_index || durable.index >= replica->driver.applied ||
@@ -296,7 +304,7 @@ static bool flush_hangs(struct replica *replica)
  * other threads do the reads, so heartbeats go on while the disk hangs. */
 static bool preload_hangs(struct replica *replica)
 {
-    struct health *health = &replica->health;
+    struct health *health = replica->health;
     const uint64_t progress = state_preload_progress(replica->state);
     if (progress == 0 || progress != health->preload_progress) {
         health->preload_progress = progress;
@@ -309,7 +317,7 @@ static bool preload_hangs(struct replica *replica)
 /* Writes the message that explains this node's shortage of disk space, and how to end it. */
 static void disk_refusal(const struct replica *replica, char ret_text[REPLICA_REFUSAL_BYTES])
 {
-    const struct disk_room *room = &replica->health.room;
+    const struct disk_room *room = &replica->health->room;
     const char *name = replica->identity.name;
     const char *directory = replica->options.directory;
     /* The log may lack space even if the warm tier can reuse pages. */
@@ -326,7 +334,7 @@ static void disk_refusal(const struct replica *replica, char ret_text[REPLICA_RE
         snprintf(ret_text, REPLICA_REFUSAL_BYTES,
                  "node %s has too little disk space even for deletes: free space on the disk of %s",
                  name, directory);
-    } else if (replica->health.lacks_ms != 0) {
+    } else if (replica->health->lacks_ms != 0) {
         snprintf(ret_text, REPLICA_REFUSAL_BYTES,
                  "node %s has %" PRIu64
                  " MiB of disk space left and lacks writes that others have: free space on the "
@@ -351,9 +359,9 @@ static void disk_refusal(const struct replica *replica, char ret_text[REPLICA_RE
  * would free enough space. */
 static void warm_advice_add(const struct replica *replica, char text[REPLICA_REFUSAL_BYTES])
 {
-    const struct disk_room *room = &replica->health.room;
+    const struct disk_room *room = &replica->health->room;
     struct tiers_stats stats;
-    if (!replica->options.cold_is_apart || replica->health.cold_disk.state != REPLICA_COLD_WORKS) {
+    if (!replica->options.cold_is_apart || replica->health->cold_disk.state != REPLICA_COLD_WORKS) {
         return;
     }
     tiers_stats(replica->tiers, &stats);
@@ -371,7 +379,7 @@ static void warm_advice_add(const struct replica *replica, char text[REPLICA_REF
  * voter that still lacks this entry is left out when majority_has_room counts the voters. */
 static raft_index index_overdue(struct replica *replica)
 {
-    struct health *health = &replica->health;
+    struct health *health = replica->health;
     if (replica_now_ms(replica) - health->commit_ms >= replica->options.election_timeout_ms) {
         health->commit_ms = replica_now_ms(replica);
         health->commit_before = health->commit_since;
@@ -384,7 +392,7 @@ static raft_index index_overdue(struct replica *replica)
  * accepted. */
 static void refusal_find(struct replica *replica, char ret_text[REPLICA_REFUSAL_BYTES])
 {
-    const struct disk_room *room = &replica->health.room;
+    const struct disk_room *room = &replica->health->room;
     *ret_text = '\0';
     if (room->is_short) {
         disk_refusal(replica, ret_text);
@@ -415,7 +423,7 @@ static void refusal_find(struct replica *replica, char ret_text[REPLICA_REFUSAL_
  * successor is expected soon, so that writes should wait for it. */
 static bool leader_hand_over(struct replica *replica, uint64_t now_ms)
 {
-    struct health *health = &replica->health;
+    struct health *health = replica->health;
     if (!driver_is_leader(&replica->driver) || replica->driver.health == DRIVER_HEALTHY) {
         health->handovers = 0;
         return false;
@@ -445,8 +453,8 @@ static bool leader_hand_over(struct replica *replica, uint64_t now_ms)
 static bool no_room_for_deletes(const struct replica *replica)
 {
     return tiers_no_space(replica->tiers) ||
-           (replica->health.room.is_short &&
-            replica->health.room.reserve_bytes < replica->options.entry_bytes_max);
+           (replica->health->room.is_short &&
+            replica->health->room.reserve_bytes < replica->options.entry_bytes_max);
 }
 
 /* Starts refusing writes for the reason `refusal`, or stops if that is empty. Logs the change. */
@@ -454,9 +462,9 @@ static void set_refusal(struct replica *replica, const char *refusal)
 {
     bool refuses = *refusal != '\0';
     bool deletes_too = refuses && no_room_for_deletes(replica);
-    if (refuses != atomic_load(&replica->health.no_space)) {
+    if (refuses != atomic_load(&replica->health->no_space)) {
         if (refuses) {
-            log_error(replica->health.room.is_short
+            log_error(replica->health->room.is_short
                           ? "disk of the raft log is full: writes are refused"
                           : "writes are refused",
                       LOG_TEXT("reason", refusal));
@@ -464,9 +472,9 @@ static void set_refusal(struct replica *replica, const char *refusal)
             log_info("writes are taken again");
         }
     }
-    atomic_store(&replica->health.no_space, refuses);
-    atomic_store(&replica->health.no_space_at_all, deletes_too);
-    snprintf(replica->health.refusal, sizeof(replica->health.refusal), "%s", refusal);
+    atomic_store(&replica->health->no_space, refuses);
+    atomic_store(&replica->health->no_space_at_all, deletes_too);
+    snprintf(replica->health->refusal, sizeof(replica->health->refusal), "%s", refusal);
     /* Also refuse the writes that are admitted but not proposed yet, because they could wait
      * indefinitely. A node that has lost leadership keeps them, because they then only wait until
      * the next leader is known. */
@@ -478,14 +486,14 @@ static void set_refusal(struct replica *replica, const char *refusal)
 void health_check(struct replica *replica)
 {
     const bool log_hangs = disk_hangs(replica);
-    replica->health.preload_hangs = preload_hangs(replica);
-    const bool hangs = flush_hangs(replica) || log_hangs || replica->health.preload_hangs;
+    replica->health->preload_hangs = preload_hangs(replica);
+    const bool hangs = flush_hangs(replica) || log_hangs || replica->health->preload_hangs;
     measure_free_space(replica, DISK_CHECK_MS);
     defragment_if_short(replica);
     fetch_state_if_stuck(replica);
-    if (hangs != replica->health.disk_hangs) {
+    if (hangs != replica->health->disk_hangs) {
         if (hangs) {
-            log_error(replica->health.preload_hangs
+            log_error(replica->health->preload_hangs
                           ? "the disk of the warm tier does not complete reads"
                           : "the disk of the raft log does not complete writes",
                       LOG_TEXT("directory", replica->options.directory));
@@ -493,11 +501,11 @@ void health_check(struct replica *replica)
             log_info("the disk of the raft log completes writes again");
         }
     }
-    replica->health.disk_hangs = hangs;
-    status_cold_disk(&replica->status, &replica->health.cold_disk);
-    bool cold_works = replica->health.cold_disk.state == REPLICA_COLD_WORKS;
+    replica->health->disk_hangs = hangs;
+    status_cold_disk(&replica->status, &replica->health->cold_disk);
+    bool cold_works = replica->health->cold_disk.state == REPLICA_COLD_WORKS;
     driver_set_health(&replica->driver,
-                      replica->health.room.is_short || tiers_no_space(replica->tiers)
+                      replica->health->room.is_short || tiers_no_space(replica->tiers)
                           ? DRIVER_SHORT_OF_SPACE
                       : hangs || !cold_works ? DRIVER_DISK_HANGS
                                              : DRIVER_HEALTHY);

@@ -14,7 +14,13 @@
 #include "cluster/replica/health/pulse.h"
 
 #include "base/bytes.h"
+#include "cluster/replica/health/agreement.h"
+#include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/lease/timekeeper.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/truncate.h"
+#include "cluster/replica/write/pacer.h"
 
 #include "base/clock.h"
 #include "runtime/log.h"
@@ -59,7 +65,7 @@ enum { ECHO_FLAGS, ECHO_WALL, ECHO_SKEW, ECHO_BALLOT, ECHO_WINNER, ECHO_WORDS };
 static void words_send(struct replica *replica, enum forward_kind kind, raft_id to, uint64_t run,
                        uint64_t number, const uint64_t *words, size_t n)
 {
-    struct forward_batch *batch = &replica->pulse.batch;
+    struct forward_batch *batch = &replica->pulse->batch;
     forward_batch_begin(batch, kind, run);
     unsigned char *frame = forward_batch_add(batch, number, 8 * n);
     if (frame != NULL) {
@@ -121,7 +127,7 @@ static bool is_overruled(unsigned *doubts, bool contradicts)
 
 static void clock_judge(struct replica *replica, int64_t skew_ms)
 {
-    struct pulse *pulse = &replica->pulse;
+    struct pulse *pulse = replica->pulse;
     const bool contradicts = is_skewed(skew_ms) != is_skewed(pulse->clock_skew_ms);
     if (is_overruled(&pulse->clock_doubts, contradicts)) {
         log_clock_verdict(replica->identity.name, is_skewed(skew_ms), skew_ms);
@@ -133,7 +139,7 @@ static void clock_judge(struct replica *replica, int64_t skew_ms)
 
 static void state_judge(struct replica *replica, bool differs)
 {
-    struct pulse *pulse = &replica->pulse;
+    struct pulse *pulse = replica->pulse;
     if (is_overruled(&pulse->state_doubts, differs != pulse->state_differs)) {
         pulse->state_differs = differs;
         log_state_verdict(replica, replica->identity.name, differs);
@@ -142,12 +148,12 @@ static void state_judge(struct replica *replica, bool differs)
 
 static void unheard_set(struct replica *replica, bool unheard)
 {
-    if (unheard != replica->pulse.unheard) {
+    if (unheard != replica->pulse->unheard) {
         log_at(unheard ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO,
                unheard ? "the leader does not hear this node" : "the leader hears this node again",
-               LOG_TEXT("leader", name_of(replica, replica->pulse.leader)));
+               LOG_TEXT("leader", name_of(replica, replica->pulse->leader)));
     }
-    replica->pulse.unheard = unheard;
+    replica->pulse->unheard = unheard;
 }
 
 /* ---- Remembering this node's state hashes at earlier log indexes ---- */
@@ -161,16 +167,16 @@ void pulse_mark(struct replica *replica)
 {
     struct tiers_position position;
     tiers_position_applied(replica->tiers, &position);
-    *mark_before(&replica->pulse, position.index) = position;
+    *mark_before(replica->pulse, position.index) = position;
 }
 
 /* Returns the fingerprint of this node's state at `index`, or 0 if it is not known. */
 static uint64_t fingerprint_at(struct replica *replica, uint64_t index)
 {
-    const struct tiers_position *mark = mark_before(&replica->pulse, index);
+    const struct tiers_position *mark = mark_before(replica->pulse, index);
     return index != 0 && mark->index == index
                ? agreement_fingerprint(mark->revision, mark->state_hash)
-               : agreement_fingerprint_at(&replica->agreement, index);
+               : agreement_fingerprint_at(replica->agreement, index);
 }
 
 static struct agreement_sample sample_at(const unsigned char *frame, size_t i)
@@ -183,7 +189,7 @@ static struct agreement_sample sample_at(const unsigned char *frame, size_t i)
 
 static void roles_count(struct replica *replica)
 {
-    struct census *census = &replica->pulse.census;
+    struct census *census = &replica->pulse->census;
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
     census->n_voters = census->n_observers = 0;
     for (unsigned i = 0; i < configuration->n; i++) {
@@ -201,7 +207,7 @@ static void roles_count(struct replica *replica)
 static void send_ballot(struct replica *replica, raft_id to, uint64_t winner)
 {
     const uint64_t echo[ECHO_WORDS] = {
-        [ECHO_BALLOT] = replica->pulse.census.ballot_index, [ECHO_WINNER] = winner};
+        [ECHO_BALLOT] = replica->pulse->census.ballot_index, [ECHO_WINNER] = winner};
     words_send(replica, FORWARD_ECHO, to, 0, 0, echo, ECHO_WORDS);
 }
 
@@ -209,10 +215,10 @@ static void send_ballot(struct replica *replica, raft_id to, uint64_t winner)
  * node that has lost the ballot. Returns the winning fingerprint, or 0. */
 static uint64_t ballot_count(struct replica *replica)
 {
-    struct census *census = &replica->pulse.census;
+    struct census *census = &replica->pulse->census;
     roles_count(replica);
     agreement_dispute(replica,
-                      census_disputes_leader(census, !agreement_holds(&replica->agreement)));
+                      census_disputes_leader(census, !agreement_holds(replica->agreement)));
     const uint64_t winner = census_ballot_winner(census);
     for (size_t i = 0; winner != 0 && i < census->n; i++) {
         struct census_row *row = &census->rows[i];
@@ -236,7 +242,7 @@ static uint64_t ballot_count(struct replica *replica)
 static bool sample_take(struct replica *replica, struct census_row *row,
                         struct agreement_sample sample)
 {
-    struct census *census = &replica->pulse.census;
+    struct census *census = &replica->pulse->census;
     const uint64_t own = fingerprint_at(replica, sample.index);
     if (sample.index == 0 || sample.fingerprint == 0) {
         return false;
@@ -264,7 +270,7 @@ static bool sample_take(struct replica *replica, struct census_row *row,
 static void member_judge(struct replica *replica, struct census_row *row,
                          const unsigned char *frame, uint64_t echo[static ECHO_WORDS])
 {
-    const struct census *census = &replica->pulse.census;
+    const struct census *census = &replica->pulse->census;
     const uint64_t flags = word_at(frame, PULSE_FLAGS);
     row->clock = (struct census_clock){.is_known = (flags & FLAG_HAS_CLOCK) != 0,
                                        .ahead_ms = time_at(frame, PULSE_AHEAD),
@@ -299,7 +305,7 @@ static void member_judge(struct replica *replica, struct census_row *row,
 static void pulse_answer(struct replica *replica, raft_id from, uint64_t run, uint64_t number,
                          const unsigned char *frame)
 {
-    struct pulse *pulse = &replica->pulse;
+    struct pulse *pulse = replica->pulse;
     uint64_t echo[ECHO_WORDS] = {[ECHO_WALL] = clock_wall_ms()};
     /* Add members only after leader_judge has added the leader, whose row must come first. */
     if (pulse->census.n > 0 && driver_server_find(&replica->driver, from) != NULL) {
@@ -322,7 +328,7 @@ static void pulse_answer(struct replica *replica, raft_id from, uint64_t run, ui
  * judges the leader's clock and state against the other rows. */
 static void leader_judge(struct replica *replica)
 {
-    struct pulse *pulse = &replica->pulse;
+    struct pulse *pulse = replica->pulse;
     struct census *census = &pulse->census;
     const uint64_t now_ms = replica_now_ms(replica);
     (void)census_row(census, pulse->leader, now_ms);
@@ -358,14 +364,14 @@ static void leader_judge(struct replica *replica)
 
 static void pulse_send(struct replica *replica)
 {
-    struct pulse *pulse = &replica->pulse;
+    struct pulse *pulse = replica->pulse;
     struct tiers_position position;
     tiers_position_applied(replica->tiers, &position);
     const struct tiers_position *mark = mark_before(pulse, position.index);
     const uint64_t flags = (pulse->clock.is_known ? FLAG_HAS_CLOCK : 0) |
                            (is_skewed(pulse->clock_skew_ms) ? FLAG_SKEWED : 0) |
                            (pulse->state_differs ? FLAG_DIFFERS : 0);
-    pulse->told_flushed_index = atomic_load(&replica->truncation.durable_index);
+    pulse->told_flushed_index = atomic_load(&replica->truncation->durable_index);
     const uint64_t words[PULSE_WORDS] = {flags,
                                          (uint64_t)pulse->clock.ahead_ms,
                                          (uint64_t)pulse->clock.error_ms,
@@ -384,7 +390,7 @@ static void pulse_send(struct replica *replica)
 
 static void echo_take(struct replica *replica, uint64_t sent_ms, const unsigned char *frame)
 {
-    struct pulse *pulse = &replica->pulse;
+    struct pulse *pulse = replica->pulse;
     const uint64_t flags = word_at(frame, ECHO_FLAGS);
     const int64_t way_ms = (int64_t)((clock_now_ms() - sent_ms) / 2) % TIME_MS_MAX;
     pulse->clock = (struct census_clock){.is_known = true,
@@ -413,7 +419,7 @@ static void echo_take(struct replica *replica, uint64_t sent_ms, const unsigned 
 /* Votes as soon as this node has applied the ballot's entry. */
 static void vote_cast(struct replica *replica)
 {
-    struct agreement_sample *vote = &replica->pulse.vote;
+    struct agreement_sample *vote = &replica->pulse->vote;
     if (vote->index == 0 || vote->fingerprint != 0) {
         return;
     }
@@ -428,7 +434,7 @@ static void vote_cast(struct replica *replica)
  * one that the leader knows of. */
 static void ballot_take(struct replica *replica, uint64_t index, uint64_t winner)
 {
-    struct agreement_sample *vote = &replica->pulse.vote;
+    struct agreement_sample *vote = &replica->pulse->vote;
     if (vote->index != index) {
         *vote = (struct agreement_sample){.index = index};
     }
@@ -452,7 +458,7 @@ void pulse_receive(struct replica *replica, const struct forward_frame *frame)
         pulse_answer(replica, frame->from, frame->run, frame->number, frame->payload);
     }
     if (frame->kind != FORWARD_ECHO || n_words < ECHO_WORDS ||
-        frame->from != replica->pulse.leader) {
+        frame->from != replica->pulse->leader) {
         return;
     }
     if (frame->run == replica->run) {
@@ -464,36 +470,36 @@ void pulse_receive(struct replica *replica, const struct forward_frame *frame)
 
 uint64_t pulse_read_fingerprint(const struct replica *replica, uint64_t index)
 {
-    return agreement_fingerprint_at(&replica->agreement, index);
+    return agreement_fingerprint_at(replica->agreement, index);
 }
 
 bool pulse_is_unheard(const struct replica *replica, raft_id leader)
 {
-    const struct pulse *pulse = &replica->pulse;
+    const struct pulse *pulse = replica->pulse;
     if (leader == 0 || leader == replica->identity.raft_id) {
         return false;
     }
     /* A node that has had no echo from this leader yet counts as unheard only if it has caught up
      * with the log since its start. Before that, it reports itself as not ready anyway. */
     return pulse->unheard || ((pulse->leader != leader || !pulse->is_answered) &&
-                              atomic_load(&replica->catch_up.current_ms) != 0);
+                              atomic_load(&replica->catch_up->current_ms) != 0);
 }
 
 /* Whether this node has finished a flush for which the leader's next large delete may wait. */
 static bool has_flush_to_tell(const struct replica *replica)
 {
-    const uint64_t told_index = replica->pulse.told_flushed_index;
-    return told_index < replica->pacer.flush_index &&
-           told_index < atomic_load(&replica->truncation.durable_index);
+    const uint64_t told_index = replica->pulse->told_flushed_index;
+    return told_index < replica->pacer->flush_index &&
+           told_index < atomic_load(&replica->truncation->durable_index);
 }
 
 void pulse_follow(struct replica *replica)
 {
-    struct pulse *pulse = &replica->pulse;
+    struct pulse *pulse = replica->pulse;
     const raft_id leader = leadership_leader(replica);
     const bool follows = leader != 0 && leader != replica->identity.raft_id;
     if (leader == pulse->leader) {
-        const bool is_disputed = !agreement_holds(&replica->agreement);
+        const bool is_disputed = !agreement_holds(replica->agreement);
         if (follows && ((is_disputed && !pulse->has_told_dispute) || has_flush_to_tell(replica))) {
             pulse_send(replica);
         }
@@ -519,7 +525,7 @@ void pulse_follow(struct replica *replica)
 
 void pulse_turn(struct replica *replica)
 {
-    struct pulse *pulse = &replica->pulse;
+    struct pulse *pulse = replica->pulse;
     pulse_follow(replica);
     const raft_id leader = pulse->leader;
     if (leader == 0) {
@@ -539,7 +545,7 @@ void pulse_turn(struct replica *replica)
         unheard_set(replica, true);
     }
     pulse->turns_unanswered += is_due || pulse->turns_unanswered > 0;
-    if (is_due || !pulse->is_answered || !agreement_holds(&replica->agreement)) {
+    if (is_due || !pulse->is_answered || !agreement_holds(replica->agreement)) {
         pulse_send(replica);
     }
 }

@@ -35,7 +35,7 @@ void rival_called(struct replica *replica, const struct preamble *preamble)
 
 void rival_turn(struct replica *replica)
 {
-    struct rival *rival = &replica->rival;
+    struct rival *rival = replica->rival;
     const uint64_t now_ms = replica_now_ms(replica);
     struct replica_rival seen;
     if (status_rival_take(&replica->status, &seen)) {

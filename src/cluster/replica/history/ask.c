@@ -5,6 +5,7 @@
  * arrives within its patience_ms.
  */
 #include "base/array.h"
+#include "cluster/replica/history/sharing.h"
 #include "cluster/replica/replica_private.h"
 
 #include <stdlib.h>
@@ -17,7 +18,7 @@
  * each takes at most half of it. */
 static size_t part_bytes(const struct replica *replica)
 {
-    const struct history_sharing *sharing = &replica->sharing;
+    const struct history_sharing *sharing = replica->sharing;
     size_t n = 0;
     for (const struct history_asking *at = sharing->askings; at != NULL; at = at->next) {
         n++;
@@ -36,7 +37,7 @@ static void part_ask(struct replica *replica, struct history_asking *asking)
 
 void history_ask(struct replica *replica, struct history_asking *asking, raft_id to)
 {
-    struct history_sharing *sharing = &replica->sharing;
+    struct history_sharing *sharing = replica->sharing;
     asking->next = sharing->askings;
     sharing->askings = asking;
     asking->to = to;
@@ -77,7 +78,7 @@ static void asking_end(struct replica *replica, struct history_asking **link, in
 void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
                          struct bytes_reader frame)
 {
-    struct history_asking **link = &replica->sharing.askings;
+    struct history_asking **link = &replica->sharing->askings;
     while (*link != NULL && ((*link)->number != number || (*link)->to != from)) {
         link = &(*link)->next;
     }
@@ -86,7 +87,7 @@ void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
     const uint64_t total = bytes_get(&frame, 8), offset = bytes_get(&frame, 8);
     const uint64_t n = bytes_get(&frame, 8);
     const void *bytes = bytes_take(&frame, n);
-    replica->sharing.received_bytes += frame.failed ? 0 : n;
+    replica->sharing->received_bytes += frame.failed ? 0 : n;
     if (asking == NULL || frame.failed || offset != asking->n) {
         return;
     }
@@ -112,7 +113,7 @@ void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
     if (offset > 0) {
         /* Measure the network's speed from the time that this part took. Skip the first part, whose
          * time includes the member's disk reads. */
-        window_arrived(&replica->sharing.window, n, now - asking->progress_ms, now);
+        window_arrived(&replica->sharing->window, n, now - asking->progress_ms, now);
     }
     asking->n += n;
     asking->progress_ms = now;
@@ -126,13 +127,13 @@ void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
 void history_ask_tick(struct replica *replica)
 {
     const uint64_t now = replica_now_ms(replica);
-    struct history_asking **link = &replica->sharing.askings;
+    struct history_asking **link = &replica->sharing->askings;
     for (struct history_asking *asking; (asking = *link) != NULL;) {
         if (now - asking->progress_ms >= asking->patience_ms ||
             driver_server_find(&replica->driver, asking->to) == NULL) {
             history_reach_doubt(replica, asking->to);
             asking_end(replica, link, REPLICA_UNREACHABLE);
-            link = &replica->sharing.askings; /* The callback may have changed the list */
+            link = &replica->sharing->askings; /* The callback may have changed the list */
             continue;
         }
         if (now - asking->sent_ms >= REPEAT_MS) {
@@ -144,7 +145,7 @@ void history_ask_tick(struct replica *replica)
 
 void history_ask_abandon(struct replica *replica)
 {
-    while (replica->sharing.askings != NULL) {
-        asking_end(replica, &replica->sharing.askings, REPLICA_SHUTDOWN);
+    while (replica->sharing->askings != NULL) {
+        asking_end(replica, &replica->sharing->askings, REPLICA_SHUTDOWN);
     }
 }

@@ -12,6 +12,11 @@
  */
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/replica/eraser.h"
+#include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/history/sharing.h"
+#include "cluster/replica/history_feed.h"
+#include "cluster/replica/members/own_member.h"
 #include "runtime/log.h"
 
 #include <stdlib.h>
@@ -28,7 +33,7 @@
 static const char *source_name(const struct replica *replica)
 {
     const struct command_member *row =
-        state_member_find(replica->state, replica->sharing.copier.source);
+        state_member_find(replica->state, replica->sharing->copier.source);
     return row != NULL ? row->name : "?";
 }
 
@@ -42,8 +47,8 @@ static void free_piece(struct history_copier *copier)
  * side that failed, for the log. */
 static void copy_fail(struct replica *replica, const char *where, int status)
 {
-    struct history_copier *copier = &replica->sharing.copier;
-    if (!replica->sharing.has_ended) {
+    struct history_copier *copier = &replica->sharing->copier;
+    if (!replica->sharing->has_ended) {
         log_at(status == REPLICA_BUSY ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING,
                "history not copied: it tries again", LOG_TEXT("member", source_name(replica)),
                LOG_TEXT("where", where),
@@ -53,7 +58,7 @@ static void copy_fail(struct replica *replica, const char *where, int status)
     }
     copier->state = SHARING_COPIER_IDLE;
     copier->failed = copier->source;
-    history_copy_expect(replica->history_feed.history, false);
+    history_copy_expect(replica->history_feed->history, false);
     copier->pause_ms = copier->pause_ms == 0                 ? PAUSE_MS_MIN
                        : copier->pause_ms < PAUSE_MS_MAX / 2 ? 2 * copier->pause_ms
                                                              : PAUSE_MS_MAX;
@@ -85,7 +90,7 @@ bool history_piece_ask(struct replica *replica, struct history_asking *asking,
                        struct history_copy *next, raft_id to)
 {
     struct replica_operation asked = {.type = REPLICA_HISTORY_COPY, .copy = next};
-    next->erased = replica->eraser.last;
+    next->erased = replica->eraser->last;
     next->bytes_max = PIECE_BYTES;
     *asking = (struct history_asking){.patience_ms = PATIENCE_MS, .done = asking->done};
     asking->question =
@@ -99,7 +104,7 @@ bool history_piece_ask(struct replica *replica, struct history_asking *asking,
 static void piece_fetched(struct replica *replica, struct history_asking *asking, int status,
                           struct replica_operation *answer)
 {
-    struct history_copier *copier = &replica->sharing.copier;
+    struct history_copier *copier = &replica->sharing->copier;
     free(asking->question);
     asking->question = NULL;
     if (status == REPLICA_BUSY && copier->n_repeats++ < REPEATS_MAX) {
@@ -117,8 +122,8 @@ static void piece_fetched(struct replica *replica, struct history_asking *asking
 
 static void piece_fetch(struct replica *replica)
 {
-    struct history_copier *copier = &replica->sharing.copier;
-    history_copy_expect(replica->history_feed.history, true);
+    struct history_copier *copier = &replica->sharing->copier;
+    history_copy_expect(replica->history_feed->history, true);
     copier->asking.done = piece_fetched;
     copier->state = SHARING_COPIER_FETCHES;
     if (!history_piece_ask(replica, &copier->asking, &copier->next, copier->source)) {
@@ -131,7 +136,7 @@ static void piece_fetch(struct replica *replica)
 static void piece_stored(struct history_lookup *lookup)
 {
     struct replica *replica = lookup->replica;
-    struct history_copier *copier = &replica->sharing.copier;
+    struct history_copier *copier = &replica->sharing->copier;
     const struct history_copy piece = *lookup->operation->copy;
     const int status = lookup->operation->status;
     free_piece(copier);
@@ -143,7 +148,7 @@ static void piece_stored(struct history_lookup *lookup)
     memcpy(copier->next.cursor, piece.cursor, sizeof(piece.cursor));
     copier->state = piece.is_last ? SHARING_COPIER_IDLE : SHARING_COPIER_WANTS;
     if (piece.is_last) {
-        history_copy_expect(replica->history_feed.history, false);
+        history_copy_expect(replica->history_feed->history, false);
         copier->reached = copier->source_oldest;
         copier->has_whole_source |= copier->is_source_whole;
     }
@@ -151,7 +156,7 @@ static void piece_stored(struct history_lookup *lookup)
 
 static void piece_store(struct replica *replica)
 {
-    struct history_copier *copier = &replica->sharing.copier;
+    struct history_copier *copier = &replica->sharing->copier;
     copier->lookup.operation->copy->is_import = true;
     copier->lookup.landed = piece_stored;
     copier->state = SHARING_COPIER_STORES;
@@ -178,7 +183,7 @@ static bool is_better(const struct history_copier *copier, const struct history_
 static void copy_begin(struct replica *replica, const struct history_reach *source,
                        const struct history_status *own)
 {
-    struct history_copier *copier = &replica->sharing.copier;
+    struct history_copier *copier = &replica->sharing->copier;
     copier->source = source->id;
     copier->source_oldest = source->oldest;
     copier->is_source_whole = source->wanted == 0;
@@ -197,7 +202,7 @@ static void copy_begin(struct replica *replica, const struct history_reach *sour
  */
 static void source_choose(struct replica *replica, const struct history_status *own)
 {
-    struct history_sharing *sharing = &replica->sharing;
+    struct history_sharing *sharing = replica->sharing;
     struct history_copier *copier = &sharing->copier;
     const struct history_reach *best = NULL;
     bool misses_one = false;
@@ -219,7 +224,7 @@ static void source_choose(struct replica *replica, const struct history_status *
     if (best != NULL) {
         copy_begin(replica, best, own);
     } else if (!misses_one || copier->has_whole_source || own->oldest <= 1) {
-        history_copy_end(replica->history_feed.history, own->wanted);
+        history_copy_end(replica->history_feed->history, own->wanted);
         copier->has_ended = true;
         log_at(copier->reached != 0 ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG, "history copied",
                LOG_U64("oldest", own->oldest), LOG_U64("bytes", copier->copied_bytes));
@@ -231,7 +236,7 @@ static void source_choose(struct replica *replica, const struct history_status *
 static bool may_copy(const struct replica *replica)
 {
     return history_sharing_is_possible(replica) && own_member_is_registered(replica) &&
-           atomic_load(&replica->catch_up.current_ms) != 0;
+           atomic_load(&replica->catch_up->current_ms) != 0;
 }
 
 /* Tells the history to set its data aside and request a new copy, but only if some member has a
@@ -239,22 +244,22 @@ static bool may_copy(const struct replica *replica)
 static void copy_again(struct replica *replica)
 {
     history_reach_survey(replica);
-    for (size_t i = 0; i < replica->sharing.n_reaches; i++) {
-        const struct history_reach *reach = &replica->sharing.reaches[i];
+    for (size_t i = 0; i < replica->sharing->n_reaches; i++) {
+        const struct history_reach *reach = &replica->sharing->reaches[i];
         if (reach->state == SHARING_REACH_KNOWN && reach->oldest != 0) {
-            history_copy_again(replica->history_feed.history);
+            history_copy_again(replica->history_feed->history);
         }
     }
 }
 
 void history_copier_turn(struct replica *replica)
 {
-    struct history_copier *copier = &replica->sharing.copier;
-    if (copier->state == SHARING_COPIER_HOLDS && replica->sharing.has_ended) {
+    struct history_copier *copier = &replica->sharing->copier;
+    if (copier->state == SHARING_COPIER_HOLDS && replica->sharing->has_ended) {
         free_piece(copier);
         copier->state = SHARING_COPIER_IDLE;
     }
-    if (replica->sharing.has_ended || replica_now_ms(replica) < copier->after_ms) {
+    if (replica->sharing->has_ended || replica_now_ms(replica) < copier->after_ms) {
         return;
     }
     if (copier->state == SHARING_COPIER_WANTS) {
@@ -266,12 +271,12 @@ void history_copier_turn(struct replica *replica)
 
 void history_copier_tick(struct replica *replica)
 {
-    struct history_copier *copier = &replica->sharing.copier;
+    struct history_copier *copier = &replica->sharing->copier;
     struct history_status own;
-    if (replica->history_feed.history == NULL || copier->state != SHARING_COPIER_IDLE) {
+    if (replica->history_feed->history == NULL || copier->state != SHARING_COPIER_IDLE) {
         return;
     }
-    history_status(replica->history_feed.history, &own);
+    history_status(replica->history_feed->history, &own);
     if (own.wanted != copier->wanted) {
         *copier =
             (struct history_copier){.wanted = own.wanted, .copied_bytes = copier->copied_bytes};
@@ -285,7 +290,7 @@ void history_copier_tick(struct replica *replica)
     if (copier->has_ended) {
         /* Tell the history again that the copy has ended. A disk failure may have kept it from
          * recording that the first time. */
-        history_copy_end(replica->history_feed.history, own.wanted);
+        history_copy_end(replica->history_feed->history, own.wanted);
     } else if (may_copy(replica)) {
         source_choose(replica, &own);
     }

@@ -2,6 +2,10 @@
  * the Raft loop. A "lookup" is one such query in progress. sharing.h has the interface. */
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/replica/health/health.h"
+#include "cluster/replica/history/sharing.h"
+#include "cluster/replica/history_feed.h"
+
 #include <errno.h>
 
 /* Translates the history's result, 0 or a negative errno number, into an operation's status. */
@@ -33,7 +37,7 @@ static void on_query_done(struct history_query *query, int error)
     }
     operation->status = status_of(query, error);
     if (lookup->answered == NULL || !lookup->answered(lookup)) {
-        (void)inbox_put_quietly(replica->sharing.landing, &lookup->item);
+        (void)inbox_put_quietly(replica->sharing->landing, &lookup->item);
         replica_loop_wake(replica);
     }
 }
@@ -66,15 +70,15 @@ static void query_set(struct history_query *query, const struct replica_operatio
 bool history_lookup_is_hopeless(const struct replica *replica)
 {
     struct history_status history;
-    history_status(replica->history_feed.history, &history);
-    return replica->health.cold_disk.state == REPLICA_COLD_HANGS ||
-           (replica->health.cold_disk.state != REPLICA_COLD_WORKS && history.failing);
+    history_status(replica->history_feed->history, &history);
+    return replica->health->cold_disk.state == REPLICA_COLD_HANGS ||
+           (replica->health->cold_disk.state != REPLICA_COLD_WORKS && history.failing);
 }
 
 int history_lookup_begin(struct replica *replica, struct history_lookup *lookup,
                          struct history_moment moment)
 {
-    if (replica->history_feed.history == NULL) {
+    if (replica->history_feed->history == NULL) {
         return REPLICA_NO_HISTORY;
     }
     if (history_lookup_is_hopeless(replica)) {
@@ -83,13 +87,13 @@ int history_lookup_begin(struct replica *replica, struct history_lookup *lookup,
     lookup->replica = replica;
     lookup->query = (struct history_query){.index = moment.index, .done = on_query_done};
     query_set(&lookup->query, lookup->operation, moment.revision);
-    history_submit(replica->history_feed.history, &lookup->query);
+    history_submit(replica->history_feed->history, &lookup->query);
     return 0;
 }
 
 void history_lookups_land(struct replica *replica)
 {
-    struct inbox *landing = replica->sharing.landing;
+    struct inbox *landing = replica->sharing->landing;
     if (inbox_is_empty(landing)) {
         return;
     }

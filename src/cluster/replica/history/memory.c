@@ -2,6 +2,7 @@
  * disk. A "former" is the previous value of a key, which a change has replaced. */
 #include "cluster/replica/history/memory.h"
 
+#include "cluster/replica/history/sharing.h"
 #include "cluster/replica/recent_changes.h"
 #include "cluster/replica/replica_private.h"
 #include "tiers/replaced.h"
@@ -14,7 +15,7 @@
  * on a timer tick. */
 static void update_former_loading(struct replica *replica, const struct history_changes *asked)
 {
-    struct history_memory *memory = &replica->history_memory;
+    struct history_memory *memory = replica->history_memory;
     if (asked != NULL && asked->is_of_present && asked->detail == HISTORY_VALUES) {
         memory->formers_until_ms = replica_now_ms(replica) + FORMERS_MS;
     }

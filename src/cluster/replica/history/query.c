@@ -11,6 +11,8 @@
 #include "base/cluster_version_table.h"
 #include "base/number.h"
 #include "cluster/replica/history/answers.h"
+#include "cluster/replica/history/sharing.h"
+#include "cluster/replica/lease/timekeeper.h"
 #include "cluster/replica/replica_private.h"
 
 #include <stdlib.h>
@@ -72,7 +74,7 @@ static void inquiry_queue(struct history_sharing *sharing, struct history_inquir
 static void member_answered(struct replica *replica, struct history_asking *asking, int status,
                             struct replica_operation *answer)
 {
-    struct history_sharing *sharing = &replica->sharing;
+    struct history_sharing *sharing = replica->sharing;
     struct history_inquiry *inquiry =
         (void *)((char *)asking - offsetof(struct history_inquiry, asking));
     struct replica_operation *operation = inquiry->lookup.operation;
@@ -121,7 +123,7 @@ static enum history_promise promise_of(const struct history_reach *reach,
 static const struct history_reach *member_choose(const struct replica *replica,
                                                  struct history_inquiry *inquiry, bool *ret_awaits)
 {
-    const struct history_sharing *sharing = &replica->sharing;
+    const struct history_sharing *sharing = replica->sharing;
     const struct history_reach *best = NULL;
     *ret_awaits = false;
     for (size_t i = 0; i < sharing->n_reaches && inquiry->n_asked < MEMBERS_MAX; i++) {
@@ -156,9 +158,9 @@ static void end_with_best_answer(struct replica *replica, struct history_inquiry
     struct replica_operation *operation = inquiry->lookup.operation;
     const uint64_t own_oldest = replica->status.published.history_oldest;
     bool is_early = replica->status.published.history_copying &&
-                    driver_is_leader(&replica->driver) && replica->sharing.n_reaches > 1;
-    for (size_t i = 0; i < replica->sharing.n_reaches; i++) {
-        const struct history_reach *reach = &replica->sharing.reaches[i];
+                    driver_is_leader(&replica->driver) && replica->sharing->n_reaches > 1;
+    for (size_t i = 0; i < replica->sharing->n_reaches; i++) {
+        const struct history_reach *reach = &replica->sharing->reaches[i];
         is_early &= reach->state == SHARING_REACH_SILENT;
         if (operation->status == 0 && reach->state == SHARING_REACH_KNOWN && reach->oldest != 0 &&
             !was_asked(inquiry, reach->id)) {
@@ -180,7 +182,7 @@ static bool inquiry_advance(struct replica *replica, struct history_inquiry *inq
         end_with_best_answer(replica, inquiry);
         return true;
     }
-    if (reach == NULL || replica->sharing.n_asking == ASKING_MAX) {
+    if (reach == NULL || replica->sharing->n_asking == ASKING_MAX) {
         return false;
     }
     if (asking->question == NULL) {
@@ -192,14 +194,14 @@ static bool inquiry_advance(struct replica *replica, struct history_inquiry *inq
         return true;
     }
     inquiry->asked[inquiry->n_asked++] = reach->id;
-    replica->sharing.n_asking++;
+    replica->sharing->n_asking++;
     history_ask(replica, asking, reach->id);
     return true;
 }
 
 void history_query_turn(struct replica *replica)
 {
-    struct history_sharing *sharing = &replica->sharing;
+    struct history_sharing *sharing = replica->sharing;
     struct history_inquiry *next = sharing->waiting;
     if (next == NULL || !sharing->is_due) {
         return;
@@ -269,7 +271,7 @@ static void continue_with_members(struct history_lookup *lookup)
         return;
     }
     inquiry->began_ms = replica_now_ms(replica);
-    inquiry_queue(&replica->sharing, inquiry);
+    inquiry_queue(replica->sharing, inquiry);
 }
 
 void history_query_take(struct replica *replica, struct replica_operation *operation,

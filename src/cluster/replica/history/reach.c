@@ -7,6 +7,10 @@
  */
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/history/sharing.h"
+#include "cluster/replica/history_feed.h"
+
 #define FRESH_MS  1000
 #define REPEAT_MS 500
 #define SILENT_MS 2000
@@ -28,7 +32,7 @@ static bool is_source(const struct replica *replica, const struct raft_server *s
 
 static void drop_former_members(struct replica *replica)
 {
-    struct history_sharing *sharing = &replica->sharing;
+    struct history_sharing *sharing = replica->sharing;
     size_t n = 0;
     for (size_t i = 0; i < sharing->n_reaches; i++) {
         if (is_source(replica, driver_server_find(&replica->driver, sharing->reaches[i].id))) {
@@ -54,7 +58,7 @@ static void reach_await(struct replica *replica, struct history_reach *reach)
 
 void history_reach_survey(struct replica *replica)
 {
-    struct history_sharing *sharing = &replica->sharing;
+    struct history_sharing *sharing = replica->sharing;
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
     drop_former_members(replica);
     for (unsigned i = 0; i < configuration->n; i++) {
@@ -74,7 +78,7 @@ void history_reach_survey(struct replica *replica)
 
 void history_reach_doubt(struct replica *replica, raft_id id)
 {
-    struct history_reach *reach = reach_find(&replica->sharing, id);
+    struct history_reach *reach = reach_find(replica->sharing, id);
     if (reach != NULL) {
         reach->late_ms = replica_now_ms(replica);
     }
@@ -84,10 +88,10 @@ void history_reach_tell(struct replica *replica, raft_id to, uint64_t run)
 {
     struct history_status own = {0};
     bool is_in_trouble = false;
-    if (replica->history_feed.history != NULL) {
-        history_status(replica->history_feed.history, &own);
+    if (replica->history_feed->history != NULL) {
+        history_status(replica->history_feed->history, &own);
         is_in_trouble = own.oldest == 0 || own.failing || history_lookup_is_hopeless(replica) ||
-                        replica->catch_up.too_far_behind;
+                        replica->catch_up->too_far_behind;
     }
     const uint64_t words[] = {is_in_trouble ? 0 : own.oldest, own.wanted, is_in_trouble};
     history_sharing_send(replica, FORWARD_REACH, to, run, 0, words, 3, NULL, 0);
@@ -95,7 +99,7 @@ void history_reach_tell(struct replica *replica, raft_id to, uint64_t run)
 
 void history_reach_receive(struct replica *replica, raft_id from, struct bytes_reader frame)
 {
-    struct history_reach *reach = reach_find(&replica->sharing, from);
+    struct history_reach *reach = reach_find(replica->sharing, from);
     const uint64_t oldest = bytes_get(&frame, 8), wanted = bytes_get(&frame, 8);
     const bool is_in_trouble = bytes_get(&frame, 8) != 0;
     if (reach != NULL && !frame.failed) {
@@ -106,13 +110,13 @@ void history_reach_receive(struct replica *replica, raft_id from, struct bytes_r
                                         .is_in_trouble = is_in_trouble,
                                         .told_ms = replica_now_ms(replica),
                                         .late_ms = reach->late_ms};
-        replica->sharing.is_due = true;
+        replica->sharing->is_due = true;
     }
 }
 
 void history_reach_tick(struct replica *replica)
 {
-    struct history_sharing *sharing = &replica->sharing;
+    struct history_sharing *sharing = replica->sharing;
     drop_former_members(replica);
     for (size_t i = 0; i < sharing->n_reaches; i++) {
         struct history_reach *reach = &sharing->reaches[i];

@@ -9,6 +9,9 @@
  */
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/replica/history/sharing.h"
+#include "cluster/replica/history_feed.h"
+
 #include <stdlib.h>
 
 /* Selects a hole and a member by their indexes, and prepares the request for the first piece of
@@ -45,13 +48,13 @@ static void piece_end(struct history_repairer *repairer, int status)
 
 static void piece_stored(struct history_lookup *lookup)
 {
-    piece_end(&lookup->replica->sharing.repairer, lookup->operation->status);
+    piece_end(&lookup->replica->sharing->repairer, lookup->operation->status);
 }
 
 static void piece_fetched(struct replica *replica, struct history_asking *asking, int status,
                           struct replica_operation *answer)
 {
-    struct history_repairer *repairer = &replica->sharing.repairer;
+    struct history_repairer *repairer = &replica->sharing->repairer;
     free(asking->question);
     asking->question = NULL;
     if (status == 0) {
@@ -69,12 +72,12 @@ static void piece_fetched(struct replica *replica, struct history_asking *asking
 
 void history_repairer_turn(struct replica *replica)
 {
-    struct history_sharing *sharing = &replica->sharing;
+    struct history_sharing *sharing = replica->sharing;
     struct history_repairer *repairer = &sharing->repairer;
     while (repairer->state == SHARING_REPAIRER_WANTS &&
            replica_now_ms(replica) >= repairer->after_ms) {
         if (repairer->hole == repairer->holes.n || !history_sharing_is_possible(replica)) {
-            history_holes_end(replica->history_feed.history, repairer->number);
+            history_holes_end(replica->history_feed->history, repairer->number);
             repairer->state = SHARING_REPAIRER_IDLE;
             return;
         }
@@ -101,14 +104,14 @@ void history_repairer_turn(struct replica *replica)
 
 void history_repairer_tick(struct replica *replica)
 {
-    struct history_repairer *repairer = &replica->sharing.repairer;
+    struct history_repairer *repairer = &replica->sharing->repairer;
     struct history_status own;
-    if (replica->history_feed.history == NULL || repairer->state != SHARING_REPAIRER_IDLE) {
+    if (replica->history_feed->history == NULL || repairer->state != SHARING_REPAIRER_IDLE) {
         return;
     }
-    history_status(replica->history_feed.history, &own);
+    history_status(replica->history_feed->history, &own);
     if (own.holes != 0 && own.holes != repairer->number) {
-        repairer->number = history_holes_get(replica->history_feed.history, &repairer->holes);
+        repairer->number = history_holes_get(replica->history_feed->history, &repairer->holes);
         repairer->began_ms = replica_now_ms(replica);
         if (history_sharing_is_possible(replica)) {
             history_reach_survey(replica);

@@ -9,6 +9,8 @@
  */
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/replica/history/sharing.h"
+
 #include <stdlib.h>
 
 #define ERRANDS_MAX 64 /* Further requests are refused with REPLICA_BUSY */
@@ -108,7 +110,7 @@ void history_serve_receive(struct replica *replica, raft_id from, uint64_t run, 
     if (frame.failed || part_bytes_max == 0) {
         return;
     }
-    struct history_errand **link = &replica->sharing.errands, *errand;
+    struct history_errand **link = &replica->sharing->errands, *errand;
     size_t n = 0;
     for (; (errand = *link) != NULL; link = &errand->next, n++) {
         if (errand->from == from && errand->run == run && errand->number == number) {
@@ -127,7 +129,7 @@ void history_serve_receive(struct replica *replica, raft_id from, uint64_t run, 
         errand->from = from;
         errand->run = run;
         errand->number = number;
-        errand->stamp = replica->run + ++replica->sharing.stamp;
+        errand->stamp = replica->run + ++replica->sharing->stamp;
     }
     errand->asked_ms = replica_now_ms(replica);
     errand->part_bytes_max =
@@ -141,13 +143,13 @@ void history_serve_receive(struct replica *replica, raft_id from, uint64_t run, 
  * whether the next errand may query the local history. */
 static bool errands_sweep(struct replica *replica)
 {
-    struct history_errand **link = &replica->sharing.errands;
+    struct history_errand **link = &replica->sharing->errands;
     size_t held_bytes = 0;
     bool looks = false;
     for (struct history_errand *errand; (errand = *link) != NULL;) {
         if (errand->state == ERRAND_LOOKS) {
             looks = true;
-        } else if (errand->state == ERRAND_OVER || replica->sharing.has_ended ||
+        } else if (errand->state == ERRAND_OVER || replica->sharing->has_ended ||
                    replica_now_ms(replica) - errand->asked_ms >= FORGET_MS) {
             *link = errand->next;
             replica_operation_free(errand->lookup.operation);
@@ -164,12 +166,12 @@ static bool errands_sweep(struct replica *replica)
 
 void history_serve_turn(struct replica *replica)
 {
-    if (replica->sharing.errands == NULL || !errands_sweep(replica)) {
+    if (replica->sharing->errands == NULL || !errands_sweep(replica)) {
         return;
     }
     struct tiers_position applied;
     tiers_position_applied(replica->tiers, &applied);
-    for (struct history_errand *errand = replica->sharing.errands; errand != NULL;
+    for (struct history_errand *errand = replica->sharing->errands; errand != NULL;
          errand = errand->next) {
         if (errand->state != ERRAND_WAITS || errand->moment.index > applied.index) {
             continue;

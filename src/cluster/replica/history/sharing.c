@@ -3,6 +3,7 @@
  * ticks on to the other files of this folder. */
 #include "cluster/replica/history/sharing.h"
 
+#include "cluster/replica/health/agreement.h"
 #include "cluster/replica/replica_private.h"
 
 int history_sharing_open(struct history_sharing *sharing)
@@ -19,16 +20,16 @@ void history_sharing_close(struct history_sharing *sharing)
 
 bool history_sharing_is_possible(const struct replica *replica)
 {
-    return !replica->sharing.has_ended && !replica->has_wrong_data;
+    return !replica->sharing->has_ended && !replica->has_wrong_data;
 }
 
 void history_sharing_send(struct replica *replica, enum forward_kind kind, raft_id to, uint64_t run,
                           uint64_t number, const uint64_t *words, size_t n_words, const void *bytes,
                           size_t n)
 {
-    struct forward_batch *batch = &replica->sharing.batch;
+    struct forward_batch *batch = &replica->sharing->batch;
     forward_batch_begin(batch, kind, run);
-    if (replica->sharing.has_ended) {
+    if (replica->sharing->has_ended) {
         return;
     }
     unsigned char *frame = forward_batch_add(batch, number, 8 * n_words + n);
@@ -46,7 +47,7 @@ void history_sharing_send(struct replica *replica, enum forward_kind kind, raft_
 void history_sharing_receive(struct replica *replica, const struct forward_frame *frame)
 {
     const struct bytes_reader reader = bytes_reader_of(frame->payload, frame->bytes);
-    if (replica->sharing.has_ended || replica->has_wrong_data || !agreement_allows_copy(replica) ||
+    if (replica->sharing->has_ended || replica->has_wrong_data || !agreement_allows_copy(replica) ||
         frame->from == replica->identity.raft_id ||
         driver_server_find(&replica->driver, frame->from) == NULL) {
         return;
@@ -73,7 +74,7 @@ void history_sharing_turn(struct replica *replica)
 
 void history_sharing_tick(struct replica *replica)
 {
-    replica->sharing.is_due = true;
+    replica->sharing->is_due = true;
     history_reach_tick(replica);
     history_ask_tick(replica);
     history_copier_tick(replica);
@@ -82,7 +83,7 @@ void history_sharing_tick(struct replica *replica)
 
 void history_sharing_abandon(struct replica *replica)
 {
-    replica->sharing.has_ended = replica->sharing.is_due = true;
+    replica->sharing->has_ended = replica->sharing->is_due = true;
     history_ask_abandon(replica);
     history_sharing_turn(replica);
 }

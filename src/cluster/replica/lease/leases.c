@@ -10,9 +10,14 @@
 #include "cluster/replica/lease/leases.h"
 
 #include "base/array.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/lease/timekeeper.h"
 #include "cluster/replica/operation_private.h"
+#include "cluster/replica/operation_return.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/write/deletion.h"
+#include "cluster/replica/write/pacer.h"
+#include "cluster/replica/write/stage.h"
 
 #include "state/command/codec.h"
 
@@ -130,7 +135,7 @@ static size_t paced_visit(struct replica *replica, enum command_type type,
 {
     size_t n = 0;
     for (size_t list = 0; list < PACER_LISTS; list++) {
-        for (const struct replica_operation *write = replica->pacer.lists[list].first;
+        for (const struct replica_operation *write = replica->pacer->lists[list].first;
              write != NULL; write = queue_next(write)) {
             if (!operation_is_own(write) || *(const unsigned char *)write->command != type) {
                 continue;
@@ -168,14 +173,14 @@ static void note_add(struct notes *notes, struct leases_entry *entry, uint64_t l
  * one turn, so that is added. */
 static uint64_t deadline_after(const struct replica *replica, uint64_t ms)
 {
-    return replica->leases.clock_ms + TURN_MS_MAX + ms;
+    return replica->leases->clock_ms + TURN_MS_MAX + ms;
 }
 
 static int entry_load(void *context, const struct state_lease *lease)
 {
     struct replica *replica = context;
     return entry_add(
-        &replica->leases,
+        replica->leases,
         &(struct leases_entry){.id = lease->id,
                                .ttl_ms = lease->ttl_ms,
                                .ends_ms = deadline_after(
@@ -189,7 +194,7 @@ static int entry_load(void *context, const struct state_lease *lease)
  * of earlier leaders. Returns whether the table is loaded. */
 static bool load_leases(struct replica *replica)
 {
-    struct leases *leases = &replica->leases;
+    struct leases *leases = replica->leases;
     if (leases->entries != NULL || !leadership_is_established(replica)) {
         return leases->entries != NULL;
     }
@@ -212,7 +217,7 @@ static bool load_leases(struct replica *replica)
  * that still wait for the pacer, these are at most ENDS_AT_ONCE. */
 static void expire_leases(struct replica *replica)
 {
-    struct leases *leases = &replica->leases;
+    struct leases *leases = replica->leases;
     uint64_t now = leases->clock_ms;
     size_t n = paced_visit(replica, COMMAND_LEASE_END, leases_postponed);
     leases->first_ms = UINT64_MAX;
@@ -233,7 +238,7 @@ static void expire_leases(struct replica *replica)
 /* Proposes a command that records the remaining times of long leases for the next leader. */
 static void propose_remaining_times(struct replica *replica)
 {
-    struct leases *leases = &replica->leases;
+    struct leases *leases = replica->leases;
     uint64_t now = leases->clock_ms;
     struct notes *notes = malloc(sizeof(*notes));
     if (notes == NULL) {
@@ -292,7 +297,7 @@ static int expired_add(void *context, const void *key, size_t key_len, uint64_t 
  * flight at a time. */
 static void keys_expire(struct replica *replica)
 {
-    struct leases *leases = &replica->leases;
+    struct leases *leases = replica->leases;
     if (!timekeeper_is_ready(replica)) {
         return;
     }
@@ -364,7 +369,7 @@ static struct leases_entry *find_live_entry(const struct leases *leases, uint64_
 
 bool leases_renew(struct replica *replica, uint64_t id)
 {
-    const struct leases *leases = &replica->leases;
+    const struct leases *leases = replica->leases;
     struct leases_entry *entry = leases->entries != NULL ? find_live_entry(leases, id) : NULL;
     if (entry == NULL || entry->ending) {
         return false;
@@ -375,7 +380,7 @@ bool leases_renew(struct replica *replica, uint64_t id)
 
 bool leases_last(const struct replica *replica, uint64_t id)
 {
-    return replica->leases.entries == NULL || entry_find(&replica->leases, id)->id != 0;
+    return replica->leases->entries == NULL || entry_find(replica->leases, id)->id != 0;
 }
 
 /* Completes a lease operation. On success it carries the applied log index, which tells a node that
@@ -391,7 +396,7 @@ static void lease_return(struct replica *replica, struct replica_operation *oper
  * the end is applied. */
 static void answer_renewal(struct replica *replica, struct replica_operation *operation)
 {
-    struct leases *leases = &replica->leases;
+    struct leases *leases = replica->leases;
     struct replica_lease *lease = operation->lease;
     struct leases_entry *entry = find_live_entry(leases, lease->id);
     if (entry == NULL) {
@@ -418,7 +423,7 @@ static void answer_renewal(struct replica *replica, struct replica_operation *op
 /* Completes the waiting renewals of the lease `id` with `status`. An id of 0 selects all leases. */
 static void renewals_return(struct replica *replica, uint64_t id, int status)
 {
-    struct replica_queue *renewing = &replica->leases.renewing;
+    struct replica_queue *renewing = &replica->leases->renewing;
     for (size_t n = renewing->n; n > 0; n--) {
         struct replica_operation *operation = queue_pop(&replica->queue, renewing);
         if (id == 0 || operation->lease->id == id) {
@@ -487,12 +492,12 @@ static int status_of_read(int error)
 static void answer_get(struct replica *replica, struct replica_operation *operation)
 {
     struct replica_lease *lease = operation->lease;
-    const struct leases_entry *entry = find_live_entry(&replica->leases, lease->id);
+    const struct leases_entry *entry = find_live_entry(replica->leases, lease->id);
     if (entry == NULL) {
         lease_return(replica, operation, REPLICA_NO_LEASE);
         return;
     }
-    uint64_t now = replica->leases.clock_ms;
+    uint64_t now = replica->leases->clock_ms;
     uint64_t left_ms = !entry->ending && entry->ends_ms > now ? entry->ends_ms - now : 0;
     lease->ttl_ms = entry->ttl_ms;
     lease->left_ms = left_ms < entry->ttl_ms ? left_ms : entry->ttl_ms;
@@ -506,7 +511,7 @@ static void answer_get(struct replica *replica, struct replica_operation *operat
 /* Answers the queued lease operations in order, until one has to wait for the SSD. */
 static void questions_answer(struct replica *replica)
 {
-    struct leases *leases = &replica->leases;
+    struct leases *leases = replica->leases;
     while (leases->questions.n > 0 && leases->entries != NULL) {
         const bool renews = leases->questions.first->type == REPLICA_LEASE_RENEW;
         const uint64_t id = leases->questions.first->lease->id;
@@ -528,7 +533,7 @@ static void questions_answer(struct replica *replica)
  * hash table, so it bypasses the queue once the table is loaded. */
 static void question_answer(struct replica *replica, struct replica_operation *operation)
 {
-    struct leases *leases = &replica->leases;
+    struct leases *leases = replica->leases;
     if (operation->type == REPLICA_LEASE_RENEW && leases->entries != NULL) {
         answer_renewal(replica, operation);
         return;
@@ -542,7 +547,7 @@ static void question_confirmed(void *owner, int status, raft_index index)
     struct replica_operation *operation = owner;
     struct replica *replica = operation->replica_;
     (void)index;
-    if (status == 0 && (load_leases(replica) || replica->leases.is_reading)) {
+    if (status == 0 && (load_leases(replica) || replica->leases->is_reading)) {
         question_answer(replica, operation);
     } else {
         operation_return(replica, operation, replica_not_leader_status(replica));
@@ -555,7 +560,7 @@ static void question_confirmed(void *owner, int status, raft_index index)
 void leases_take(struct replica *replica, struct replica_operation *operation)
 {
     const uint64_t id = operation->lease->id;
-    const bool lasts = load_leases(replica) && find_live_entry(&replica->leases, id) != NULL;
+    const bool lasts = load_leases(replica) && find_live_entry(replica->leases, id) != NULL;
     if (operation->type == REPLICA_LEASE_RENEW) {
         /* Renew at once, so that the lease does not expire during the wait for the majority. */
         (void)leases_renew(replica, id);
@@ -577,7 +582,7 @@ void leases_take(struct replica *replica, struct replica_operation *operation)
 
 void leases_changed(struct replica *replica, const struct state_lease *lease)
 {
-    struct leases *leases = &replica->leases;
+    struct leases *leases = replica->leases;
     if (leases->entries == NULL) {
         return;
     }
@@ -629,9 +634,9 @@ static struct leases_entry *entry_ended_by(const struct leases *leases,
 
 void leases_postponed(struct replica *replica, const struct replica_operation *write)
 {
-    struct leases_entry *entry = entry_ended_by(&replica->leases, write);
+    struct leases_entry *entry = entry_ended_by(replica->leases, write);
     if (entry != NULL && entry->ending) {
-        entry->ends_ms = replica->leases.clock_ms + END_AGAIN_MS;
+        entry->ends_ms = replica->leases->clock_ms + END_AGAIN_MS;
     }
 }
 
@@ -640,13 +645,13 @@ bool leases_end_is_outdated(const struct replica *replica, const struct replica_
     if (!operation_is_own(write) || *(const unsigned char *)write->command != COMMAND_LEASE_END) {
         return false;
     }
-    const struct leases_entry *entry = entry_ended_by(&replica->leases, write);
+    const struct leases_entry *entry = entry_ended_by(replica->leases, write);
     return entry == NULL || !entry->ending;
 }
 
 void leases_forget(struct replica *replica, int status)
 {
-    struct leases *leases = &replica->leases;
+    struct leases *leases = replica->leases;
     free(leases->entries);
     leases->entries = NULL;
     leases->n = leases->capacity = 0;
@@ -659,7 +664,7 @@ void leases_forget(struct replica *replica, int status)
 
 void leases_turn(struct replica *replica)
 {
-    struct leases *leases = &replica->leases;
+    struct leases *leases = replica->leases;
     uint64_t now = replica_now_ms(replica);
     uint64_t since_ms = now - leases->turned_ms;
     leases->turned_ms = now;

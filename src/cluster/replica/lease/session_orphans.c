@@ -6,7 +6,9 @@
  */
 #include "cluster/replica/lease/session_orphans.h"
 
+#include "cluster/replica/leadership.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/stage.h"
 
 #include "state/command/codec.h"
 #include "state/machine/session.h"
@@ -43,7 +45,7 @@ struct session_orphans_work {
  * provided that the key has not changed. */
 static void key_propose(struct replica *replica, const struct tiers_record *record)
 {
-    struct session_orphans_work *work = replica->orphans.work;
+    struct session_orphans_work *work = replica->orphans->work;
     const struct tiers_meta *meta = tiers_record_meta(record);
     const struct command_op ops[] = {
         {.type = COMMAND_OP_GUARD,
@@ -76,8 +78,8 @@ static void key_read(struct tiers_read *read, int status, const struct tiers_rec
 {
     struct replica *replica = read->owner;
     const struct orphan *orphan = (const struct orphan *)read;
-    assert(replica->orphans.work->n_reading > 0);
-    replica->orphans.work->n_reading--;
+    assert(replica->orphans->work->n_reading > 0);
+    replica->orphans->work->n_reading--;
     if (status != 0) {
         return;
     }
@@ -137,7 +139,7 @@ static void rows_announce(void *from, struct tiers_preload *preload)
  * starts a new pass. Does nothing until the rows are in memory. */
 static void batch_begin(struct replica *replica, unsigned char *from)
 {
-    struct session_orphans *orphans = &replica->orphans;
+    struct session_orphans *orphans = replica->orphans;
     if (!state_ranges_preload(replica->state, STATE_READER_ORPHANS, rows_announce, from)) {
         return;
     }
@@ -167,7 +169,7 @@ void session_orphans_wake(struct session_orphans *orphans)
 
 void session_orphans_turn(struct replica *replica)
 {
-    struct session_orphans *orphans = &replica->orphans;
+    struct session_orphans *orphans = replica->orphans;
     struct session_orphans_work *work = orphans->work;
     bool leads = leadership_is_established(replica);
     if (work != NULL) {

@@ -10,8 +10,10 @@
 #include "cluster/replica/lease/timekeeper.h"
 
 #include "base/bytes.h"
+#include "cluster/replica/leadership.h"
 #include "cluster/replica/lease/token_expiry.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/stage.h"
 
 #include "base/clock.h"
 #include "runtime/expiry_time.h"
@@ -67,7 +69,7 @@ static uint64_t machine_of(const struct replica *replica)
 /* Returns the cluster's time, or 0 if this node does not know it. */
 static uint64_t time_of(struct replica *replica, struct expiry_reading now)
 {
-    struct expiry_clock *clock = &replica->timekeeper.clock;
+    struct expiry_clock *clock = &replica->timekeeper->clock;
     expiry_clock_recall(clock, now, state_clock(replica->state), machine_of(replica));
     return clock->runs ? expiry_clock_now(clock, now) : 0;
 }
@@ -118,7 +120,7 @@ static void time_send(struct forward_batch *batch, struct driver *driver, raft_i
 static void frame_send(struct replica *replica, raft_id to, uint64_t run, uint64_t number,
                        size_t bytes)
 {
-    time_send(&replica->timekeeper.batch, &replica->driver, to, run, number, bytes,
+    time_send(&replica->timekeeper->batch, &replica->driver, to, run, number, bytes,
               time_of(replica, clocks_read()));
 }
 
@@ -162,7 +164,7 @@ static struct timekeeper_answer *find_answer_slot(struct timekeeper *timekeeper,
 
 void timekeeper_receive(struct replica *replica, const struct forward_frame *frame)
 {
-    struct timekeeper *timekeeper = &replica->timekeeper;
+    struct timekeeper *timekeeper = replica->timekeeper;
     const struct expiry_reading now = clocks_read();
     const uint64_t time_ms =
         frame->bytes >= QUESTION_BYTES ? bytes_little_endian_get(frame->payload, 8) : 0;
@@ -204,7 +206,7 @@ static void voters_find(struct replica *replica, struct voters *ret_voters)
         if (server->role != RAFT_VOTER || server->id == replica->identity.raft_id) {
             continue;
         }
-        const struct timekeeper_answer *answer = find_answer_slot(&replica->timekeeper, server->id);
+        const struct timekeeper_answer *answer = find_answer_slot(replica->timekeeper, server->id);
         ret_voters->n++;
         if (answer->from == server->id &&
             replica_now_ms(replica) - answer->heard_ms <= ANSWER_LASTS_MS) {
@@ -218,7 +220,7 @@ static void voters_find(struct replica *replica, struct voters *ret_voters)
 static void start_leader_clock(struct replica *replica, struct expiry_reading now,
                                const struct voters *voters)
 {
-    struct timekeeper *timekeeper = &replica->timekeeper;
+    struct timekeeper *timekeeper = replica->timekeeper;
     const size_t n_heard = voters->n_witnesses + 1;
     const bool has_waited =
         replica_now_ms(replica) - timekeeper->term_ms >= replica->options.election_timeout_ms;
@@ -261,7 +263,7 @@ static raft_index note_propose(struct replica *replica, struct expiry_reading no
 static void note_if_due(struct replica *replica, struct expiry_reading now,
                         const struct voters *voters)
 {
-    struct timekeeper *timekeeper = &replica->timekeeper;
+    struct timekeeper *timekeeper = replica->timekeeper;
     struct expiry_clock *clock = &timekeeper->clock;
     const struct state_clock *note = state_clock(replica->state);
     const uint64_t time_ms = expiry_clock_now(clock, now), machine = machine_of(replica);
@@ -290,7 +292,7 @@ static void note_if_due(struct replica *replica, struct expiry_reading now,
  * time when that is due. */
 static void leader_turn(struct replica *replica)
 {
-    struct timekeeper *timekeeper = &replica->timekeeper;
+    struct timekeeper *timekeeper = replica->timekeeper;
     const struct expiry_reading now = clocks_read();
     struct voters voters;
     voters_find(replica, &voters);
@@ -312,7 +314,7 @@ static void leader_turn(struct replica *replica)
 
 void timekeeper_turn(struct replica *replica)
 {
-    struct timekeeper *timekeeper = &replica->timekeeper;
+    struct timekeeper *timekeeper = replica->timekeeper;
     const uint64_t now_ms = replica_now_ms(replica);
     if (timekeeper->term != replica->driver.raft.current_term &&
         leadership_is_established(replica)) {
@@ -335,13 +337,13 @@ void timekeeper_turn(struct replica *replica)
 
 bool timekeeper_is_ready(const struct replica *replica)
 {
-    return replica->timekeeper.has_begun &&
-           replica->timekeeper.term == replica->driver.raft.current_term;
+    return replica->timekeeper->has_begun &&
+           replica->timekeeper->term == replica->driver.raft.current_term;
 }
 
 struct timekeeper_time timekeeper_now(const struct replica *replica)
 {
-    const struct expiry_clock *clock = &replica->timekeeper.clock;
+    const struct expiry_clock *clock = &replica->timekeeper->clock;
     const uint64_t time_ms = expiry_clock_now(clock, clocks_read());
     return (struct timekeeper_time){time_ms, time_ms + (uint64_t)clock->unix_ahead_ms};
 }

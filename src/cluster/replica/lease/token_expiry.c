@@ -2,6 +2,7 @@
 #include "cluster/replica/lease/token_expiry.h"
 
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/stage.h"
 
 #include "state/grants/change.h"
 #include "state/grants/registry.h"

@@ -2,6 +2,7 @@
  * their former owner. address_claims.h has the rules. */
 #include "cluster/replica/members/address_claims.h"
 
+#include "cluster/replica/members/change.h"
 #include "cluster/replica/replica_private.h"
 
 #include "runtime/log.h"
@@ -34,7 +35,7 @@ static bool is_same(const char *claimed, const char *address)
  */
 static void mover_note(struct replica *replica, raft_id id, bool moves)
 {
-    struct address_claims_mover *movers = replica->claims.movers, *place = movers;
+    struct address_claims_mover *movers = replica->claims->movers, *place = movers;
     for (size_t i = 1; i < STATE_MEMBERS_MAX && place->id != id; i++) {
         if (movers[i].id == id || movers[i].until_ms < place->until_ms) {
             place = &movers[i];
@@ -48,8 +49,8 @@ static void mover_note(struct replica *replica, raft_id id, bool moves)
 static bool is_mover(const struct replica *replica, raft_id id)
 {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) {
-        if (replica->claims.movers[i].id == id) {
-            return replica_now_ms(replica) < replica->claims.movers[i].until_ms;
+        if (replica->claims->movers[i].id == id) {
+            return replica_now_ms(replica) < replica->claims->movers[i].until_ms;
         }
     }
     return false;
@@ -117,7 +118,7 @@ static const char *find_address_user(struct replica *replica, const struct chang
         }
     }
     for (size_t i = 0; i < CHANGES_MAX; i++) {
-        const struct change *other = &replica->changes.slots[i];
+        const struct change *other = &replica->changes->slots[i];
         if (earlier_join_uses(other, change, claim) &&
             identity_raft_id(other->operation->change->join.name) != replaced) {
             return other->operation->change->join.name;
@@ -143,7 +144,7 @@ static size_t returner_find(const struct address_claims *claims, raft_id id)
 uint64_t address_claims_return_age_ms(const struct replica *replica, raft_id id)
 {
     const struct address_claims_returner *returner =
-        &replica->claims.returners[returner_find(&replica->claims, id)];
+        &replica->claims->returners[returner_find(replica->claims, id)];
     return returner->id == id ? replica_now_ms(replica) - returner->asked_ms : UINT64_MAX;
 }
 
@@ -158,7 +159,7 @@ int address_claims_judge(struct replica *replica, struct change *change, raft_id
     if (row != NULL && (join->incarnation == 0 || join->incarnation == row->incarnation)) {
         mover_note(replica, id, !has_http);
     } else if (has_http && has_raft && change->operation->type == REPLICA_JOIN) {
-        replica->claims.returners[returner_find(&replica->claims, id)] =
+        replica->claims->returners[returner_find(replica->claims, id)] =
             (struct address_claims_returner){id, replica_now_ms(replica)};
     }
     const struct claim claim = {.id = id,

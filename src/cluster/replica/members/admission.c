@@ -7,6 +7,8 @@
  */
 #include "cluster/replica/members/admission.h"
 
+#include "cluster/replica/health/rival.h"
+#include "cluster/replica/members/cluster_version.h"
 #include "cluster/replica/replica_private.h"
 
 #include "runtime/log.h"
@@ -217,18 +219,18 @@ bool admission_admit(void *context, const struct preamble *preamble)
     rival_called(replica, preamble);
     uint64_t now = replica_now_ms(replica);
     /* Log only the first refusal of a burst, because this peer and others will soon retry. */
-    if (now - replica->admission.refusal_logged_ms >= REFUSAL_LOG_MS ||
-        replica->admission.refusal_logged_ms == 0) {
+    if (now - replica->admission->refusal_logged_ms >= REFUSAL_LOG_MS ||
+        replica->admission->refusal_logged_ms == 0) {
         log_warning("peer connection refused", LOG_TEXT("reason", refusal),
                     LOG_TEXT("peer", preamble->address), LOG_HEX("raft_id", preamble->source));
     }
-    replica->admission.refusal_logged_ms = now;
+    replica->admission->refusal_logged_ms = now;
     return false;
 }
 
 static struct admission_row *row_of(struct replica *replica, raft_id id)
 {
-    struct admission *admission = &replica->admission;
+    struct admission *admission = replica->admission;
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) {
         if (admission->rows[i].id == id) {
             return &admission->rows[i];

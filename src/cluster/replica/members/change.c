@@ -13,7 +13,12 @@
  */
 #include "cluster/replica/members/change.h"
 
+#include "cluster/replica/forward/mail.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/members/address_claims.h"
+#include "cluster/replica/members/moved_members.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/stage.h"
 
 #include "runtime/log.h"
 
@@ -63,7 +68,7 @@ int change_configuration_result(struct change *change, int rv)
 void change_rows_changed(struct replica *replica)
 {
     for (size_t i = 0; i < CHANGES_MAX; i++) {
-        replica->changes.slots[i].row_proposed = false;
+        replica->changes->slots[i].row_proposed = false;
     }
 }
 
@@ -175,7 +180,7 @@ static bool ends_join(const struct replica_operation *removal, const struct chan
 static void joins_end(struct replica *replica, struct change *removal)
 {
     for (size_t i = 0; i < CHANGES_MAX; i++) {
-        struct change *join = &replica->changes.slots[i];
+        struct change *join = &replica->changes->slots[i];
         if (join == removal || join->operation == NULL || !ends_join(removal->operation, join)) {
             continue;
         }
@@ -202,10 +207,10 @@ static bool contradicts_another(const struct replica *replica,
         return false;
     }
     for (size_t i = 0; i < CHANGES_MAX; i++) {
-        const struct replica_operation *other = replica->changes.slots[i].operation;
+        const struct replica_operation *other = replica->changes->slots[i].operation;
         if (other != NULL && other->type != REPLICA_TRANSFER && other->type != operation->type &&
             strcmp(subject_of(other), subject_of(operation)) == 0 &&
-            !ends_join(operation, &replica->changes.slots[i])) {
+            !ends_join(operation, &replica->changes->slots[i])) {
             return true;
         }
     }
@@ -225,7 +230,7 @@ void change_take(struct replica *replica, struct replica_operation *operation)
         mail_change_return(replica, operation, replica_not_leader_status(replica));
         return;
     }
-    struct changes *changes = &replica->changes;
+    struct changes *changes = replica->changes;
     struct change *change = NULL;
     for (size_t i = 0; i < CHANGES_MAX && change == NULL; i++) {
         if (changes->slots[i].operation == NULL) {
@@ -432,7 +437,7 @@ static int step_as_former_leader(struct replica *replica, struct change *change)
  * limit for a catch-up round, if change_promotion_give_up() has set it to 0. */
 static void promotion_watch(struct replica *replica)
 {
-    struct change_promotion *promotion = &replica->changes.promotion;
+    struct change_promotion *promotion = &replica->changes->promotion;
     struct driver *driver = &replica->driver;
     raft_id id = driver->promoting;
     if (id == 0 && promotion->round_ms_max != 0) {
@@ -454,14 +459,14 @@ static void promotion_watch(struct replica *replica)
 
 bool change_promotion_stalls(const struct replica *replica)
 {
-    const struct change_promotion *promotion = &replica->changes.promotion;
+    const struct change_promotion *promotion = &replica->changes->promotion;
     return promotion->id != 0 && promotion->id == replica->driver.promoting &&
            replica_now_ms(replica) - promotion->advanced_ms >= PROMOTION_STALL_MS;
 }
 
 void change_promotion_give_up(struct replica *replica)
 {
-    struct changes *changes = &replica->changes;
+    struct changes *changes = replica->changes;
     struct change_promotion *promotion = &changes->promotion;
     if (promotion->round_ms_max != 0) {
         return;
@@ -488,7 +493,7 @@ static struct change *next_change(struct replica *replica, uint64_t turn)
 {
     struct change *next = NULL;
     for (size_t i = 0; i < CHANGES_MAX; i++) {
-        struct change *change = &replica->changes.slots[i];
+        struct change *change = &replica->changes->slots[i];
         if (change->operation != NULL && change->turn > turn &&
             (next == NULL || change->turn < next->turn)) {
             next = change;
@@ -528,7 +533,7 @@ void change_suspend(struct replica *replica)
 {
     uint64_t deadline_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
     for (size_t i = 0; i < CHANGES_MAX; i++) {
-        struct change *change = &replica->changes.slots[i];
+        struct change *change = &replica->changes->slots[i];
         /* Forget that a change of the member table was proposed, so that it is proposed again if
          * this node leads again. */
         change->row_proposed = false;
@@ -541,7 +546,7 @@ void change_suspend(struct replica *replica)
 
 void change_abandon(struct replica *replica, int status)
 {
-    struct changes *changes = &replica->changes;
+    struct changes *changes = replica->changes;
     for (size_t i = 0; i < CHANGES_MAX; i++) {
         if (changes->slots[i].operation != NULL) {
             change_finish(replica, &changes->slots[i], status);
@@ -552,7 +557,7 @@ void change_abandon(struct replica *replica, int status)
 bool change_is_under_way(const struct replica *replica)
 {
     for (size_t i = 0; i < CHANGES_MAX; i++) {
-        if (replica->changes.slots[i].operation != NULL) {
+        if (replica->changes->slots[i].operation != NULL) {
             return true;
         }
     }

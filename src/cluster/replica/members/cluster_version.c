@@ -3,7 +3,14 @@
  * cluster_version.h. */
 #include "cluster/replica/members/cluster_version.h"
 
+#include "cluster/replica/forward/confirm.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/members/change.h"
+#include "cluster/replica/members/forming.h"
+#include "cluster/replica/members/releases.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/transfer/transfer.h"
+#include "cluster/replica/write/stage.h"
 
 #include "base/cluster_version_table.h"
 #include "base/number.h"
@@ -62,8 +69,8 @@ static void version_propose(struct replica *replica, unsigned version)
     size_t bytes = 0;
     void *command = command_cluster_version(version, clock_wall_ms(), &bytes);
     if (write_own(replica, command, bytes) != 0) {
-        replica->cluster_version.proposed_term = replica->driver.raft.current_term;
-        replica->cluster_version.proposed = version;
+        replica->cluster_version->proposed_term = replica->driver.raft.current_term;
+        replica->cluster_version->proposed = version;
     }
 }
 
@@ -73,9 +80,9 @@ static void report_upgrade(struct replica *replica)
 {
     const struct replica_options *options = &replica->options;
     const unsigned version = state_cluster_version(replica->state);
-    if (version > replica->cluster_version.told && options->on_upgraded != NULL &&
-        replica->fetching.fetch == NULL && !replica->fetching.done) {
-        replica->cluster_version.told = version;
+    if (version > replica->cluster_version->told && options->on_upgraded != NULL &&
+        replica->fetching->fetch == NULL && !replica->fetching->done) {
+        replica->cluster_version->told = version;
         options->on_upgraded(options->context, version);
     }
 }
@@ -86,10 +93,10 @@ static void report_upgrade(struct replica *replica)
 static void flush_after_raise(struct replica *replica)
 {
     const unsigned version = state_cluster_version(replica->state);
-    if (version != replica->cluster_version.applied && replica->cluster_version.applied != 0) {
+    if (version != replica->cluster_version->applied && replica->cluster_version->applied != 0) {
         confirm_flush_want(replica, replica->driver.applied);
     }
-    replica->cluster_version.applied = version;
+    replica->cluster_version->applied = version;
 }
 
 /* Proposes a corrected row for a member that runs an older release than its row says. Does so only
@@ -98,10 +105,10 @@ static void flush_after_raise(struct replica *replica)
 static void row_correct(struct replica *replica, const struct command_member *row,
                         const char *release)
 {
-    if (replica->cluster_version.corrected_round == replica->releases.round) {
+    if (replica->cluster_version->corrected_round == replica->releases->round) {
         return;
     }
-    replica->cluster_version.corrected_round = replica->releases.round;
+    replica->cluster_version->corrected_round = replica->releases->round;
     log_warning("a member has gone back to an earlier version", LOG_TEXT("name", row->name),
                 LOG_TEXT("listed", row->version));
     struct command_member member = *row;
@@ -135,9 +142,9 @@ static void raise_with_members(struct replica *replica)
     /* After any member's upgrade, ask all members for their releases again. An earlier answer would
      * seem to show that the member has gone back. */
     const unsigned sum = versions_sum(replica);
-    if (sum != replica->cluster_version.listed_sum) {
-        replica->cluster_version.listed_sum = sum;
-        releases_forget(&replica->releases);
+    if (sum != replica->cluster_version->listed_sum) {
+        replica->cluster_version->listed_sum = sum;
+        releases_forget(replica->releases);
     }
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
     bool is_confirmed = true;

@@ -3,6 +3,7 @@
  * See forming.h. */
 #include "cluster/replica/members/forming.h"
 
+#include "cluster/replica/leadership.h"
 #include "cluster/replica/replica_private.h"
 
 #include "runtime/log.h"
@@ -70,8 +71,8 @@ void forming_turn(struct replica *replica)
             driver_server_remove(driver, mark) == 0) {
             log_info("the cluster has formed, and takes writes", LOG_U64("voters", n_voters));
         }
-    } else if (replica->forming.told_term != driver->raft.current_term) {
-        replica->forming.told_term = driver->raft.current_term;
+    } else if (replica->forming->told_term != driver->raft.current_term) {
+        replica->forming->told_term = driver->raft.current_term;
         log_warning("writes are refused until more nodes of initial_cluster have joined",
                     LOG_U64("voters", n_voters), LOG_U64("needed", n_needed),
                     LOG_TEXT("advice", "if this lasts, read their logs, and check that the nodes "

@@ -12,6 +12,9 @@
  */
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/members/change.h"
+
 /* Chooses a successor among the voters that answer, other than `except`. Prefers a voter that can
  * take writes, and then the one with the longest confirmed log. Returns 0 if there is none. */
 static raft_id best_successor(const struct driver *driver, raft_id except)

@@ -21,6 +21,11 @@
  */
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/replica/members/address_claims.h"
+#include "cluster/replica/members/change.h"
+#include "cluster/replica/members/cluster_version.h"
+#include "cluster/replica/members/releases.h"
+#include "cluster/replica/truncate.h"
 #include "runtime/log.h"
 #include "tiers/repair.h"
 

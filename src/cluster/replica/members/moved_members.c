@@ -27,7 +27,7 @@ void replica_member_met(struct replica *replica, const char *name, const char *r
     if (strlen(raft_address) >= sizeof(member->address)) {
         return;
     }
-    struct moved *moved = &replica->moved;
+    struct moved *moved = replica->moved;
     const uint64_t raft_id = identity_raft_id(name);
     pthread_mutex_lock(&moved->mutex);
     for (size_t i = 0; i < STATE_MEMBERS_MAX && member == NULL; i++) {
@@ -46,7 +46,7 @@ void replica_member_met(struct replica *replica, const char *name, const char *r
 
 void moved_take(struct replica *replica)
 {
-    struct moved *moved = &replica->moved;
+    struct moved *moved = replica->moved;
     if (!atomic_load_explicit(&moved->any, memory_order_relaxed) ||
         !atomic_exchange(&moved->any, false)) {
         return;

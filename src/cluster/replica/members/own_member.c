@@ -7,7 +7,12 @@
  */
 #include "cluster/replica/members/own_member.h"
 
+#include "cluster/raft/backend.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/members/change.h"
+#include "cluster/replica/members/recovery.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/stage.h"
 
 #include "runtime/log.h"
 
@@ -17,7 +22,7 @@
 
 void own_member_open(struct replica *replica)
 {
-    struct replica_join *join = &replica->own_member.row.join;
+    struct replica_join *join = &replica->own_member->row.join;
     join->incarnation = replica->identity.incarnation;
     snprintf(join->name, sizeof(join->name), "%s", replica->identity.name);
     snprintf(join->http_address, sizeof(join->http_address), "%s", replica->options.http_address);
@@ -40,9 +45,9 @@ bool own_member_is_only_voter(const struct raft_configuration *configuration, ra
  * log entries or else from the state. Returns 0 if there is no row. */
 static uint64_t stored_incarnation(const struct replica *replica)
 {
-    const struct backend_loaded *loaded = &replica->backend.loaded;
+    const struct backend_loaded *loaded = &replica->backend->loaded;
     const raft_id id = replica->identity.raft_id;
-    for (size_t n = loaded->n; n > 0 && loaded->base.index + n > replica->backend.applied; n--) {
+    for (size_t n = loaded->n; n > 0 && loaded->base.index + n > replica->backend->applied; n--) {
         const struct raft_entry *entry = &loaded->entries[n - 1];
         struct command_member row;
         if (entry->type == RAFT_COMMAND &&
@@ -67,7 +72,7 @@ int own_member_recall(struct replica *replica, char *error_text, size_t error_te
     const uint64_t incarnation = stored_incarnation(replica);
     struct raft_configuration members;
     if (incarnation == 0 || incarnation == own->incarnation ||
-        backend_configuration(&replica->backend, &members) != 0) {
+        backend_configuration(replica->backend, &members) != 0) {
         return 0;
     }
     const bool is_only = members.n > 0 && (replica->options.force_new_cluster ||
@@ -78,7 +83,7 @@ int own_member_recall(struct replica *replica, char *error_text, size_t error_te
     }
     log_warning("the node's identity was lost: it is written again from its data",
                 LOG_TEXT("file", path));
-    replica->own_member.row.join.incarnation = own->incarnation = incarnation;
+    replica->own_member->row.join.incarnation = own->incarnation = incarnation;
     if (identity_change(path, own, state_cluster_id(replica->state), own->recovery) != 0) {
         snprintf(error_text, error_text_size, "%s: %s", path, strerror(errno));
         return -1;
@@ -125,11 +130,11 @@ int own_member_check_copy(struct replica *replica, char *error_text, size_t erro
     const struct replica_options *options = &replica->options;
     const struct identity *identity = &replica->identity;
     struct command_member row;
-    if (replica->own_member.copy_checked || identity->cluster_id == 0 ||
+    if (replica->own_member->copy_checked || identity->cluster_id == 0 ||
         options->neighbour_ask == NULL || !newest_row(replica, &row)) {
         return 0;
     }
-    replica->own_member.copy_checked = true;
+    replica->own_member->copy_checked = true;
     struct replica_neighbour neighbour;
     if (!options->neighbour_ask(options->context, row.http_address, &neighbour) ||
         neighbour.incarnation != identity->incarnation) {
@@ -157,7 +162,7 @@ static const struct raft_server *own_server(const struct replica *replica)
 
 bool own_member_is_registered(const struct replica *replica)
 {
-    const struct own_member *own = &replica->own_member;
+    const struct own_member *own = replica->own_member;
     const struct raft_server *server = own_server(replica);
     return server != NULL && server->role != RAFT_SPARE &&
            strcmp(server->address, own->row.join.raft_address) == 0 &&
@@ -176,7 +181,7 @@ static uint64_t new_cluster_id(const struct replica *replica)
 static void row_set(struct replica *replica)
 {
     struct replica_operation *operation =
-        replica_change_new(REPLICA_JOIN, &replica->own_member.row);
+        replica_change_new(REPLICA_JOIN, &replica->own_member->row);
     if (operation != NULL) {
         queue_activate(operation);
         change_take(replica, operation);
@@ -186,7 +191,7 @@ static void row_set(struct replica *replica)
 /* Proposes this node's row directly, without the checks of a join. */
 static void row_propose(struct replica *replica)
 {
-    const struct replica_join *join = &replica->own_member.row.join;
+    const struct replica_join *join = &replica->own_member->row.join;
     struct command_member member = {.raft_id = replica->identity.raft_id,
                                     .incarnation = join->incarnation};
     size_t bytes = 0;
@@ -227,14 +232,14 @@ static bool cluster_recover(struct replica *replica)
  * former address. */
 static void row_set_again(struct replica *replica)
 {
-    struct own_member *own = &replica->own_member;
+    struct own_member *own = replica->own_member;
     if (replica_now_ms(replica) < own->again_ms) {
         return;
     }
     own->again_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
     const struct command_member *row = state_member_find(replica->state, replica->identity.raft_id);
     const struct raft_server *server = own_server(replica);
-    if (row != NULL && server != NULL && server->role == RAFT_VOTER && !replica->recovery.due &&
+    if (row != NULL && server != NULL && server->role == RAFT_VOTER && !replica->recovery->due &&
         !change_is_under_way(replica) &&
         (strcmp(row->http_address, own->row.join.http_address) != 0 ||
          strcmp(server->address, own->row.join.raft_address) != 0)) {
@@ -244,7 +249,7 @@ static void row_set_again(struct replica *replica)
 
 void own_member_register(struct replica *replica)
 {
-    struct own_member *own = &replica->own_member;
+    struct own_member *own = replica->own_member;
     if (!leadership_is_established(replica)) {
         return;
     }
@@ -254,7 +259,7 @@ void own_member_register(struct replica *replica)
     }
     own->again_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
     own->proposed_term = replica->driver.raft.current_term;
-    bool row_is_set = replica->recovery.due && cluster_recover(replica);
+    bool row_is_set = replica->recovery->due && cluster_recover(replica);
     /* Propose the row before the cluster's id. own_member_is_known expects that a node with a
      * cluster id has a row. */
     if (!row_is_set && !own_member_is_registered(replica)) {
@@ -274,7 +279,7 @@ bool own_member_is_known(struct replica *replica)
     if (own->cluster_id == 0) {
         return true;
     }
-    bool *known = &replica->own_member.known;
+    bool *known = &replica->own_member->known;
     const struct command_member *row = state_member_find(replica->state, own->raft_id);
     if (row != NULL) {
         *known = *known || row->incarnation == own->incarnation || row->incarnation == 0;

@@ -15,7 +15,10 @@
  */
 #include "cluster/replica/members/recovery.h"
 
+#include "cluster/replica/members/cluster_version.h"
+#include "cluster/replica/members/forming.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/stage.h"
 
 #include "cluster/replica/members/survivors.h"
 #include "runtime/log.h"
@@ -90,14 +93,14 @@ int recovery_open(struct replica *replica, char *error_text, size_t error_text_s
                        error_text_size) != 0) {
         return -1;
     }
-    replica->recovery.due = true;
+    replica->recovery->due = true;
     return 0;
 }
 
 int recovery_resume(struct replica *replica, char *error_text, size_t error_text_size)
 {
     const struct identity *own = &replica->identity;
-    if (replica->recovery.due || own->recovery != IDENTITY_RECOVERY_BEGUN) {
+    if (replica->recovery->due || own->recovery != IDENTITY_RECOVERY_BEGUN) {
         return 0;
     }
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
@@ -105,7 +108,7 @@ int recovery_resume(struct replica *replica, char *error_text, size_t error_text
     /* Continue an interrupted recovery: the log has the configuration of this node alone, but the
      * state still has the old cluster's id. */
     if (n_members == 1 && configuration->servers[0].id == own->raft_id) {
-        replica->recovery.due = true;
+        replica->recovery->due = true;
         return 0;
     }
     return recovery_store(replica, own->cluster_id, IDENTITY_RECOVERY_ARMED, error_text,
@@ -130,7 +133,7 @@ void recovery_propose(struct replica *replica, uint64_t cluster_id)
     size_t bytes = 0;
     void *command = command_cluster_reset(cluster_id, replica->identity.raft_id, skipped_last,
                                           clock_wall_ms(), &bytes);
-    replica->recovery.due = false;
+    replica->recovery->due = false;
     write_own(replica, command, bytes);
     log_warning("this node forms a new cluster alone: never start a member of the old cluster "
                 "with its old data directory");

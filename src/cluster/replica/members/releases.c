@@ -45,7 +45,7 @@ void releases_forget(struct releases *releases)
 
 const char *releases_ask(struct replica *replica, raft_id id)
 {
-    struct releases *releases = &replica->releases;
+    struct releases *releases = replica->releases;
     if (replica_now_ms(replica) >= releases->until_ms) {
         releases->round++;
         releases->until_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
@@ -66,8 +66,8 @@ void releases_question_receive(struct replica *replica, const struct forward_fra
 
 void releases_answer_receive(struct replica *replica, const struct forward_frame *frame)
 {
-    struct release_asked *asked = asked_find(&replica->releases, frame->from);
-    if (asked != NULL && frame->run == replica->run && frame->number == replica->releases.round) {
+    struct release_asked *asked = asked_find(replica->releases, frame->from);
+    if (asked != NULL && frame->run == replica->run && frame->number == replica->releases->round) {
         const size_t length =
             frame->bytes < sizeof(asked->release) ? frame->bytes : sizeof(asked->release) - 1;
         snprintf(asked->release, sizeof(asked->release), "%.*s", (int)length,

@@ -12,6 +12,9 @@
  */
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/replica/members/change.h"
+#include "cluster/replica/truncate.h"
+
 #include <string.h>
 
 /* Voters may leave at their own request only while there are more than this many. Without this

@@ -3,6 +3,8 @@
  * and addresses. survivors.h has the rules. */
 #include "cluster/replica/members/survivors.h"
 
+#include "cluster/raft/backend.h"
+#include "cluster/replica/members/address_claims.h"
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/members/peer_probe.h"
@@ -110,7 +112,7 @@ static bool peer_address_has_member(struct search *search, const char *raft_addr
 static void rows_collect(struct search *search, const struct raft_configuration *logged)
 {
     struct state *state = search->replica->state;
-    const struct backend_loaded *loaded = &search->replica->backend.loaded;
+    const struct backend_loaded *loaded = &search->replica->backend->loaded;
     const struct command_member *applied = state_members(state, &search->n_rows);
     memcpy(search->rows, applied, search->n_rows * sizeof(*applied));
     for (unsigned i = 0; i < logged->n && search->n_rows < ROWS_MAX; i++) {
@@ -135,7 +137,7 @@ bool survivors_find(const struct replica *replica, char *ret_text, size_t size)
     struct search search = {.replica = replica, .text_size = size};
     search.text = ret_text;
     struct raft_configuration logged;
-    if (backend_configuration(&replica->backend, &logged) != 0) {
+    if (backend_configuration(replica->backend, &logged) != 0) {
         raft_configuration_init(&logged);
     }
     rows_collect(&search, &logged);

@@ -12,8 +12,10 @@
  */
 #include "cluster/replica/quota/quotas.h"
 
+#include "cluster/replica/leadership.h"
 #include "cluster/replica/operation_private.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/stage.h"
 
 #include "base/clock.h"
 #include "cluster/replica/quota/verdict.h"
@@ -33,7 +35,7 @@ static_assert(RULES_MAX <= REPLICA_QUOTAS_MAX, "each rule may be about room");
 
 int quotas_open(struct replica *replica)
 {
-    struct quotas *quotas = &replica->quotas;
+    struct quotas *quotas = replica->quotas;
     pthread_mutex_init(&quotas->mutex, NULL);
     quotas->shown.rules = rules_empty();
     quotas->ledger = ledger_new(rules_empty(), NULL);
@@ -45,7 +47,7 @@ int quotas_open(struct replica *replica)
 
 void quotas_close(struct replica *replica)
 {
-    struct quotas *quotas = &replica->quotas;
+    struct quotas *quotas = replica->quotas;
     if (quotas->are_in_force) {
         tiers_apply_observe_sizes(replica->tiers, NULL, NULL);
     }
@@ -89,7 +91,7 @@ static int write_park(struct replica *replica, struct replica_operation *operati
         !limit_may_hold(&queue->limit, queue->loads, OPERATION_WAITS_FOR_QUOTA, own)) {
         return status;
     }
-    queue_push(queue, &replica->quotas.parked, operation, OPERATION_WAITS_FOR_QUOTA);
+    queue_push(queue, &replica->quotas->parked, operation, OPERATION_WAITS_FOR_QUOTA);
     if (account != NULL) {
         account->n_parked++;
         account->parked_bytes += operation->command_bytes;
@@ -151,7 +153,7 @@ static int write_refuse(struct replica *replica, struct replica_operation *opera
     if (!operation->is_dry) {
         refusal_note(verdict->account->real != NULL ? verdict->account->real : verdict->account,
                      verdict->cause);
-        replica->quotas.ledger->has_changed = true;
+        replica->quotas->ledger->has_changed = true;
     }
     free(operation->refusal);
     operation->refusal = verdict_refusal(verdict);
@@ -162,7 +164,7 @@ static void write_charge(struct replica *replica, struct replica_operation *oper
                          const struct command_view *command, enum verdict_kind kind)
 {
     assert(!operation->is_charged && !operation->is_dry);
-    verdict_charge(replica->quotas.ledger, command, kind, now_ns(replica));
+    verdict_charge(replica->quotas->ledger, command, kind, now_ns(replica));
     operation->is_charged = true;
 }
 
@@ -179,11 +181,11 @@ static int write_delay(struct replica *replica, struct replica_operation *operat
     }
     /* Limit the queue only while the disk is being read. When no read is running, the write waits
      * only until the end of this iteration of the loop. */
-    if (replica->quotas.preloads &&
-        !queue_may_hold(&replica->queue, &replica->quotas.fresh, OPERATION_WAITS_FOR_QUOTA)) {
+    if (replica->quotas->preloads &&
+        !queue_may_hold(&replica->queue, &replica->quotas->fresh, OPERATION_WAITS_FOR_QUOTA)) {
         return REPLICA_BUSY;
     }
-    queue_push(&replica->queue, &replica->quotas.fresh, operation, OPERATION_WAITS_FOR_QUOTA);
+    queue_push(&replica->queue, &replica->quotas->fresh, operation, OPERATION_WAITS_FOR_QUOTA);
     return STAGE_HOLD;
 }
 
@@ -194,7 +196,7 @@ __attribute__((noinline)) static int write_judge_unsized(struct replica *replica
 {
     const struct command_view command = command_of(operation);
     const struct quota_verdict verdict =
-        verdict_find(replica->quotas.ledger, &command, NULL, now_ns(replica));
+        verdict_find(replica->quotas->ledger, &command, NULL, now_ns(replica));
     if (verdict.kind == VERDICT_FREE) {
         return STAGE_PASS;
     }
@@ -220,7 +222,7 @@ int quotas_take(struct replica *replica, struct replica_operation *operation)
         struct command_op op;
         command_view_next(&command, &op);
         if (op.type != COMMAND_OP_REQUEST &&
-            ledger_may_match(replica->quotas.ledger, op.key, op.key_len)) {
+            ledger_may_match(replica->quotas->ledger, op.key, op.key_len)) {
             return write_judge_unsized(replica, operation);
         }
     }
@@ -260,7 +262,7 @@ static int write_judge(struct replica *replica, struct replica_operation *operat
     const struct command_view command = command_of(operation);
     const struct verdict_sizes sizes = {size_find, replica->tiers};
     const struct quota_verdict verdict =
-        verdict_find(replica->quotas.ledger, &command, &sizes, now_ns(replica));
+        verdict_find(replica->quotas->ledger, &command, &sizes, now_ns(replica));
     if (verdict.kind == VERDICT_NO_MEMORY) {
         return REPLICA_NO_MEMORY;
     }
@@ -268,7 +270,7 @@ static int write_judge(struct replica *replica, struct replica_operation *operat
         return write_refuse(replica, operation, &verdict);
     }
     if (verdict.kind == VERDICT_UNCOUNTED) {
-        ledger_wake(replica->quotas.ledger, verdict.account);
+        ledger_wake(replica->quotas->ledger, verdict.account);
         return write_park(replica, operation, verdict.account, REPLICA_BUSY);
     }
     if (operation->is_dry) {
@@ -310,7 +312,7 @@ static void reading_begin(struct quotas *quotas)
 
 static void reading_end(struct replica *replica)
 {
-    struct quotas *quotas = &replica->quotas;
+    struct quotas *quotas = replica->quotas;
     const int status = quotas->leader_status;
     const bool may_lead = status == LEADER_UNCONFIRMED || status == REPLICA_NO_LEADER;
     while (quotas->reading.n > 0) {
@@ -329,7 +331,7 @@ static void reading_end(struct replica *replica)
  * and judges those whose sizes are in memory. */
 static void writes_turn(struct replica *replica)
 {
-    struct quotas *quotas = &replica->quotas;
+    struct quotas *quotas = replica->quotas;
     const int leader_status = leader_status_of(replica);
     if (quotas->parked.first != NULL &&
         (quotas->parked_are_due || leader_status != quotas->leader_status ||
@@ -356,7 +358,7 @@ static void writes_turn(struct replica *replica)
 
 void quotas_abandon(struct replica *replica, int status)
 {
-    struct quotas *quotas = &replica->quotas;
+    struct quotas *quotas = replica->quotas;
     parked_wake(quotas);
     queue_join(&quotas->reading, &quotas->fresh);
     while (quotas->reading.n > 0) {
@@ -376,12 +378,12 @@ static void key_resized(void *context, const void *key, size_t key_len, size_t f
 
 bool quotas_are_outdated(const struct replica *replica)
 {
-    return state_rules(replica->state) != replica->quotas.ledger->rules;
+    return state_rules(replica->state) != replica->quotas->ledger->rules;
 }
 
 bool quotas_renew(struct replica *replica)
 {
-    struct quotas *quotas = &replica->quotas;
+    struct quotas *quotas = replica->quotas;
     struct ledger *ledger = ledger_new(state_rules(replica->state), quotas->ledger);
     if (ledger == NULL) {
         return false;
@@ -424,7 +426,7 @@ static void publish_usage(struct quotas *quotas)
 
 void replica_quotas(struct replica *replica, struct replica_quotas *ret_quotas)
 {
-    struct quotas *quotas = &replica->quotas;
+    struct quotas *quotas = replica->quotas;
     pthread_mutex_lock(&quotas->mutex);
     ret_quotas->rules = rules_retain(quotas->shown.rules);
     ret_quotas->n = quotas->shown.n;
@@ -434,7 +436,7 @@ void replica_quotas(struct replica *replica, struct replica_quotas *ret_quotas)
 
 void quotas_turn(struct replica *replica)
 {
-    struct quotas *quotas = &replica->quotas;
+    struct quotas *quotas = replica->quotas;
     struct ledger *ledger = quotas->ledger;
     const size_t n_uncounted = ledger->n_uncounted;
     if (n_uncounted > 0) {

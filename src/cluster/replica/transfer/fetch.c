@@ -18,6 +18,9 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/health/health.h"
+#include "cluster/replica/members/admission.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/transfer/download.h"
 #include "runtime/log.h"
@@ -117,8 +120,8 @@ static struct transfer_fetch *fetch_new(struct replica *replica, raft_id leader,
     fetch->leader = leader;
     fetch->download.options = &replica->options;
     fetch->download.link.fd = -1;
-    fetch->download.shortage = replica->fetching.shortage;
-    fetch->download.has_part = replica->fetching.has_part;
+    fetch->download.shortage = replica->fetching->shortage;
+    fetch->download.has_part = replica->fetching->has_part;
     snprintf(fetch->download.address, sizeof(fetch->download.address), "%s", address);
     struct preamble preamble = {
         .kind = PREAMBLE_STATE, .source = replica->identity.raft_id, .destination = leader};
@@ -130,10 +133,10 @@ static struct transfer_fetch *fetch_new(struct replica *replica, raft_id leader,
 
 static void fetch_start(struct replica *replica, raft_id leader, const char *address)
 {
-    struct transfer_fetching *fetching = &replica->fetching;
+    struct transfer_fetching *fetching = replica->fetching;
     if (fetching->fetch != NULL || fetching->done || replica->options.state_begin == NULL ||
         replica_now_ms(replica) < fetching->after_ms ||
-        replica->health.cold_disk.state != REPLICA_COLD_WORKS) {
+        replica->health->cold_disk.state != REPLICA_COLD_WORKS) {
         return;
     }
     struct transfer_fetch *fetch = fetch_new(replica, leader, address);
@@ -161,18 +164,18 @@ void transfer_fetch_open(struct replica *replica)
 {
     const struct replica_options *options = &replica->options;
     struct replica_state_paths paths;
-    replica->fetching.has_part =
+    replica->fetching->has_part =
         options->state_find != NULL && options->state_find(options->context, &paths);
-    replica->fetching.part_ms = clock_now_ms();
+    replica->fetching->part_ms = clock_now_ms();
 }
 
 /* Whether the stored partial state can be deleted: either this node has caught up through the log,
  * or so much time has passed that the sender cannot resume. */
 static bool part_is_useless(const struct replica *replica)
 {
-    return (replica->driver.applied > replica->fetching.part_applied &&
-            atomic_load(&replica->catch_up.current_ms) != 0) ||
-           clock_now_ms() > replica->fetching.part_ms + PART_MS_MAX;
+    return (replica->driver.applied > replica->fetching->part_applied &&
+            atomic_load(&replica->catch_up->current_ms) != 0) ||
+           clock_now_ms() > replica->fetching->part_ms + PART_MS_MAX;
 }
 
 /* Handles a fetch that found this node's state new enough. The leader's manifest names a log entry
@@ -212,12 +215,12 @@ static void former_leader_check(struct replica *replica, struct transfer_fetch *
 
 void transfer_fetch_poll(struct replica *replica)
 {
-    struct transfer_fetching *fetching = &replica->fetching;
+    struct transfer_fetching *fetching = replica->fetching;
     struct transfer_fetch *fetch = fetching->fetch;
     if (fetching->has_part && part_is_useless(replica)) {
         fetch_start(replica, 0, "");
     }
-    if (fetch == NULL && replica->catch_up.too_far_behind) {
+    if (fetch == NULL && replica->catch_up->too_far_behind) {
         transfer_fetch(replica);
     }
     if (fetch == NULL) {
@@ -255,7 +258,7 @@ void transfer_fetch_poll(struct replica *replica)
 
 const char *transfer_fetch_shortage(const struct replica *replica)
 {
-    const struct transfer_fetching *fetching = &replica->fetching;
+    const struct transfer_fetching *fetching = replica->fetching;
     const bool waits = fetching->fetch == NULL || !atomic_load(&fetching->fetch->has_called);
     static_assert(sizeof(fetching->shortage.text) <= REPLICA_REFUSAL_BYTES, "for the status");
     return waits ? fetching->shortage.text : "";
@@ -263,7 +266,7 @@ const char *transfer_fetch_shortage(const struct replica *replica)
 
 void transfer_fetch_stop(struct replica *replica)
 {
-    struct transfer_fetching *fetching = &replica->fetching;
+    struct transfer_fetching *fetching = replica->fetching;
     struct transfer_fetch *fetch = fetching->fetch;
     if (fetch == NULL) {
         return;

@@ -20,8 +20,13 @@
 #include "base/clock.h"
 #include "cluster/peer/window.h"
 #include "cluster/peer/wire.h"
+#include "cluster/replica/eraser.h"
+#include "cluster/replica/health/agreement.h"
+#include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/leadership.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/transfer/manifest.h"
+#include "cluster/replica/truncate.h"
 #include "runtime/log.h"
 
 #include "tiers/checkpoint.h"
@@ -431,7 +436,7 @@ static bool may_send(const struct replica *replica)
 {
     return agreement_allows_copy(replica) && !tiers_index_is_damaged(replica->tiers) &&
            (driver_is_leader(&replica->driver) || leadership_leader(replica) == 0 ||
-            atomic_load(&replica->catch_up.current_ms) != 0);
+            atomic_load(&replica->catch_up->current_ms) != 0);
 }
 
 void transfer_serve(struct replica *replica, const struct preamble *preamble, int fd)
@@ -467,7 +472,7 @@ void transfer_serve(struct replica *replica, const struct preamble *preamble, in
     serving->link = (struct link){.fd = fd, .channel = wire_channel_take(replica->wire)};
     /* Keep the log from the durable index on. The checkpoint will contain at least everything up to
      * there. */
-    serving->hold = atomic_load(&replica->truncation.durable_index);
+    serving->hold = atomic_load(&replica->truncation->durable_index);
     transfer_socket_configure(fd);
     log_info("state is being sent", LOG_HEX("raft_id", serving->peer),
              LOG_TEXT("address", preamble->address),
@@ -552,7 +557,7 @@ static void manifest_answer(struct replica *replica, struct transfer_serving *se
  * slot, or if the receiver is unlikely to come back. */
 static bool is_hurried(struct replica *replica, const struct transfer_serving *serving)
 {
-    return replica->eraser.logged != replica->eraser.last ||
+    return replica->eraser->logged != replica->eraser->last ||
            replica_now_ms(replica) < serving->wanted_until_ms ||
            (serving->has_led && !driver_is_leader(&replica->driver)) ||
            driver_server_find(&replica->driver, serving->peer) == NULL;
@@ -592,7 +597,7 @@ static bool hold_is_over(struct replica *replica, struct transfer_serving *servi
         serving->hold_until_ms = now + HOLD_MS_MAX;
     }
     return now >= serving->hold_until_ms ||
-           match >= atomic_load(&replica->truncation.durable_index);
+           match >= atomic_load(&replica->truncation->durable_index);
 }
 
 raft_index transfer_serve_hold(struct replica *replica)

@@ -11,9 +11,15 @@
 #include "cluster/replica/write/batch.h"
 
 #include "base/array.h"
+#include "cluster/log/log.h"
+#include "cluster/replica/health/health.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/lease/timekeeper.h"
 #include "cluster/replica/operation_private.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/throttle.h"
 #include "cluster/replica/write/result.h"
+#include "state/command/compression.h"
 
 #include "state/command/request.h"
 
@@ -25,7 +31,7 @@
 
 int batcher_open(struct replica *replica)
 {
-    struct batcher *batcher = &replica->batcher;
+    struct batcher *batcher = replica->batcher;
     batcher->batches_end = &batcher->batches;
     if ((batcher->decompressor = command_decompressor_new()) == NULL) {
         return -1;
@@ -38,15 +44,15 @@ int batcher_open(struct replica *replica)
 
 void batcher_close(struct replica *replica)
 {
-    command_compressor_free(replica->batcher.compressor);
-    command_decompressor_free(replica->batcher.decompressor);
-    free(replica->batcher.results);
+    command_compressor_free(replica->batcher->compressor);
+    command_decompressor_free(replica->batcher->decompressor);
+    free(replica->batcher->results);
 }
 
 void batcher_take(struct replica *replica, struct replica_operation *write)
 {
-    replica->batcher.hurries = replica->batcher.hurries || operation_is_own(write);
-    queue_push(&replica->queue, &replica->batcher.pending, write, OPERATION_PENDING);
+    replica->batcher->hurries = replica->batcher->hurries || operation_is_own(write);
+    queue_push(&replica->queue, &replica->batcher->pending, write, OPERATION_PENDING);
 }
 
 uint64_t batcher_count(const struct batcher *batcher, bool (*is_like)(const void *, const void *),
@@ -69,11 +75,11 @@ uint64_t batcher_count(const struct batcher *batcher, bool (*is_like)(const void
  * entry. */
 static size_t batch_choose(const struct replica *replica, size_t *ret_bytes)
 {
-    const struct batcher *batcher = &replica->batcher;
+    const struct batcher *batcher = replica->batcher;
     size_t n = 0;
     size_t bytes = command_entry_begin_size();
     bool apart = health_deletes_apart(replica);
-    size_t bytes_max = brake_piece_bytes(&replica->throttle.proposals);
+    size_t bytes_max = brake_piece_bytes(&replica->throttle->proposals);
     if (bytes_max > replica->options.entry_bytes_max) {
         bytes_max = replica->options.entry_bytes_max;
     }
@@ -98,7 +104,7 @@ static size_t batch_choose(const struct replica *replica, size_t *ret_bytes)
  * involved. */
 static uint64_t elapsed_take(struct replica *replica)
 {
-    struct batcher *batcher = &replica->batcher;
+    struct batcher *batcher = replica->batcher;
     const uint64_t now = replica_now_ms(replica);
     if (batcher->elapsed_term != replica->driver.raft.current_term) {
         batcher->elapsed_term = replica->driver.raft.current_term;
@@ -115,7 +121,7 @@ static uint64_t elapsed_take(struct replica *replica)
 /* Moves the first n pending writes into a batch, and their commands into an entry. */
 static struct write_batch *batch_gather(struct replica *replica, size_t n, void *entry)
 {
-    struct batcher *batcher = &replica->batcher;
+    struct batcher *batcher = replica->batcher;
     struct timekeeper_time time = timekeeper_now(replica);
     struct write_batch *batch = malloc(sizeof(*batch) + n * sizeof(struct replica_operation *));
     if (batch == NULL) {
@@ -132,7 +138,7 @@ static struct write_batch *batch_gather(struct replica *replica, size_t n, void 
             command_request_elapsed_set(operation->command, elapsed_take(replica));
         }
         void *copy = command_entry_add(&writer, operation->command, operation->command_bytes);
-        timekeeper_stamp(&replica->timekeeper, &time, copy, operation->command_bytes);
+        timekeeper_stamp(replica->timekeeper, &time, copy, operation->command_bytes);
     }
     command_entry_end(&writer);
     return batch;
@@ -143,7 +149,7 @@ static struct write_batch *batch_gather(struct replica *replica, size_t n, void 
 static struct raft_buffer entry_compress(struct replica *replica, struct raft_buffer entry,
                                          void **ret_plain)
 {
-    struct command_compressor *compressor = replica->batcher.compressor;
+    struct command_compressor *compressor = replica->batcher->compressor;
     if (compressor == NULL) {
         return entry;
     }
@@ -188,7 +194,7 @@ static void batch_return(struct replica *replica, struct write_batch *batch, int
  * and its writes then fail. */
 static bool batch_submit(struct replica *replica)
 {
-    struct batcher *batcher = &replica->batcher;
+    struct batcher *batcher = replica->batcher;
     struct raft_buffer entry;
     size_t n = batch_choose(replica, &entry.len);
     assert(n > 0);
@@ -227,7 +233,7 @@ static bool batch_submit(struct replica *replica)
     int rv = driver_submit(driver, RAFT_COMMAND, entry, NULL);
     if (rv == 0) {
         plain_keep(driver, index, plain);
-        brake_charge(&replica->throttle.proposals, bytes);
+        brake_charge(&replica->throttle->proposals, bytes);
         throttle_update(replica);
         batcher->batches_appended++;
         batcher->entries_appended += n;
@@ -250,7 +256,7 @@ static bool batch_submit(struct replica *replica)
  */
 static bool lingers(struct replica *replica)
 {
-    struct batcher *batcher = &replica->batcher;
+    struct batcher *batcher = replica->batcher;
     const struct write_batch *batch = batcher->batches;
     struct linger_load load = {0};
     if (batch != NULL) {
@@ -267,7 +273,7 @@ static bool lingers(struct replica *replica)
 
 void batcher_pump(struct replica *replica)
 {
-    struct batcher *batcher = &replica->batcher;
+    struct batcher *batcher = replica->batcher;
     struct write_batch *first = batcher->batches;
     if (first != NULL && first->stored_ms == 0 &&
         first->index <= replica->driver.raft.last_stored) {
@@ -277,7 +283,7 @@ void batcher_pump(struct replica *replica)
     while (batcher->pending.n > 0 && driver_is_leader(&replica->driver) &&
            timekeeper_is_ready(replica) && !driver_transferring(&replica->driver) &&
            batcher->n_batches < replica->options.entries_in_flight_max &&
-           brake_until_ms(&replica->throttle.proposals) == 0 && !throttle_is_full(replica) &&
+           brake_until_ms(&replica->throttle->proposals) == 0 && !throttle_is_full(replica) &&
            (batcher->hurries || !lingers(replica))) {
         if (!batch_submit(replica)) {
             break;
@@ -296,7 +302,7 @@ static struct state_result *results_reserve(struct batcher *batcher, size_t n)
  * Batches whose entries another leader has replaced fail with REPLICA_UNKNOWN. */
 static struct write_batch *batch_take(struct replica *replica, raft_index index, raft_term term)
 {
-    struct batcher *batcher = &replica->batcher;
+    struct batcher *batcher = replica->batcher;
     struct write_batch *batch;
     while ((batch = batcher->batches) != NULL && batch->index <= index) {
         batcher->batches = batch->next;
@@ -328,7 +334,7 @@ int batcher_apply(struct replica *replica, raft_index index, raft_term term, voi
                   struct state_effects *ret_effects)
 {
     struct log_slot *slot = log_cache_at(&replica->driver.log, index);
-    const struct raft_buffer commands = batcher_commands(&replica->batcher, slot);
+    const struct raft_buffer commands = batcher_commands(replica->batcher, slot);
     const size_t log_bytes = slot->payload.len;
     *ret_plain = slot->plain;
     slot->plain = NULL;
@@ -337,7 +343,7 @@ int batcher_apply(struct replica *replica, raft_index index, raft_term term, voi
         return state_apply_entry(replica->state, index, commands.base, commands.len, NULL, 0,
                                  ret_effects);
     }
-    struct state_result *results = results_reserve(&replica->batcher, batch->n);
+    struct state_result *results = results_reserve(replica->batcher, batch->n);
     int rv = TIERS_NO_MEMORY;
     if (results != NULL) {
         rv = state_apply_entry(replica->state, index, commands.base, commands.len, results,
@@ -358,14 +364,14 @@ int batcher_apply(struct replica *replica, raft_index index, raft_term term, voi
 
 static void pending_return(struct replica *replica, int status)
 {
-    while (replica->batcher.pending.n > 0) {
-        write_failed(replica, queue_pop(&replica->queue, &replica->batcher.pending), status);
+    while (replica->batcher->pending.n > 0) {
+        write_failed(replica, queue_pop(&replica->queue, &replica->batcher->pending), status);
     }
 }
 
 void batcher_refuse(struct replica *replica, bool deletes_too, int status)
 {
-    struct replica_queue *pending = &replica->batcher.pending;
+    struct replica_queue *pending = &replica->batcher->pending;
     for (size_t n = pending->n; n > 0; n--) {
         struct replica_operation *write = queue_pop(&replica->queue, pending);
         if (operation_is_own(write) || (write->deletes && !deletes_too)) {
@@ -379,7 +385,7 @@ void batcher_refuse(struct replica *replica, bool deletes_too, int status)
 /* Fails the writes of all batches after kept_index with REPLICA_UNKNOWN. */
 static void batches_return(struct replica *replica, raft_index kept_index)
 {
-    struct batcher *batcher = &replica->batcher;
+    struct batcher *batcher = replica->batcher;
     batcher->batches_end = &batcher->batches;
     batcher->n_batches = 0;
     struct write_batch *batch;
@@ -397,7 +403,7 @@ static void batches_return(struct replica *replica, raft_index kept_index)
 
 void batcher_suspend(struct replica *replica)
 {
-    struct batcher *batcher = &replica->batcher;
+    struct batcher *batcher = replica->batcher;
     batches_return(replica, replica->driver.raft.commit_index);
     if (batcher->pending.n > 0 && batcher->pending_until_ms == 0) {
         batcher->pending_until_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
@@ -406,7 +412,7 @@ void batcher_suspend(struct replica *replica)
 
 void batcher_resume(struct replica *replica)
 {
-    struct batcher *batcher = &replica->batcher;
+    struct batcher *batcher = replica->batcher;
     if (replica->driver.health != DRIVER_HEALTHY && !driver_is_leader(&replica->driver)) {
         /* Fail even the committed writes, because nobody knows when this unhealthy node will apply
          * them. */
@@ -430,6 +436,6 @@ void batcher_resume(struct replica *replica)
 void batcher_abandon(struct replica *replica, int pending_status)
 {
     batches_return(replica, 0);
-    replica->batcher.pending_until_ms = 0;
+    replica->batcher->pending_until_ms = 0;
     pending_return(replica, pending_status);
 }

@@ -7,7 +7,9 @@
  */
 #include "cluster/replica/write/locks.h"
 
+#include "cluster/replica/lease/leases.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/stage.h"
 
 #include "state/command/codec.h"
 
@@ -136,7 +138,7 @@ static int waiter_add(struct replica *replica, struct lock *lock,
 int locks_take(struct replica *replica, struct replica_operation *operation)
 {
     assert(operation->type == REPLICA_WRITE && operation->wait_ms > 0);
-    struct locks *locks = &replica->locks;
+    struct locks *locks = replica->locks;
     const uint64_t now = replica_now_ms(replica);
     const uint64_t arrival = (WAITED_MS_MAX + now) * ARRIVALS_PER_MS;
     const uint64_t waited_ms =
@@ -158,7 +160,7 @@ int locks_result(struct replica *replica, struct replica_operation *operation, i
     assert(operation->type == REPLICA_WRITE && operation->wait_ms > 0 && status <= 0);
     size_t at;
     struct command_op op = lock_of(operation, &at);
-    struct lock **place = lock_place(&replica->locks, op.key, op.key_len);
+    struct lock **place = lock_place(replica->locks, op.key, op.key_len);
     if (driver_is_leader(&replica->driver) && status == REPLICA_REFUSED &&
         operation->refused_at == at && replica_now_ms(replica) < operation->lock_until_ms &&
         lock_make(place, op.key, op.key_len) != NULL) {
@@ -185,7 +187,7 @@ void locks_changed(struct replica *replica, const struct tiers_record *const *re
 {
     for (size_t i = 0; i < n; i++) {
         struct lock **place =
-            lock_place(&replica->locks, tiers_record_key(records[i]), records[i]->key_len);
+            lock_place(replica->locks, tiers_record_key(records[i]), records[i]->key_len);
         if (*place != NULL) {
             (void)wake_if_free(replica, place);
         }
@@ -199,7 +201,7 @@ typedef struct lock **(*lock_visit)(struct replica *replica, struct lock **place
 static void locks_each(struct replica *replica, lock_visit visit, uint64_t number)
 {
     for (size_t i = 0; i < LOCKS_BUCKETS && locks_are_awaited(&replica->queue); i++) {
-        struct lock **place = &replica->locks.buckets[i];
+        struct lock **place = &replica->locks->buckets[i];
         while (*place != NULL) {
             place = visit(replica, place, number);
         }
@@ -268,7 +270,7 @@ static void keys_announce(void *context, struct tiers_preload *preload)
 
 void locks_turn(struct replica *replica)
 {
-    struct locks *locks = &replica->locks;
+    struct locks *locks = replica->locks;
     uint64_t now = replica_now_ms(replica);
     locks_each(replica, waits_end, now);
     if (locks_are_awaited(&replica->queue) && now >= locks->check_ms &&

@@ -9,10 +9,15 @@
 #include "cluster/replica/write/pacer.h"
 
 #include "base/number.h"
+#include "cluster/replica/health/pulse.h"
+#include "cluster/replica/history_feed.h"
+#include "cluster/replica/lease/leases.h"
 #include "cluster/replica/operation_private.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/truncate.h"
 #include "cluster/replica/write/deletion.h"
 #include "cluster/replica/write/overlap.h"
+#include "cluster/replica/write/stage.h"
 
 #include "state/machine/store.h"
 #include "tiers/backlog.h"
@@ -41,13 +46,13 @@ static uint64_t debt_bytes_max(const struct replica *replica)
 
 static uint64_t flushed_index(const struct replica *replica)
 {
-    return atomic_load(&replica->truncation.durable_index);
+    return atomic_load(&replica->truncation->durable_index);
 }
 
 static bool debts_are_low(const struct replica *replica)
 {
-    const struct flush_debt *debt = &replica->pacer.debt;
-    const struct census *census = &replica->pulse.census;
+    const struct flush_debt *debt = &replica->pacer->debt;
+    const struct census *census = &replica->pulse->census;
     const uint64_t bytes_max = debt_bytes_max(replica), now_ms = replica_now_ms(replica);
     const uint64_t wait_ms = FOLLOWER_WAITS * (uint64_t)replica->options.delete_wait_ms_max;
     const uint64_t old_ms = now_ms > wait_ms ? now_ms - wait_ms : 0;
@@ -67,7 +72,7 @@ static bool debts_are_low(const struct replica *replica)
 
 void pacer_applied(struct replica *replica, uint64_t index, uint64_t bytes)
 {
-    struct pacer *pacer = &replica->pacer;
+    struct pacer *pacer = replica->pacer;
     if (bytes == 0) {
         return;
     }
@@ -97,20 +102,20 @@ static size_t waiting_count(const struct replica *replica)
 
 static bool step_is_over(const struct replica *replica)
 {
-    return replica->pacer.step == NULL && replica_now_ms(replica) >= replica->pacer.rest_until_ms;
+    return replica->pacer->step == NULL && replica_now_ms(replica) >= replica->pacer->rest_until_ms;
 }
 
 static bool is_idle(const struct replica *replica)
 {
     return waiting_count(replica) == 0 && step_is_over(replica) &&
-           flush_debt_bytes(&replica->pacer.debt, flushed_index(replica)) == 0 &&
+           flush_debt_bytes(&replica->pacer->debt, flushed_index(replica)) == 0 &&
            debts_are_low(replica);
 }
 
 static void step_begin(struct replica *replica, const struct replica_operation *last)
 {
-    replica->pacer.step = last;
-    replica->pacer.step_ms = replica_now_ms(replica);
+    replica->pacer->step = last;
+    replica->pacer->step_ms = replica_now_ms(replica);
 }
 
 /* Whether a client's write changes a key of a client's write in one of the lists before `end`. */
@@ -134,7 +139,7 @@ static int hold(struct replica *replica, struct replica_operation *write, enum p
     if (write->paced_until_ms == 0) {
         write->paced_until_ms = replica_now_ms(replica) + replica->options.delete_wait_ms_max;
     }
-    queue_push(&replica->queue, &replica->pacer.lists[list], write, OPERATION_WAITS_FOR_PACE);
+    queue_push(&replica->queue, &replica->pacer->lists[list], write, OPERATION_WAITS_FOR_PACE);
     return STAGE_HOLD;
 }
 
@@ -163,7 +168,7 @@ int pacer_take(struct replica *replica, struct replica_operation *write)
         return hold_if_large(replica, write);
     }
     overlap_prepare(write);
-    if (!would_overtake(&replica->pacer, write, PACER_LISTS)) {
+    if (!would_overtake(replica->pacer, write, PACER_LISTS)) {
         return hold_if_large(replica, write);
     }
     if (!queue_may_hold(&replica->queue, NULL, OPERATION_WAITS_FOR_PACE)) {
@@ -184,7 +189,7 @@ static void write_release(struct replica *replica, struct replica_operation *wri
  * key always passes, because its lease may be a lock for which others wait. */
 static bool passes_steps(struct replica *replica, uint32_t keys)
 {
-    struct pacer *pacer = &replica->pacer;
+    struct pacer *pacer = replica->pacer;
     if (keys <= 1) {
         return true;
     }
@@ -203,7 +208,7 @@ static bool passes_steps(struct replica *replica, uint32_t keys)
 /* Counts the keys of the new writes. Each then passes, or goes on to wait for a step. */
 static void writes_count(struct replica *replica)
 {
-    struct pacer *pacer = &replica->pacer;
+    struct pacer *pacer = replica->pacer;
     struct replica_queue *uncounted = &pacer->lists[PACER_UNCOUNTED];
     for (uint64_t work = 0; uncounted->n > 0 && work < STEP_KEYS;) {
         pacer->is_reading =
@@ -226,7 +231,7 @@ static void writes_count(struct replica *replica)
  * so they have no deadline each. They get one step for each `delete_wait_ms_max`. */
 static bool list_is_due(const struct replica *replica, enum pacer_list list, bool are_debts_low)
 {
-    const struct pacer *pacer = &replica->pacer;
+    const struct pacer *pacer = replica->pacer;
     const struct replica_operation *first = pacer->lists[list].first;
     if (first == NULL) {
         return false;
@@ -242,7 +247,7 @@ static bool list_is_due(const struct replica *replica, enum pacer_list list, boo
  * while the SSD reads for the first one, unless its time is up. */
 static void step_release(struct replica *replica, enum pacer_list list)
 {
-    struct pacer *pacer = &replica->pacer;
+    struct pacer *pacer = replica->pacer;
     struct replica_queue *waiting = &pacer->lists[list];
     if (!deletion_preload(replica, waiting->first) && !list_is_due(replica, list, false)) {
         return;
@@ -268,7 +273,7 @@ static void step_release_if_due(struct replica *replica)
     const bool are_debts_low = is_off(replica) || debts_are_low(replica);
     const bool are_own_due = list_is_due(replica, PACER_OWN, are_debts_low);
     if (list_is_due(replica, PACER_CLIENTS, are_debts_low) &&
-        (!are_own_due || replica->pacer.step_list == PACER_OWN)) {
+        (!are_own_due || replica->pacer->step_list == PACER_OWN)) {
         step_release(replica, PACER_CLIENTS);
     } else if (are_own_due) {
         step_release(replica, PACER_OWN);
@@ -278,8 +283,8 @@ static void step_release_if_due(struct replica *replica)
 /* Lets the writes go on, in their order, whose earlier writes have left. */
 static void behind_release(struct replica *replica)
 {
-    struct replica_queue *behind = &replica->pacer.lists[PACER_BEHIND];
-    while (behind->n > 0 && !would_overtake(&replica->pacer, behind->first, PACER_BEHIND)) {
+    struct replica_queue *behind = &replica->pacer->lists[PACER_BEHIND];
+    while (behind->n > 0 && !would_overtake(replica->pacer, behind->first, PACER_BEHIND)) {
         struct replica_operation *write = queue_pop(&replica->queue, behind);
         stage_end(replica, write, WRITE_PACE, hold_if_large(replica, write));
     }
@@ -287,8 +292,8 @@ static void behind_release(struct replica *replica)
 
 void pacer_turn(struct replica *replica)
 {
-    if (flushed_index(replica) < replica->pacer.flush_index) {
-        truncate_flush_ask(replica, &replica->pacer.flush_asked);
+    if (flushed_index(replica) < replica->pacer->flush_index) {
+        truncate_flush_ask(replica, &replica->pacer->flush_asked);
     }
     if (waiting_count(replica) == 0) {
         return;
@@ -300,7 +305,7 @@ void pacer_turn(struct replica *replica)
 
 uint64_t pacer_due_ms(const struct replica *replica)
 {
-    const struct pacer *pacer = &replica->pacer;
+    const struct pacer *pacer = replica->pacer;
     const uint64_t now_ms = replica_now_ms(replica);
     if (pacer->lists[PACER_UNCOUNTED].n > 0 && !pacer->is_reading) {
         return now_ms;
@@ -310,7 +315,7 @@ uint64_t pacer_due_ms(const struct replica *replica)
 
 void pacer_forget(struct replica *replica)
 {
-    struct pacer *pacer = &replica->pacer;
+    struct pacer *pacer = replica->pacer;
     for (struct replica_queue *list = pacer->lists; list < pacer->lists + PACER_LISTS; list++) {
         while (list->n > 0) {
             write_release(replica, queue_pop(&replica->queue, list));

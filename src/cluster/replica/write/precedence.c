@@ -11,6 +11,7 @@
 #include "cluster/replica/write/precedence.h"
 
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/stage.h"
 
 #include "base/key.h"
 #include "state/command/codec.h"
@@ -111,7 +112,7 @@ static int hold_if_reserved(struct precedence *precedence, struct queue *queue,
  * them. */
 static void reservations_end(struct replica *replica, size_t at, size_t n)
 {
-    struct precedence *precedence = &replica->precedence;
+    struct precedence *precedence = replica->precedence;
 
     assert(at + n <= precedence->n);
     for (size_t i = at; i < at + n; i++) {
@@ -197,7 +198,7 @@ static struct reservation *reservation_new(const struct replica_operation *opera
 void precedence_result(struct replica *replica, const struct replica_operation *operation,
                        int status)
 {
-    struct precedence *precedence = &replica->precedence;
+    struct precedence *precedence = replica->precedence;
     const size_t at = find_reservation(precedence, operation->contender);
     struct reservation *reservation = NULL;
 
@@ -227,7 +228,7 @@ void precedence_result(struct replica *replica, const struct replica_operation *
 
 void precedence_turn(struct replica *replica)
 {
-    const struct precedence *precedence = &replica->precedence;
+    const struct precedence *precedence = replica->precedence;
     size_t n = 0;
 
     while (n < precedence->n && precedence->reservations[n]->until_ms <= replica_now_ms(replica)) {
@@ -238,5 +239,5 @@ void precedence_turn(struct replica *replica)
 
 void precedence_forget(struct replica *replica)
 {
-    reservations_end(replica, 0, replica->precedence.n);
+    reservations_end(replica, 0, replica->precedence->n);
 }

@@ -2,8 +2,15 @@
  * (precedence.h) and lock waiters, and then to its requester. */
 #include "cluster/replica/write/result.h"
 
+#include "cluster/replica/lease/leases.h"
 #include "cluster/replica/operation_private.h"
+#include "cluster/replica/operation_return.h"
+#include "cluster/replica/quota/quotas.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/locks.h"
+#include "cluster/replica/write/pacer.h"
+#include "cluster/replica/write/precedence.h"
+#include "cluster/replica/write/stage.h"
 
 #include <assert.h>
 
@@ -11,8 +18,8 @@ void write_applied(struct replica *replica, struct replica_operation *write, uin
                    const struct state_result *result)
 {
     assert(write->state == OPERATION_ACTIVE && index > 0);
-    quotas_settle(&replica->quotas, write, result->status != 0);
-    pacer_settle(&replica->pacer, write);
+    quotas_settle(replica->quotas, write, result->status != 0);
+    pacer_settle(replica->pacer, write);
     /* The state machine has postponed the write instead of applying it. Queue it again, behind the
      * pending writes. This way, a series of expensive commands delays other writes by only one
      * entry at a time. */
@@ -38,6 +45,6 @@ void write_applied(struct replica *replica, struct replica_operation *write, uin
 void write_failed(struct replica *replica, struct replica_operation *write, int status)
 {
     assert(write->state == OPERATION_ACTIVE && status < 0);
-    quotas_settle(&replica->quotas, write, status != REPLICA_UNKNOWN);
+    quotas_settle(replica->quotas, write, status != REPLICA_UNKNOWN);
     operation_return(replica, write, status);
 }

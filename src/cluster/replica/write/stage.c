@@ -2,6 +2,8 @@
  * into that path. */
 #include "cluster/replica/write/stage.h"
 
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/operation_return.h"
 #include "cluster/replica/replica_private.h"
 
 #include <assert.h>

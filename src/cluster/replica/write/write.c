@@ -2,8 +2,20 @@
  * puts it into the log. */
 #include "cluster/replica/write/write.h"
 
+#include "cluster/replica/eraser.h"
+#include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/members/forming.h"
+#include "cluster/replica/members/recovery.h"
+#include "cluster/replica/operation_return.h"
+#include "cluster/replica/quota/quotas.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/batch.h"
+#include "cluster/replica/write/locks.h"
+#include "cluster/replica/write/pacer.h"
+#include "cluster/replica/write/precedence.h"
 #include "cluster/replica/write/result.h"
+#include "cluster/replica/write/stage.h"
 
 #include "base/cluster_version_table.h"
 #include "state/command/codec.h"
@@ -18,12 +30,12 @@ static int repetition_stage(struct replica *replica, const struct replica_operat
     const struct command_view command = command_view_of(write->command, write->command_bytes);
     if (command_has_request(write->command) &&
         (state_is_repetition(replica->state, &command) ||
-         batcher_count(&replica->batcher, command_shares_request, write->command) > 0)) {
+         batcher_count(replica->batcher, command_shares_request, write->command) > 0)) {
         return STAGE_PASS;
     }
     /* Until this node has caught up after its start, ask for a retry: the earlier request may be in
      * the part of the log that is not yet applied. */
-    return atomic_load(&replica->catch_up.current_ms) != 0 ? REPLICA_DAMAGED : REPLICA_BUSY;
+    return atomic_load(&replica->catch_up->current_ms) != 0 ? REPLICA_DAMAGED : REPLICA_BUSY;
 }
 
 static int version_stage(const struct replica *replica, struct replica_operation *write)
@@ -34,7 +46,7 @@ static int version_stage(const struct replica *replica, struct replica_operation
     }
     /* This node is about to form a new cluster from its existing data (members/recovery.h). Refuse
      * writes until it has proposed that, because they would get revisions of the old cluster. */
-    if (replica->recovery.due) {
+    if (replica->recovery->due) {
         return REPLICA_NO_LEADER;
     }
     /* The leader first has to raise the version (members/cluster_version.h). */
@@ -62,7 +74,7 @@ static bool is_erasure(const void *command, const void *unused)
 static int erasures_stage(struct replica *replica, const struct replica_operation *write)
 {
     return is_erasure(write->command, NULL) &&
-                   eraser_is_full(replica, batcher_count(&replica->batcher, is_erasure, NULL))
+                   eraser_is_full(replica, batcher_count(replica->batcher, is_erasure, NULL))
                ? REPLICA_TOO_MANY_ERASURES
                : STAGE_PASS;
 }
@@ -87,7 +99,7 @@ static int stage_run(struct replica *replica, struct replica_operation *write,
         return STAGE_PASS;
     case WRITE_PRECEDENCE:
         if (write->wait_ms == 0 && !write->is_dry) {
-            return precedence_take(&replica->precedence, &replica->queue, write);
+            return precedence_take(replica->precedence, &replica->queue, write);
         }
         return STAGE_PASS;
     case WRITE_ERASURES:
@@ -98,7 +110,7 @@ static int stage_run(struct replica *replica, struct replica_operation *write,
         }
         return STAGE_PASS;
     case WRITE_QUOTA:
-        if (replica->quotas.are_in_force || write->is_dry) {
+        if (replica->quotas->are_in_force || write->is_dry) {
             return quotas_take(replica, write);
         }
         return STAGE_PASS;
@@ -154,20 +166,20 @@ void write_take(struct replica *replica, struct replica_operation *write)
 void write_rules_follow(struct replica *replica)
 {
     if (!quotas_are_outdated(replica) ||
-        ledger_adopt(replica->quotas.ledger, state_rules(replica->state))) {
+        ledger_adopt(replica->quotas->ledger, state_rules(replica->state))) {
         return;
     }
     released_run(replica);
-    while (replica->batcher.pending.n > 0) {
-        struct replica_operation *write = queue_pop(&replica->queue, &replica->batcher.pending);
-        quotas_settle(&replica->quotas, write, true);
+    while (replica->batcher->pending.n > 0) {
+        struct replica_operation *write = queue_pop(&replica->queue, &replica->batcher->pending);
+        quotas_settle(replica->quotas, write, true);
         stage_end(replica, write, WRITE_QUOTA - 1, STAGE_PASS);
     }
     if (quotas_renew(replica)) {
-        for (const struct write_batch *batch = replica->batcher.batches; batch != NULL;
+        for (const struct write_batch *batch = replica->batcher->batches; batch != NULL;
              batch = batch->next) {
             for (size_t i = 0; i < batch->n; i++) {
-                quotas_carry(&replica->quotas, batch->operations[i]);
+                quotas_carry(replica->quotas, batch->operations[i]);
             }
         }
     }

@@ -1,10 +1,13 @@
 /* Which entries of the log's files the history may read. The test takes the place of the Raft loop. */
+#include "cluster/replica/parts.h"
 #include "cluster/replica/replica_private.h"
 
 #include "base/named_files.h"
 #include "cluster/history/folder.h"
 #include "cluster/history/history.h"
 #include "cluster/history/replaced.h"
+#include "cluster/raft/backend.h"
+#include "cluster/replica/history_feed.h"
 #include "lib/temp_folder.h"
 #include "lib/wait.h"
 #include "tiers/backlog.h"
@@ -38,6 +41,7 @@ static int setup(void **state)
     struct tiers_options tiers;
     char error[512];
 
+    assert_true(parts_allocate(replica));
     temp_folder_make(fixture->folder);
     tiers_options_init(&tiers);
     tiers.warm_dir = path_of(fixture, 0);
@@ -54,18 +58,18 @@ static int setup(void **state)
     assert_int_equal(state_open(replica->tiers, &replica->state), 0);
     assert_int_equal(uv_loop_init(&replica->loop.uv), 0);
     assert_int_equal(uv_async_init(&replica->loop.uv, &replica->loop.wake, NULL), 0);
-    assert_int_equal(backend_open(&replica->backend, &replica->loop.uv, replica->options.directory,
+    assert_int_equal(backend_open(replica->backend, &replica->loop.uv, replica->options.directory,
                                   replica->state, 0, 0, error, sizeof(error)),
                      0);
     raft_configuration_init(&configuration);
     assert_int_equal(raft_configuration_add(&configuration, 1, "a:1", RAFT_VOTER), 0);
-    assert_int_equal(backend_configure(&replica->backend, &configuration), 0);
+    assert_int_equal(backend_configure(replica->backend, &configuration), 0);
     raft_configuration_close(&configuration);
     assert_int_equal(state_apply_empty(replica->state, 1), 0);
     replica->driver.log.first = replica->driver.applied = 1;
     assert_int_equal(history_feed_open(replica), 0);
     (void)history_feed_hurry(replica, UINT64_MAX); /* It gathers no entries */
-    WAIT_UNTIL(history_asks(replica->history_feed.history) == 1);
+    WAIT_UNTIL(history_asks(replica->history_feed->history) == 1);
     return 0;
 }
 
@@ -78,13 +82,14 @@ static int teardown(void **state)
         history_feed_stop(replica, 0);
     }
     history_feed_close(replica);
-    backend_close(&replica->backend);
+    backend_close(replica->backend);
     uv_close((uv_handle_t *)&replica->loop.wake, NULL);
     uv_run(&replica->loop.uv, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&replica->loop.uv), 0);
     state_close(replica->state);
     assert_int_equal(tiers_close(replica->tiers), 0);
     temp_folder_remove(fixture->folder);
+    parts_free(replica);
     free(fixture);
     return 0;
 }
@@ -93,10 +98,10 @@ static int teardown(void **state)
 static void expect_read_later(struct replica *replica)
 {
     history_feed_turn(replica);
-    assert_int_equal(history_asks(replica->history_feed.history), 1);
+    assert_int_equal(history_asks(replica->history_feed->history), 1);
     replica->driver.committed_seen = replica->driver.raft.last_stored = 1;
     history_feed_turn(replica);
-    WAIT_UNTIL(history_asks(replica->history_feed.history) == 2);
+    WAIT_UNTIL(history_asks(replica->history_feed->history) == 2);
 }
 
 TEST_WITH(an_entry_that_was_replaced_in_memory_alone_is_not_read, setup, teardown)
@@ -120,7 +125,7 @@ TEST_WITH(after_a_start_an_entry_of_an_earlier_term_is_read_once_it_is_committed
 TEST_WITH(an_entry_in_memory_is_neither_read_back_nor_decoded_again, setup, teardown)
 {
     struct replica *replica = *test_state;
-    struct history *history = replica->history_feed.history;
+    struct history *history = replica->history_feed->history;
     struct log_cache *cache = &replica->driver.log;
     const struct raft_entry entry = {.type = RAFT_COMMAND, .buf = {raft_calloc(1, 8192), 8192}};
     const struct outline outline = {.bytes = sizeof(outline)};
@@ -148,7 +153,7 @@ TEST_WITH(an_entry_in_memory_is_neither_read_back_nor_decoded_again, setup, tear
 TEST_WITH(entries_are_not_gathered_until_they_slow_writes, setup, teardown)
 {
     struct replica *replica = *test_state;
-    struct history_feed *feed = &replica->history_feed;
+    struct history_feed *feed = replica->history_feed;
     struct tiers_backlog backlog;
 
     tiers_backlog(replica->tiers, &backlog);
@@ -173,7 +178,7 @@ TEST_WITH(a_log_disk_that_hangs_lets_no_flush_overtake_the_history, setup, teard
     replica->driver.committed_seen = 1;
     history_feed_applied(replica, 1, 1, &effects);
     assert_false(history_feed_hurry(replica, 1));
-    replica->history_feed.limited_ms -= 60000;
+    replica->history_feed->limited_ms -= 60000;
     assert_false(history_feed_hurry(replica, 1));
 }
 
@@ -194,7 +199,7 @@ TEST_WITH(only_a_pile_of_large_outcomes_makes_the_next_entry_wait, setup, teardo
         assert_true(history_feed_lags(replica));
     }
     assert_true(history_feed_is_busy(replica));
-    replica->history_feed.large_ms -= 60000; /* The history never gets there */
+    replica->history_feed->large_ms -= 60000; /* The history never gets there */
     assert_false(history_feed_is_busy(replica));
     assert_false(history_feed_lags(replica));
 }
@@ -223,14 +228,14 @@ TEST_WITH(a_stop_stores_the_outcomes_that_hold_the_last_flush_back, setup, teard
         .outcome = "x", .outcome_bytes = 1, .outcome_needed = true};
     pthread_t thread;
 
-    replica->history_feed.urgent = 0;
+    replica->history_feed->urgent = 0;
     replica->driver.committed_seen = replica->driver.raft.last_stored = 1;
     history_feed_begin(replica, 1);
     history_feed_applied(replica, 1, 1, &effects);
     assert_int_equal(pthread_create(&thread, NULL, stop_run, fixture), 0);
     WAIT_UNTIL(has_stopped_after_a_turn(fixture));
     assert_int_equal(pthread_join(thread, NULL), 0);
-    assert_true(history_needs(replica->history_feed.history) == UINT64_MAX);
+    assert_true(history_needs(replica->history_feed->history) == UINT64_MAX);
 }
 
 /* An entry that writes so many keys of 256 bytes. */
@@ -255,14 +260,14 @@ TEST_WITH(many_replaced_versions_make_entries_wait_once, setup, teardown)
     enum { MANY = REPLACED_BYTES_MANY / 256 };
     struct replica *replica = *test_state;
 
-    history_begin(replica->history_feed.history,
+    history_begin(replica->history_feed->history,
                   &(struct history_place){.index = 1, .revision = UINT32_MAX});
     keys_write(replica, 2, MANY);
     keys_write(replica, 3, 100);
     assert_false(history_feed_is_busy(replica));
     keys_write(replica, 4, MANY);
     assert_true(history_feed_is_busy(replica));
-    replica->history_feed.large_ms -= 60000;
+    replica->history_feed->large_ms -= 60000;
     keys_write(replica, 5, 100);
     assert_false(history_feed_is_busy(replica));
 }

@@ -2,6 +2,7 @@
  * and with snapshots. Each test fails if the driver's guard against that trap is removed. */
 #include "unit/cluster/raft/simulation.h"
 
+#include "cluster/raft/backend.h"
 #include "cluster/replica/replica_private.h"
 
 static unsigned changes_sent;

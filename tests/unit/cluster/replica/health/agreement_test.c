@@ -1,6 +1,9 @@
 /* What a follower makes of the leader's read index, and what it then sends to others. */
+#include "cluster/replica/parts.h"
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/replica/health/agreement.h"
+#include "cluster/replica/health/pulse.h"
 #include "cluster/replica/transfer/manifest.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
@@ -30,7 +33,9 @@ void position_tell(struct tiers *tiers, struct tiers_position *ret_position)
 
 static void follower_start(raft_index applied, const char *manifest_path)
 {
+    parts_free(&replica);
     memset(&replica, 0, sizeof(replica));
+    assert_true(parts_allocate(&replica));
     log_cache_open(&replica.driver.log, 1);
     replica.driver.applied = applied;
     replica.options.manifest_path = manifest_path;
@@ -53,15 +58,15 @@ TEST(a_state_beyond_the_leaders_log_is_outvoted_for_good)
     follower_start(START, NULL);
     assert_false(agreement_allows_read(&replica, START - 1, 0));
     assert_false(agreement_allows_read(&replica, START, agreement_fingerprint(REVISION, HASH)));
-    assert_int_equal(replica.agreement.standing, AGREEMENT_OUTVOTED);
+    assert_int_equal(replica.agreement->standing, AGREEMENT_OUTVOTED);
 }
 
 TEST(a_report_without_a_fingerprint_holds_reads_back_but_stops_nobody)
 {
     follower_start(START, NULL);
-    replica.pulse.state_differs = true;
+    replica.pulse->state_differs = true;
     assert_false(agreement_allows_read(&replica, START, 0));
-    replica.pulse.state_differs = false;
+    replica.pulse->state_differs = false;
     assert_true(agreement_allows_read(&replica, START, 0));
 }
 

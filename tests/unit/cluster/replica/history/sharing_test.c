@@ -1,7 +1,10 @@
 /* Two members, of which the first has a short history and asks the second. The test takes the place of their Raft loops,
  * their histories, the clock and the network. */
+#include "cluster/replica/parts.h"
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/replica/history/sharing.h"
+#include "cluster/replica/history_feed.h"
 #include "lib/test.h"
 
 #include <stdlib.h>
@@ -97,15 +100,16 @@ static int setup(void **state)
     for (size_t i = 0; i < 2; i++) {
         struct member *member = &world->members[i];
         struct replica *replica = &member->replica;
+        assert_true(parts_allocate(replica));
         world->servers[i] = (struct raft_server){.id = i + 1, .role = RAFT_VOTER};
         member->applied = (struct tiers_position){.index = 100, .revision = 100};
         member->oldest = replica->status.published.history_oldest = i == ASKER ? 80 : 20;
         replica->identity.raft_id = replica->run = i + 1;
         replica->driver.raft.configuration = (struct raft_configuration){world->servers, 2};
         replica->tiers = (void *)member;
-        replica->history_feed.history = (void *)member;
+        replica->history_feed->history = (void *)member;
         replica->loop.uv.time = 1;
-        assert_int_equal(history_sharing_open(&replica->sharing), 0);
+        assert_int_equal(history_sharing_open(replica->sharing), 0);
     }
     return 0;
 }
@@ -173,8 +177,10 @@ static int teardown(void **state)
     history_sharing_abandon(&world->members[ASKER].replica);
     history_sharing_abandon(&world->members[HOLDER].replica);
     settle();
-    history_sharing_close(&world->members[ASKER].replica.sharing);
-    history_sharing_close(&world->members[HOLDER].replica.sharing);
+    history_sharing_close(world->members[ASKER].replica.sharing);
+    history_sharing_close(world->members[HOLDER].replica.sharing);
+    parts_free(&world->members[ASKER].replica);
+    parts_free(&world->members[HOLDER].replica);
     inbox_free(world->reply);
     free(world);
     return 0;

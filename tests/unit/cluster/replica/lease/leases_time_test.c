@@ -2,7 +2,12 @@
  * sets. The functions that leases.c calls are defined here. */
 #include "lib/test.h"
 
+#include "cluster/replica/leadership.h"
+#include "cluster/replica/lease/leases.h"
+#include "cluster/replica/lease/timekeeper.h"
+#include "cluster/replica/operation_return.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/stage.h"
 #include "state/command/codec.h"
 
 #include <stdlib.h>
@@ -246,7 +251,7 @@ TEST_WITH(a_lease_has_ended_with_the_first_part_of_its_keys, set_up, tear_down)
 TEST_WITH(a_lease_at_its_deadline_gets_no_remaining_time, set_up, tear_down)
 {
     lease_make(600000);
-    struct leases *leases = &tested->leases;
+    struct leases *leases = tested->leases;
     const uint64_t deadline_ms = leases->first_ms;
     /* The end waits, as it does while too many others expire. */
     leases->first_ms = UINT64_MAX;

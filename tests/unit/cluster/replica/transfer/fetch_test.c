@@ -1,7 +1,9 @@
 /* The stored part of a broken transfer does not stay for ever, and no erasure is finished beside it. */
 #include "unit/cluster/replica/nodes_fixture.h"
 
+#include "cluster/replica/parts.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/transfer/transfer.h"
 #include "tiers/checkpoint.h"
 #include "unit/tiers/checkpoint/tape.h"
 
@@ -89,6 +91,7 @@ NODES_TEST(the_part_expires_when_no_sender_has_the_rest)
     struct fixture *fixture = *test_state;
     is_stuck = false;
     n_removals = 0;
+    assert_true(parts_allocate(&replica));
     replica.options = (struct replica_options){.raft_address = "", .context = fixture->nodes};
     part_offer(&replica.options);
     tiers_start(&fixture->nodes[1]);
@@ -96,17 +99,18 @@ NODES_TEST(the_part_expires_when_no_sender_has_the_rest)
     assert_int_equal(uv_loop_init(&replica.loop.uv), 0);
     assert_int_equal(uv_async_init(&replica.loop.uv, &replica.loop.wake, NULL), 0);
     transfer_fetch_open(&replica);
-    replica.fetching.part_ms -= TRANSFER_KEEP_MS;
+    replica.fetching->part_ms -= TRANSFER_KEEP_MS;
     transfer_fetch_poll(&replica);
-    assert_null(replica.fetching.fetch);
-    replica.fetching.part_ms -= 60001;
+    assert_null(replica.fetching->fetch);
+    replica.fetching->part_ms -= 60001;
     transfer_fetch_poll(&replica);
-    assert_non_null(replica.fetching.fetch);
-    REPEAT_UNTIL((transfer_fetch_poll(&replica), !replica.fetching.has_part));
+    assert_non_null(replica.fetching->fetch);
+    REPEAT_UNTIL((transfer_fetch_poll(&replica), !replica.fetching->has_part));
     assert_int_equal(n_removals, 1);
     uv_close((uv_handle_t *)&replica.loop.wake, NULL);
     uv_run(&replica.loop.uv, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&replica.loop.uv), 0);
     state_close(replica.state);
+    parts_free(&replica);
     assert_int_equal(tiers_close(fixture->nodes[1].tiers), 0);
 }

@@ -2,6 +2,7 @@
 #include "unit/cluster/replica/nodes_fixture.h"
 
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/transfer/transfer.h"
 
 #include <sys/socket.h>
 #include <sys/syscall.h>
