@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from harness import Stage, ask, wait
+from harness import Node, Stage, ask, wait
 
 PATIENCE_S = 900
 
@@ -44,27 +44,31 @@ def value_of(seed: str, length: int) -> str:
 
 class Server:
     """One tierkvd, with the folders NAME/data and NAME/cold. Number 1 is a second one beside number 0."""
+    start_s_max = PATIENCE_S
 
     def __init__(self, stage: Stage, options: argparse.Namespace, number: int = 0) -> None:
         self.stage, self.options, self.name = stage, options, f"node{number}"
         self.folder = stage.folder / self.name
-        self.address, self.raft_address = stage.free_address(), stage.free_address()
-        self.groups = options.group[number:number + 1]
+        enter = "".join(f"echo $$ >'{group}/cgroup.procs'; " for group in options.group[number:number + 1])
+        command = ["sh", "-ec", enter + 'exec setpriv --pdeathsig KILL tierkvd "$@"', "sh",
+                   f"--cold-dir={self.folder}/cold/node", "--request-timeout=60s"]
+        addresses = {kind: stage.free_address() for kind in ("http", "raft")}
+        self.node = Node(stage, self.name, command, addresses, self.folder / "data")
+        self.address = self.node.address
+        self.launched_at = 0.0
 
     def launch(self, *flags: str) -> None:
-        enter = "".join(f"echo $$ >'{group}/cgroup.procs'; " for group in self.groups)
-        self.stage.start(self.name, "sh", "-ec", enter + 'exec setpriv --pdeathsig KILL tierkvd "$@"', "sh",
-                         f"--node-id={self.name}",
-                         f"--data-dir={self.folder}/data", f"--cold-dir={self.folder}/cold/node",
-                         f"--http-listen={self.address}", f"--raft-listen={self.raft_address}",
-                         "--request-timeout=60s", *flags, *self.options.flags)
+        self.launched_at = time.monotonic()
+        self.node.launch(*flags, *self.options.flags)
+
+    def await_ready(self) -> None:
+        self.node.await_ready(self.start_s_max)
 
     def start(self, *flags: str) -> float:
         """Starts the node, and returns the seconds until it is ready."""
-        began = time.monotonic()
         self.launch(*flags)
-        self.stage.wait(f"{self.name} is ready", lambda: ask(self.address, "GET", "/readyz"), PATIENCE_S)
-        return time.monotonic() - began
+        self.await_ready()
+        return time.monotonic() - self.launched_at
 
     def stop(self) -> None:
         process = self.stage.processes.pop(self.name)
@@ -72,8 +76,8 @@ class Server:
         process.wait()
 
     def kill(self) -> None:
-        if self.name in self.stage.processes:
-            self.stage.kill(self.name)
+        if not self.node.killed:
+            self.node.kill()
 
     def connect(self) -> http.client.HTTPConnection:
         return http.client.HTTPConnection(self.address, timeout=PATIENCE_S)

@@ -1,5 +1,4 @@
 """A node with very many keys, for large.py: its load generator, its costs, and checks of its contents."""
-import argparse
 import os
 import shutil
 import subprocess
@@ -14,7 +13,7 @@ from typing import Any, NamedTuple
 from urllib.parse import quote
 
 from bench import Server
-from harness import Stage, exchange
+from harness import exchange
 
 # Only something that hangs takes so long.
 PATIENCE_S = 3 * 3600
@@ -79,10 +78,7 @@ def sampled(probe: Callable[[], float], pause_s: float) -> Iterator[list[float]]
 
 class LargeNode(Server):
     seeds = count(1)
-
-    def __init__(self, stage: Stage, options: argparse.Namespace, number: int = 0) -> None:
-        super().__init__(stage, options, number)
-        self.launched_at = 0.0
+    start_s_max = PATIENCE_S
 
     @property
     def pid(self) -> int:
@@ -93,16 +89,7 @@ class LargeNode(Server):
 
     def launch(self, *flags: str) -> None:
         (self.folder / "cold").mkdir(parents=True, exist_ok=True)
-        self.launched_at = time.monotonic()
         super().launch(*flags)
-
-    def await_ready(self) -> None:
-        self.stage.wait(f"{self.name} is ready", lambda: self.ask("GET", "/readyz"), PATIENCE_S)
-
-    def start(self, *flags: str) -> float:
-        self.launch(*flags)
-        self.await_ready()
-        return time.monotonic() - self.launched_at
 
     def kill(self) -> None:
         """Also accepts a node that has died."""

@@ -181,11 +181,12 @@ class Stage:
 class Node:
     """Keeps its data and its addresses over restarts. `addresses` has one for each setting KIND-listen."""
 
-    def __init__(self, stage: Stage, name: str, command: list[str], addresses: dict[str, str]) -> None:
+    def __init__(self, stage: Stage, name: str, command: list[str], addresses: dict[str, str],
+                 data: Path | None = None) -> None:
         self.stage, self.name, self.addresses = stage, name, addresses
         self.address = addresses["http"]
         self.url = f"http://{self.address}"
-        self.data = stage.folder / name
+        self.data = data or stage.folder / name
         self.token = ""
         self.command = [*command, f"--node-id={name}", f"--data-dir={self.data}",
                         *(f"--{kind}-listen={address}" for kind, address in addresses.items())]
@@ -197,15 +198,22 @@ class Node:
     def kill(self) -> None:
         self.stage.kill(self.name)
 
-    def start(self, *flags: str) -> None:
-        """Returns when it is ready. A node that runs is only waited for."""
-        if self.killed:
-            self.stage.start(self.name, *self.command, *flags)
+    def launch(self, *flags: str) -> None:
+        """Starts the process, and does not wait for it."""
+        self.stage.start(self.name, *self.command, *flags)
+
+    def await_ready(self, seconds: float = WAIT_S_MAX) -> None:
         try:
-            self.stage.wait(f"{self.name} is ready", lambda: ask(self.address, "GET", "/readyz"))
+            self.stage.wait(f"{self.name} is ready", lambda: ask(self.address, "GET", "/readyz"), seconds)
         except AssertionError as error:
             error.add_note(self.stage.tail(self.name))
             raise
+
+    def start(self, *flags: str) -> None:
+        """Returns when it is ready. A node that runs is only waited for."""
+        if self.killed:
+            self.launch(*flags)
+        self.await_ready()
 
     def request(self, method: str, path: str, body: Any = b"", token: str | None = None,
                 headers: dict[str, str] | None = None) -> tuple[int, bytes]:
@@ -268,6 +276,6 @@ class Cluster:
         """Restarts the killed nodes, and waits until all are ready. Fails if a node ended by itself."""
         for node in self.nodes:
             if node.killed:
-                self.stage.start(node.name, *node.command)
+                node.launch()
         for node in self.nodes:
-            node.start()
+            node.await_ready()
