@@ -1,12 +1,13 @@
 /* Estimates the cheapest split, that is, sizes of memory, SSD and disk, for a target read latency.
  *
- * tiers_cost() is an ideal model: it counts only bytes of values, simulates the hot tier, and
- * assumes that the warm tier has the most popular values. This file first fits that model to the
- * run:
+ * The model is the one of a node's advice (tiers/advice.h). A node measures its input on the running
+ * engine, for the present policy. Here the input comes from simulations (cost.c), which count only
+ * bytes of values, and assume that the warm tier has the most popular ones. So this file first fits
+ * the input to the run:
  *
  * - how much SSD a value really takes;
  * - how much memory the engine needs to reach the simulated hit rate;
- * - how near the tiers came to holding the most popular values (tiers/advice.h).
+ * - how near the tiers came to holding the most popular values.
  *
  * It then searches the fitted model for the cheapest split. There is no estimate if the hot tier
  * answered all reads or none, or if the simulation failed.
@@ -170,7 +171,8 @@ static struct tiers_cost_input with_memory_factor(struct tiers_cost_input input,
 /* Fits the hot curve (simulated hit rate by memory size) to the run. Finds, by bisection, the
  * factor for the curve's sizes at which it predicts the measured `share_hot` at `hot_bytes`. Sizes
  * are scaled rather than misses, because only the factor for memory is nearly the same at all
- * sizes. */
+ * sizes. A node also forces its curve through the measured point. This fit does not, so that the
+ * report can tell when the model is far off. */
 static void fit_memory(struct model *model, double hot_bytes, double share_hot)
 {
     double low = 1, high = MEMORY_FACTOR_MAX;
