@@ -14,6 +14,7 @@
 #include "mover/mover.h"
 #include "record/packed.h"
 #include "tiers/purge.h"
+#include "warm/item.h"
 
 /* Limit for the bytes of one read. A hard disk transfers about this much in the time of one seek.
  */
@@ -168,7 +169,8 @@ static int item_take(struct reading *reading, const struct tiers_kept *version,
     if (error) {
         return error;
     }
-    if (reading->describes && !ret_item->is_substitute && ret_item->meta.version != 0) {
+    if (reading->describes && !ret_item->is_substitute && ret_item->meta.version != 0 &&
+        !warm_item_is_lost(ret_item)) {
         *ret_record =
             record_description_new(TIERS_SPACE_USER, version->key, version->key_len,
                                    ret_item->value_len, &ret_item->meta, &ret_item->claims);
