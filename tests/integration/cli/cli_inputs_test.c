@@ -145,3 +145,20 @@ TEST(top_level_keys_share_their_requests)
            "t put top999 2; t del top1000; t diff top.env | grep -c '^[-+]' | sed 's/$/ lines/'",
            0, "\n3 lines");
 }
+
+/* Without a history, a page cannot be read at the revision of the one before. */
+TEST(top_level_keys_need_no_history_beside_a_writer)
+{
+    const char *flags[] = {"--history-bytes=0", NULL};
+    struct cluster *forgetful = cluster_start(1, flags);
+
+    setenv("TIERKV_ENDPOINTS", cluster_endpoints(forgetful), 1);
+    expect("for i in $(seq 40); do seq -f \"{\\\"f$i\\\": {\\\"k%g\\\": 1}}\" 20; done |"
+           "  jq -s 'reduce .[] as $one ({}; . * $one)' >folders.json; t import folders.json;"
+           "curl -s -X PUT -d 1 \"$TIERKV_ENDPOINTS/key/other?ttl=[1000-99999]s\" >/dev/null &"
+           "trap 'kill $!' EXIT; until t get other >/dev/null; do kill -0 $!; done;"
+           "for i in 1 2 3 4 5; do t diff folders.json; done; echo the same",
+           0, "the same");
+    cluster_stop(forgetful);
+    setenv("TIERKV_ENDPOINTS", cluster_endpoints(cluster), 1);
+}

@@ -5,12 +5,17 @@
  * grow only while the parts use them.
  *
  * A list silently omits keys that the user may not read. So it is shared only if there are none.
+ *
+ * Shared pages are small, and each is a list of its own. A cursor would hold the next page to the
+ * revision of the first, which needs the history as soon as anybody writes.
  */
 #include "client/cli/files/part_list.h"
 
 #include "base/key.h"
 #include "base/number.h"
 #include "client/cli/own_rights.h"
+
+#include <string.h>
 
 #define OWN_LISTS_MAX 8
 #define PAGE_KEYS_MIN 2
@@ -33,6 +38,48 @@ static void rows_reopen(struct part_list *list, const char *prefix, size_t prefi
     rows_open(&list->rows, list->cli, prefix, prefix_len, 0);
     list->rows.options.keys_only = list->keys_only;
     list->rows.takes_lost = true;
+}
+
+/* Lets the next shared page begin at this key, which must stay valid until the page is read. */
+static void shared_seek(struct part_list *list, const char *key, size_t key_len)
+{
+    const struct tierkv_prefix common = common_prefix(list->input);
+    rows_reopen(list, common.prefix, common.prefix_len);
+    list->rows.options.start = key;
+    list->rows.options.start_len = key_len;
+}
+
+/* Lets the next shared page begin after the present one. Only the cursor leads past a key of the
+ * greatest length. */
+static void shared_continue(struct part_list *list)
+{
+    const struct tierkv_rows *page = list->rows.page;
+    if (page == NULL || page->n == 0 || list->rows.next == NULL) {
+        return;
+    }
+    const struct tierkv_row *last = &page->rows[page->n - 1];
+    if (last->key_len < sizeof(list->start)) {
+        memcpy(list->start, last->key, last->key_len);
+        list->start[last->key_len] = '\0';
+        shared_seek(list, list->start, last->key_len + 1);
+    }
+}
+
+/* Whether the user may read the whole shared list, and the server can seek in it. A server of
+ * 0.8.0 cannot. */
+static bool may_share(struct part_list *list)
+{
+    const struct tierkv_prefix common = common_prefix(list->input);
+    const struct tierkv_row *row = NULL;
+
+    if (!own_rights_cover_reading(list->cli, common.prefix, common.prefix_len)) {
+        return false;
+    }
+    shared_seek(list, list->prefix, list->prefix_len);
+    list->rows.options.keys_only = true;
+    list->rows.options.limit = 1;
+    list->rows.silent = true;
+    return rows_next(&list->rows, &row) == CLI_OK;
 }
 
 /* Moves to the first row of the page that is not before the part. Returns false if a later page may
@@ -72,17 +119,13 @@ void part_list_begin(struct part_list *list, const char *prefix, size_t prefix_l
         return;
     }
     if (list->n_parts++ == OWN_LISTS_MAX) {
-        const struct tierkv_prefix common = common_prefix(list->input);
-        list->is_shared = own_rights_cover_reading(list->cli, common.prefix, common.prefix_len);
+        list->is_shared = may_share(list);
     }
-    if (!list->is_shared) {
+    if (list->is_shared) {
+        shared_seek(list, prefix, prefix_len);
+    } else {
         rows_reopen(list, prefix, prefix_len);
-        return;
     }
-    const struct tierkv_prefix common = common_prefix(list->input);
-    rows_reopen(list, common.prefix, common.prefix_len);
-    list->rows.options.start = prefix;
-    list->rows.options.start_len = prefix_len;
 }
 
 int part_list_next(struct part_list *list, const struct tierkv_row **ret_row)
@@ -91,6 +134,7 @@ int part_list_next(struct part_list *list, const struct tierkv_row **ret_row)
     const struct tierkv_row *row = NULL;
 
     if (list->is_shared && (rows->page == NULL || rows->at == rows->page->n)) {
+        shared_continue(list);
         limit_adapt(list);
     }
     const int code = rows_next(rows, &row);

@@ -17,6 +17,7 @@ struct part_list {
     bool is_shared; /* `rows` lists the prefix that all keys of the input have */
     unsigned limit; /* The size of the next shared page */
     size_t n_used;  /* The rows that parts have got from the current page */
+    char start[TIERKV_LONG_KEY_BYTES_MAX]; /* The lowest key after the previous page */
 };
 
 /* Begins the next part. Its prefix must stay valid until the part ends, and must sort after all keys
