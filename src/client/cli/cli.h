@@ -136,6 +136,8 @@ struct cli_verb {
     bool is_local;
     /* The possible first arguments, separated by spaces, for shell completion. May be NULL. */
     const char *actions;
+    /* If not NULL, this verb begins a group with this heading in the help. */
+    const char *heading;
 };
 /* The table of all verbs. It ends with an entry whose name is NULL. Internal verbs come last, and
  * their `help` is NULL. */

@@ -9,6 +9,7 @@
 #include "client/cli/options.h"
 #include "client/cli/output_filter.h"
 #include "client/cli/rules/rule_index.h"
+#include "client/cli/unknown_verb.h"
 #include "client/cli/when.h"
 #include "client/library/call.h"
 
@@ -21,11 +22,12 @@
 static void print_usage(FILE *out)
 {
     fputs("Usage: tierkv [OPTION]... COMMAND [ARGUMENT]...\n"
-          "Reads and writes the keys of a TierKV cluster, and manages its members.\n"
-          "\n"
-          "Commands:\n",
+          "Reads and writes the keys of a TierKV cluster, and manages its members.\n",
           out);
     for (const struct cli_verb *verb = cli_verbs; verb->help != NULL; verb++) {
+        if (verb->heading != NULL) {
+            fprintf(out, "\n%s:\n", verb->heading);
+        }
         char usage[64];
         snprintf(usage, sizeof(usage), "%-8s %s", verb->name, verb->arguments);
         fprintf(out, "  %-26s%s\n", usage, verb->help);
@@ -122,7 +124,7 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
         return print_help(at + 1 < argc ? cli_verb_find(argv[at + 1]) : NULL);
     }
     if (verb == NULL) {
-        return cli_usage_error("unknown command ", argv[at]);
+        return unknown_verb_report(argv[at]);
     }
     const int n = argc - *ret_first;
     if (cli_options_check_early(verb) != CLI_OK ||

@@ -197,6 +197,42 @@ TEST(help_names_verbs_options_and_exit_codes)
     process_result_free(&result);
 }
 
+TEST(help_groups_the_commands_and_begins_with_keys)
+{
+    struct process_result result = RUN(0, NULL, 0, "--help");
+    assert_non_null(strstr(result.output, "members.\n\nKeys:\n  get "));
+    assert_non_null(strstr(result.output, "\n\nCluster:\n  status "));
+    assert_non_null(strstr(result.output, "\n\nHistory and undo:\n  history "));
+    process_result_free(&result);
+}
+
+TEST(an_unknown_command_gets_a_suggestion_and_is_not_run)
+{
+    static const struct {
+        const char *typed, *suggested;
+    } cases[] = {
+        {"ls", "tierkv list "},
+        {"set", "tierkv put "},
+        {"SET", "tierkv put "},
+        {"delete", "tierkv del "},
+        {"restore", "tierkvd --restore "},
+        {"restore", "tierkv rollback "},
+        {"restore", "tierkv revert "},
+        {"snapshot", "tierkv backup "},
+        {"GET", "did you mean get?"},
+        {"histroy", "did you mean history?"},
+        {"frobnicate", "see tierkv --help"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        struct process_result result = RUN(2, NULL, 0, cases[i].typed, "suggested", "--recursive");
+        assert_non_null(strstr(result.errors, cases[i].suggested));
+        assert_string_equal(result.output, "");
+        process_result_free(&result);
+    }
+    discard(RUN(2, NULL, 0, "set", "suggested", "value"));
+    discard(RUN(1, NULL, 0, "get", "suggested"));
+}
+
 TEST(nobody_listening_ends_with_3)
 {
     discard(RUN(3, NULL, 0, "--endpoints", "127.0.0.1:1", "get", "a"));

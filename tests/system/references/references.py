@@ -41,7 +41,7 @@ def commands_page(stage: Stage, tierkv: str) -> str:
     """Each option is explained once: with those of all commands, or under the first command that takes it."""
     general = stage.run(tierkv, "--help")
     # The page lists the commands as its sections, and each section begins with its line of this overview.
-    overview = "Commands:" + general.split("Commands:")[1].split("\n\n")[0] + "\n\n"
+    overview = "".join(re.findall(r"(?m)^[A-Z].*:\n(?:  [a-z].*\n)+\n", general))
     page = f"{COMMANDS_HEAD}\n```\n{general.replace(overview, '')}```\n"
     common = OPTION.findall(general)
     explained_under: dict[str, str] = {}
