@@ -10,17 +10,17 @@
 #define TEXT_COLUMN 27 /* The column where --help begins a description */
 #define TEXT_INDENT 8  /* The indentation of a description in --help-all */
 
-static const char head[] =
-    "Usage: tierkvd --data-dir DIRECTORY [--SETTING VALUE]...\n"
-    "Runs a node of TierKV, a replicated key-value server.\n"
+static const char head[] = "Usage: tierkvd --data-dir DIRECTORY [--SETTING VALUE]...\n"
+                           "Runs a node of TierKV, a replicated key-value server.\n";
+
+static const char foot[] =
     "\n"
+    "Other options\n"
     "  --config FILE            Read settings from a YAML file.\n"
     "  --print-config           Print the settings in force as such a file.\n"
     "  --help                   Print this help.\n"
     "  --help-all               Print all settings, and when to change them.\n"
-    "  --version                Print the version.\n";
-
-static const char foot[] =
+    "  --version                Print the version.\n"
     "\n"
     "A setting is a flag (--data-dir), an environment variable (TIERKV_DATA_DIR) or a\n"
     "line of the file (data_dir: /var/lib/tierkv). If several are given, the first of\n"

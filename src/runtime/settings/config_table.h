@@ -36,6 +36,10 @@
     X(text, cold_dir, "", 0, 4096, BASICS, MAIN,                                                   \
       "Directory of the cold tier; if empty, DATA_DIR/cold.",                                      \
       "Set it to use a large, slow disk for values that are rarely read.")                         \
+    X(bytes, memory_bytes, "0", 0, 1125899906842624, BASICS, MAIN,                                 \
+      "Memory of the whole process; 0 means the container's limit, else a quarter of the "         \
+      "machine's memory.",                                                                         \
+      "Raise it on a machine that runs nothing else.")                                             \
     X(text, node_id, "", 0, 64, BASICS, MAIN,                                                      \
       "Name of this node; if empty, that in DATA_DIR, else that in its certificate, else node1.",  \
       "Give each node of a cluster its own name.")                                                 \
@@ -51,7 +55,7 @@
     X(text, raft_address, "", 0, 255, NETWORK, MAIN,                                               \
       "HOST:PORT that this node tells other nodes; if empty, raft-listen.",                        \
       "Set it if raft-listen is 0.0.0.0, or if other nodes reach this node by another address.")   \
-    X(text, etcd_listen, "", 0, 255, NETWORK, MORE,                                                \
+    X(text, etcd_listen, "", 0, 255, NETWORK, MAIN,                                                \
       "HOST:PORT where clients of etcd connect, by gRPC or JSON; if empty, there is no gRPC.",     \
       "Set it, for example to 127.0.0.1:2379, for etcdctl, Kubernetes and other gRPC clients.")    \
     X(text, etcd_address, "", 0, 255, NETWORK, MORE,                                               \
@@ -68,7 +72,7 @@
     X(text, consul_listen, "", 0, 255, NETWORK, MORE,                                              \
       "A second HOST:PORT that serves the same as http-listen; if empty, there is none.",          \
       "Set it, for example to 127.0.0.1:8500, if clients of Consul expect their usual port.")      \
-    X(text, metrics_listen, "", 0, 255, NETWORK, MORE,                                             \
+    X(text, metrics_listen, "", 0, 255, NETWORK, MAIN,                                             \
       "HOST:PORT that serves only /metrics, /livez and /readyz, without TLS and authentication.",  \
       "Set it, for example to 0.0.0.0:8093, so that Prometheus needs no user.")                    \
     X(text, datacenter, "dc1", 1, 63, NETWORK, MORE,                                               \
@@ -147,7 +151,7 @@
     X(flag, forward, "false", 0, 0, CLUSTER, MORE,                                                 \
       "Forwards requests to the leader, instead of redirecting the clients.",                      \
       "Turn it on if clients cannot follow redirects or cannot reach all nodes.")                  \
-    X(ms, election_timeout, "1s", 50, 60000, CLUSTER, MAIN,                                        \
+    X(ms, election_timeout, "1s", 50, 60000, CLUSTER, MORE,                                        \
       "Time without a leader's message after which the nodes elect a new leader.",                 \
       "Raise it, and heartbeat, if the nodes are far apart or elections happen without a "         \
       "failure.")                                                                                  \
@@ -182,10 +186,6 @@
     X(ms, backup_keep, "5m", 0, 86400000, CLUSTER, MORE,                                           \
       "Time for which the snapshot of an interrupted backup is kept, so that it can go on.",       \
       "Raise it if connections to the machine that stores the backups fail for longer.")           \
-    X(bytes, memory_bytes, "0", 0, 1125899906842624, MEMORY, MAIN,                                 \
-      "Memory of the whole process; 0 means the container's limit, else a quarter of the "         \
-      "machine's memory.",                                                                         \
-      "Raise it on a machine that runs nothing else.")                                             \
     X(share, hot_bytes, "auto", 1048576, 1125899906842624, MEMORY, MORE,                           \
       "Memory of the hot tier; auto takes what other parts leave of memory-bytes.",                \
       "Set it if you want a fixed size whatever memory the machine has. GET /tiers/curve "         \
@@ -286,7 +286,7 @@
       "Use debug to look into a problem.")                                                         \
     X(choice, log_format, "logfmt", 0, 0, LOGGING, MAIN, "{logfmt,json} Format of log lines.",     \
       "Use json if your log system reads JSON.")                                                   \
-    X(text, access_trace, "", 0, 4096, LOGGING, MAIN,                                              \
+    X(text, access_trace, "", 0, 4096, LOGGING, MORE,                                              \
       "File that gets this node's reads and writes with hashed keys, for tierbench.",              \
       "Set it to compare policies and sizes of tiers on your own load.")                           \
     X(fraction, access_trace_sample, "1", 1, 1000000, LOGGING, MORE,                               \

@@ -473,6 +473,21 @@ TEST(help_shows_what_matters_and_help_all_every_setting)
     free(all);
 }
 
+TEST(help_begins_with_what_most_users_set)
+{
+    static const char *const flags[] = {"--cold-dir ",    "--memory-bytes ",   "--http-listen ",
+                                        "--etcd-listen ", "--metrics-listen ", "--tls-certificate ",
+                                        "--join ",        "--log-level ",      "--print-config "};
+    char *few = output_of(print_help, NULL);
+    const char *rest = few;
+    for (size_t i = 0; i < sizeof(flags) / sizeof(*flags); i++) {
+        rest = strstr(rest, flags[i]);
+        assert_non_null(rest);
+    }
+    assert_false(has_flag(few, CONFIG_SETTING_access_trace));
+    free(few);
+}
+
 TEST(help_fits_a_terminal_of_80_columns)
 {
     char *texts[] = {output_of(print_help, NULL), output_of(print_help_all, NULL)};
