@@ -1,6 +1,9 @@
 /* Says which tier to enlarge (size_advice.h). It compares the predicted mean time of a read at
  * twice each size, and at four times if twice gains too little.
  *
+ * A hot tier with room evicts nothing, so it misses only the first read of a value. A larger one
+ * would miss that too. The prediction knows only full tiers, so it does not count for such a tier.
+ *
  * The sentences avoid the words hot, warm and cold, because `tierkv tiers` prints them below a
  * table, whose rows scripts find by these words.
  */
@@ -16,6 +19,7 @@ enum step { STEP_HALF, STEP_NOW, STEP_TWICE, STEP_FOUR_TIMES, STEPS };
 struct option {
     const char *more, *medium;
     const json_t *splits;
+    bool has_room; /* The tier does not use its present size */
 };
 
 static double predicted(const struct option *option, enum step step, const char *name)
@@ -26,6 +30,9 @@ static double predicted(const struct option *option, enum step step, const char 
 /* Returns the share of the waiting time that the larger size saves. */
 static double gain(const struct option *option, enum step step)
 {
+    if (option->has_room) {
+        return 0;
+    }
     const double now_us = predicted(option, STEP_NOW, "latency_us");
     const double then_us = predicted(option, step, "latency_us");
     return then_us < now_us ? 1 - then_us / now_us : 0;
@@ -44,10 +51,11 @@ static json_t *winner_sentence(const struct option *winner, const struct option 
         100 * predicted(winner, STEP_NOW, "share_cold"));
 }
 
-json_t *size_advice_sentence(const json_t *sizes)
+json_t *size_advice_sentence(const json_t *sizes, bool memory_has_room)
 {
-    const struct option memory = {"More memory", "the memory", json_object_get(sizes, "hot")};
-    const struct option ssd = {"A larger SSD", "the SSD", json_object_get(sizes, "warm")};
+    const struct option memory = {"More memory", "the memory", json_object_get(sizes, "hot"),
+                                  memory_has_room};
+    const struct option ssd = {"A larger SSD", "the SSD", json_object_get(sizes, "warm"), false};
 
     if (json_array_size(memory.splits) < STEPS || json_array_size(ssd.splits) < STEPS) {
         return NULL;

@@ -434,8 +434,11 @@ void tiers_cost_report(struct report *report)
     json_object_set_new(object, "enough_reads", json_boolean(advice.enough_reads));
     json_object_set_new(object, "sizes", sizes_json(&advice));
     if (advice.enough_reads) {
-        json_object_set_new(object, "advice",
-                            size_advice_sentence(json_object_get(object, "sizes")));
+        struct tiers_placement placement;
+        tiers_placement(options->tiers, &placement);
+        json_object_set_new(
+            object, "advice",
+            size_advice_sentence(json_object_get(object, "sizes"), placement.hot_has_room));
     }
     if (!asked_add(object, options->tiers, &asked, advice)) {
         json_decref(object);

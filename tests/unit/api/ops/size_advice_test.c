@@ -20,11 +20,11 @@ static json_t *splits(double twice_us, double four_times_us)
 }
 
 /* Takes both lists. The text is valid until the next call. */
-static const char *advice_for(json_t *memory, json_t *ssd)
+static const char *advice_with_room(json_t *memory, json_t *ssd, bool memory_has_room)
 {
     static char text[512];
     json_t *sizes = json_pack("{so so}", "hot", memory, "warm", ssd);
-    json_t *sentence = size_advice_sentence(sizes);
+    json_t *sentence = size_advice_sentence(sizes, memory_has_room);
 
     assert_non_null(sentence);
     snprintf(text, sizeof(text), "%s", json_string_value(sentence));
@@ -33,6 +33,19 @@ static const char *advice_for(json_t *memory, json_t *ssd)
     /* Scripts find the rows of `tierkv tiers` by these words. */
     assert_true(!strcasestr(text, "hot") && !strcasestr(text, "warm") && !strcasestr(text, "cold"));
     return text;
+}
+
+static const char *advice_for(json_t *memory, json_t *ssd)
+{
+    return advice_with_room(memory, ssd, false);
+}
+
+TEST(memory_that_has_room_is_not_worth_enlarging)
+{
+    assert_non_null(strstr(advice_with_room(splits(10, 0), splits(620, 500), true),
+                           "A larger SSD would help more: with twice the SSD, reads would wait 38 "
+                           "% less (0 % with twice the memory)"));
+    assert_non_null(strstr(advice_with_room(splits(10, 0), splits(1000, 990), true), "Neither"));
 }
 
 TEST(the_tier_that_saves_more_waiting_is_named)
