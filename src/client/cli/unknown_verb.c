@@ -29,10 +29,10 @@ static const struct suggestion {
     {{"elect"}, "to elect a leader among processes, use tierkv lock KEY COMMAND"},
     {{"kv"}, "leave out kv, as in tierkv get KEY"},
     {{"restore"},
-     "to restore a backup, start a new node with tierkvd --restore FILE\n"
+     "to restore a backup, start a new node with tierkvd --restore FILE. "
      "For earlier values, use tierkv rollback KEY REVISION, or tierkv revert REVISION"},
     {{"snapshot", "save", "bgsave"},
-     "to save the state, use tierkv backup FILE\n"
+     "to save the state, use tierkv backup FILE. "
      "To restore it, start a new node with tierkvd --restore FILE"},
     {{"undo"}, "to take back a change, use tierkv revert REVISION"},
     {{"log"}, "for the changes of a key, use tierkv history KEY"},

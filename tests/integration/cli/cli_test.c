@@ -215,7 +215,7 @@ TEST(an_unknown_command_gets_a_suggestion_and_is_not_run)
         {"set", "tierkv put "},
         {"SET", "tierkv put "},
         {"delete", "tierkv del "},
-        {"restore", "tierkvd --restore "},
+        {"restore", "tierkvd --restore FILE. For earlier values"},
         {"restore", "tierkv rollback "},
         {"restore", "tierkv revert "},
         {"snapshot", "tierkv backup "},
