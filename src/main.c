@@ -504,7 +504,7 @@ static int placement_guard(struct node *node)
     if (node->placement == NULL || tiers_rule_find(node->placement->name) != NULL) {
         return 0;
     }
-    node->placement = policy_guard_start(node->placement);
+    node->placement = policy_guard_start(node->placement, node->config.placement);
     if (node->placement == NULL) {
         return node_fail("cannot guard the placement policy", strerror(errno));
     }

@@ -8,7 +8,6 @@
 #include "base/utf8.h"
 #include "core/storage/backups.h"
 #include "core/storage/leftovers.h"
-#include "core/storage/policy_guard.h"
 #include "core/watch/host_counts.h"
 #include "front/http/probe_checks.h"
 #include "front/http/respond.h"
@@ -128,15 +127,6 @@ static void import_add(json_t *object, const struct replica_status *status)
     }
 }
 
-static void hung_policy_add(json_t *object)
-{
-    const char *name = policy_guard_hung_name();
-
-    if (name != NULL) {
-        json_object_set_new(object, "hung_policy", json_string(name));
-    }
-}
-
 static void leftovers_add(json_t *object)
 {
     json_t *paths = leftovers_json();
@@ -193,7 +183,6 @@ static json_t *status_json(const struct report *report)
     readiness_add(object, &status);
     agreement_add(object, &status);
     import_add(object, &status);
-    hung_policy_add(object);
     leftovers_add(object);
     replica_copies(server->options.replica, copy_add, object);
     json_object_set_new(object, "erasures", json_integer(status.erasures));

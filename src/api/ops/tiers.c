@@ -9,7 +9,6 @@
 #include "api/ops/cost_query.h"
 #include "api/ops/size_advice.h"
 #include "core/monitor/totals.h"
-#include "core/storage/policy_guard.h"
 #include "runtime/metrics_system.h"
 
 #include "tiers/advice.h"
@@ -114,14 +113,8 @@ static json_t *rule_json(const struct tiers_placement_rule *rule)
 {
     json_t *object = json_object();
 
-    if (policy_guard_hung_name() != NULL) {
-        json_object_set_new(object, "rule", json_string(POLICY_GUARD_SUBSTITUTE));
-        json_object_set_new(object, "reason", json_string("it replaces a policy that hung"));
-        json_object_set_new(object, "hung_policy", json_string(rule->name));
-    } else {
-        json_object_set_new(object, "rule", json_string(rule->name));
-        json_object_set_new(object, "reason", json_string(rule->reason));
-    }
+    json_object_set_new(object, "rule", json_string(rule->name));
+    json_object_set_new(object, "reason", json_string(rule->reason));
     return object;
 }
 

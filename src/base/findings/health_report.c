@@ -119,9 +119,6 @@ enum weight {
     X(INDEX, "index_over_budget", NOTICE,                                                          \
       "Set warm-bytes to twice the size of the index or more, and reload the node. Or delete "     \
       "keys.")                                                                                     \
-    X(POLICY, "policy_hangs", NOTICE,                                                              \
-      "Mend the library or remove the setting placement, and restart the node. Do so on every "    \
-      "node that has this library.")                                                               \
     X(MEMORY, "memory_short", NOTICE,                                                              \
       "Raise memory-bytes, or the container's limit, and restart the node. Its metrics "           \
       "tierkv_memory_* show what takes the memory.")                                               \
@@ -591,16 +588,6 @@ static void memory_judge(struct judge *judge, const struct health_node *node)
     }
 }
 
-static void policy_judge(struct judge *judge, const json_t *status)
-{
-    if (!says(status, "hung_policy", "")) {
-        note(judge, FINDING_POLICY,
-             "its placement policy \"%s\" hangs: rank took seconds, so the default ranks replace "
-             "it",
-             text_of(status, "hung_policy"));
-    }
-}
-
 static void clock_judge(struct judge *judge, const json_t *status)
 {
     const double skew_ms = json_number_value(json_object_get(status, "clock_skew_ms"));
@@ -699,7 +686,6 @@ static void member_judge(struct judge *judge, const json_t *row, const struct he
         replication_judge(judge, row, node);
         disks_judge(judge, node);
         memory_judge(judge, node);
-        policy_judge(judge, status);
         expiry_judge(judge, node, FINDING_CERTIFICATE, "certificate");
         expiry_judge(judge, node, FINDING_AUTHORITY, "authority");
         if (metric(node, "tierkv_tls_revoked", "") > 0) {

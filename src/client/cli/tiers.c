@@ -93,15 +93,10 @@ static void warning_print(const json_t *object)
 static void placement_print(const json_t *page)
 {
     const json_t *placement = json_object_get(page, "placement");
-    const char *name = row_text(placement, "rule"), *hung = row_text(placement, "hung_policy");
+    const char *name = row_text(placement, "rule");
 
     fputs("\nPlacement policy: ", stdout);
     cli_print_line(name, strlen(name), SIZE_MAX);
-    if (*hung != '\0') {
-        fputs(", in place of ", stdout);
-        cli_print_line(hung, strlen(hung), SIZE_MAX);
-        fputs(", which hung", stdout);
-    }
     putchar('\n');
 }
 

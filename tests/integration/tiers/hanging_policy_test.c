@@ -1,4 +1,4 @@
-/* A placement library whose `rank` hangs or crashes: the node names it, and survives a hang. */
+/* A placement library whose `rank` hangs or crashes: the node names it, and ends. */
 #include "lib/expect.h"
 #include "lib/process.h"
 #include "lib/random.h"
@@ -9,15 +9,6 @@
 
 #define N_KEYS      100
 #define VALUE_BYTES 32768
-
-/* ThreadSanitizer delivers no signal to a thread that spins in code which it has not instrumented. */
-#if defined(__SANITIZE_THREAD__)
-#define DEFERS_SIGNALS 1
-#elif defined(__has_feature)
-#define DEFERS_SIGNALS __has_feature(thread_sanitizer)
-#else
-#define DEFERS_SIGNALS 0
-#endif
 
 static void library_build(const char *name, const char *source)
 {
@@ -35,8 +26,7 @@ static struct cluster *node_start(const char *statements)
     static char value[VALUE_BYTES];
 
     assert_int_equal(chdir(temp_folder), 0);
-    library_build("mine.so", textf("#include <dlfcn.h>\n"
-                                   "#include <poll.h>\n"
+    library_build("mine.so", textf("#include <poll.h>\n"
                                    "#include <pthread.h>\n"
                                    "#include <stdlib.h>\n"
                                    "#include <tiers/placement.h>\n"
@@ -74,112 +64,69 @@ static void assert_values_are_read(const struct cluster *cluster)
     }
 }
 
-static bool health_names_policy(struct cluster *cluster)
+/* Reads values until the node has ended. Returns its exit status. */
+static int read_until_end(struct cluster *cluster)
 {
-    struct process_result result = process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-t", "60s", "-e",
-                                                    cluster_endpoints(cluster), "health", NULL);
-    const bool names = strstr(result.output, "its placement policy \"mine\" hangs") != NULL;
+    int status = 0;
 
-    assert_non_null(strstr(result.output, "working voters: 1 of 1"));
-    if (names) {
-        assert_int_equal(result.status, 1);
-        assert_non_null(strstr(result.output, "remove the setting placement"));
+    for (unsigned i = 0; !cluster_node_ended(cluster, 0, &status); i++) {
+        assert_true(i < N_KEYS);
+        struct process_result result =
+            process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-t", "500ms", "-e",
+                             cluster_endpoints(cluster), "get", textf("%u", i), NULL);
+        process_result_free(&result);
     }
-    process_result_free(&result);
-    return names;
+    return status;
 }
 
-static void assert_tiers_names_substitute(struct cluster *cluster)
+static void assert_node_ends(const char *statements)
 {
-    struct process_result result = process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-t", "60s", "-e",
-                                                    cluster_endpoints(cluster), "tiers", NULL);
-
-    assert_non_null(
-        strstr(result.output, "Placement policy: density, in place of mine, which hung\n"));
-    process_result_free(&result);
-}
-
-static void assert_survived(const char *statements)
-{
-    if (DEFERS_SIGNALS) {
-        skip();
-    }
     struct cluster *cluster = node_start(statements);
 
+    assert_int_equal(read_until_end(cluster), 1);
+    assert_int_equal(cluster_logged(cluster, 0, "the library ./mine.so hangs"), 1);
+    assert_int_equal(cluster_logged(cluster, 0, "mend the library or remove the setting"), 1);
+
+    /* The way on that the message names. The library would still hang. */
+    cluster_node_flag(cluster, 0, "--placement=default");
+    cluster_node_run(cluster, 0);
     assert_values_are_read(cluster);
-    assert_true(health_names_policy(cluster));
-    cluster_wait_logged(cluster, 0, "the placement policy hangs", 1);
-    assert_tiers_names_substitute(cluster);
-    expect(NODE(cluster, 0, .body = "value"), "PUT /key/later", 200, "");
     cluster_stop(cluster);
 }
 
 TEST_GROUP(NULL, cluster_teardown)
 
-IN_FOLDER(an_endless_loop_is_ended_and_named)
+IN_FOLDER(an_endless_loop_ends_the_node)
 {
-    assert_survived("for (;;) { for (volatile int i = 0; i < 200; i++) {} free(malloc(100000)); }");
+    assert_node_ends("for (;;) { free(malloc(100000)); }");
 }
 
-IN_FOLDER(an_endless_wait_is_ended_and_named)
+IN_FOLDER(an_endless_wait_ends_the_node)
 {
-    assert_survived("for (;;) { pause(); poll(0, 0, -1); }");
+    assert_node_ends("for (;;) { poll(0, 0, -1); }");
 }
 
-IN_FOLDER(a_deadlock_is_ended_and_named)
+IN_FOLDER(a_deadlock_ends_the_node)
 {
-    assert_survived("pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; "
-                    "pthread_mutex_lock(&lock); pthread_mutex_lock(&lock);");
+    assert_node_ends("pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; "
+                     "pthread_mutex_lock(&lock); pthread_mutex_lock(&lock);");
 }
 
-/* Each call is short, but cold reads make one after another. */
-IN_FOLDER(a_row_of_slow_calls_is_ended_and_named)
+/* Each call returns, but cold reads make one after another. */
+IN_FOLDER(a_row_of_slow_calls_ends_the_node)
 {
-    assert_survived("usleep(200000);");
+    assert_node_ends("usleep(200000);");
 }
 
-/* The policy calls another library once, which runs `statements` while it holds a lock. */
-static void assert_lock_is_released(const char *statements)
-{
-    assert_int_equal(chdir(temp_folder), 0);
-    library_build("other.so", textf("#include <fcntl.h>\n"
-                                    "#include <stdio.h>\n"
-                                    "#include <unistd.h>\n"
-                                    "static char bytes[32 << 20];\n"
-                                    "void work(void) {\n"
-                                    "    close(creat(\"lock\", 0600));\n"
-                                    "    %s\n"
-                                    "    unlink(\"lock\");\n"
-                                    "}\n",
-                                    statements));
-    assert_survived("if (unlink(\"armed\") == 0) "
-                    "((void (*)(void))dlsym(dlopen(\"./other.so\", RTLD_NOW), \"work\"))();");
-    assert_int_equal(access("lock", F_OK), -1);
-}
-
-/* This stands for an allocator that makes slow system calls under its lock. Only a signal cuts a
- * read of /dev/zero short, so the loop lasts until 6,000 signals have come. */
-IN_FOLDER(no_jump_leaves_a_library_that_computes)
-{
-    assert_lock_is_released(
-        "int zero = open(\"/dev/zero\", O_RDONLY); "
-        "for (int n = 0; n < 6000;) n += read(zero, bytes, sizeof(bytes)) < sizeof(bytes);");
-}
-
-/* fwrite holds the stream's lock while the pipe is full. */
-IN_FOLDER(no_jump_leaves_a_write_that_is_blocked)
-{
-    assert_lock_is_released("FILE *pipe = popen(\"sleep 5; cat >/dev/null\", \"w\"); "
-                            "fwrite(bytes, 1, 1 << 20, pipe); pclose(pipe);");
-}
-
+/* The statements create the file "paused" when their pause is over. */
 static void assert_not_blamed(const char *statements)
 {
     struct cluster *cluster = node_start(statements);
 
     assert_values_are_read(cluster);
-    WAIT_UNTIL(access("paused", F_OK) == 0 || health_names_policy(cluster));
-    assert_false(health_names_policy(cluster));
+    WAIT_UNTIL(access("paused", F_OK) == 0);
+    assert_values_are_read(cluster);
+    cluster_node_stop(cluster, 0);
     cluster_stop(cluster);
 }
 
@@ -203,10 +150,7 @@ IN_FOLDER(the_backtrace_of_a_crash_names_the_library)
 {
     struct cluster *cluster = node_start("__builtin_trap();");
 
-    struct process_result result = process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-t", "1s", "-e",
-                                                    cluster_endpoints(cluster), "get", "0", NULL);
-    process_result_free(&result);
-    assert_int_not_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 0);
+    assert_int_not_equal(read_until_end(cluster), 0);
     assert_int_equal(cluster_logged(cluster, 0, "mine.so+0x"), 1);
     cluster_stop(cluster);
 }
