@@ -12,6 +12,7 @@
 #include "api/native/short_path.h"
 #include "base/clock.h"
 #include "base/json/text.h"
+#include "core/kv/saved_result.h"
 #include "front/http/respond.h"
 #include "front/loop/write_gate.h"
 #include "runtime/expiry_time.h"
@@ -211,11 +212,8 @@ static void put_done(struct runner *runner)
         if (!native_call_failed(runner, true)) {
             change_answer(request_take(runner->request), loop, call->revision);
         }
-    } else if (call->written.guard >= put->change.write.n_guards && put->change.query.from != 0) {
-        /* The index of the failed guard lies beyond this request's guards, so the result belongs to
-         * an earlier request with the same Idempotency-Key. That request did not find the version
-         * to restore, and submitted a write that always fails (see earlier_result_fetch()). The
-         * cluster has stored that failure, and now returns it again. */
+    } else if (put->change.query.from != 0 &&
+               kv_saved_result_is_given_up(call, &put->change.write)) {
         respond_error(request_take(runner->request), loop, 410, "compacted",
                       "the first request with this Idempotency-Key did not find the version: try "
                       "again with a new one",
@@ -288,27 +286,12 @@ static void earlier_result_fetched(struct runner *runner)
 }
 
 /* Handles a rollback with an Idempotency-Key when the version to restore is no longer in the
- * history. The request may be a retry of a rollback that has already succeeded. This function asks
- * the cluster for that earlier result.
- *
- * To do so, it submits a write without changes, whose last guard can never hold. If the earlier
- * request succeeded, the cluster returns that result again. Otherwise the write fails, and the
- * cluster stores the failure for later retries. put_done() recognizes such a stored failure by the
- * index of the failed guard.
- */
+ * history. The request may be a retry of a rollback that has already succeeded, and then gets that
+ * result. Otherwise it fails, and so do its retries. */
 static void earlier_result_fetch(struct put *put)
 {
-    struct kv_call *call = &put->runner.call;
-
-    put->lost_cause = call->cause;
-    put->change.write = (struct kv_write){.n_guards = KV_WRITE_GUARDS_MAX};
-    for (size_t i = 0; i < KV_WRITE_GUARDS_MAX; i++) {
-        put->change.write.guards[i] =
-            (struct kv_guard){put->op.key, KV_COMPARE_VERSION,
-                              i + 1 < KV_WRITE_GUARDS_MAX ? KV_NOT_EQUAL : KV_EQUAL, UINT64_MAX};
-    }
-    call->error = KV_OK;
-    kv_write(call, &put->change.write, NULL, 0);
+    put->lost_cause = put->runner.call.cause;
+    kv_saved_result_settle(&put->runner.call);
     put->runner.done = earlier_result_fetched;
     runner_run(&put->runner);
 }

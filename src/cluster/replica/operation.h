@@ -375,19 +375,23 @@ void replica_operation_id_hide(struct replica_operation *operation);
 void replica_operation_puts_visit(const struct replica_operation *operation,
                                   bool (*visit)(void *context, const struct command_op *put),
                                   void *context);
+/* Creates a *recall*: a write that asks for the result which is saved under a client's request id.
+ * It changes nothing. With the id added, it ends as the first request with that id did. If there was
+ * none, it is refused at position `unknown_at`, and that refusal is saved like any other. Returns
+ * NULL if out of memory. */
+struct replica_operation *replica_recall_new(uint32_t unknown_at);
 /* Both functions create a write that changes nothing, as a substitute for a write of user keys. The
  * substitute has the same signature, and its results refer to the positions of the original's
  * operations. They return NULL if out of memory, or if `write` has too many operations.
  *
  * The write of replica_guards_new only checks the guards, the conditions of the original.
  *
- * replica_recall_new needs a write with a client's request id, and fetches the result of an earlier
- * request with that id. If there is none, the substitute is refused at position *ret_place, and the
- * id stays unused.
+ * replica_recall_of creates a recall with the request id that `write` must have. If no result is
+ * saved, it is refused at position *ret_unknown_at, and the id stays unused.
  */
 struct replica_operation *replica_guards_new(const struct replica_operation *write);
-struct replica_operation *replica_recall_new(const struct replica_operation *write,
-                                             uint32_t *ret_place);
+struct replica_operation *replica_recall_of(const struct replica_operation *write,
+                                            uint32_t *ret_unknown_at);
 /* Creates an operation of type REPLICA_LEASE_RENEW or REPLICA_LEASE_GET. Returns NULL if out of
  * memory. */
 struct replica_operation *replica_lease_new(enum replica_operation_type type, uint64_t id);

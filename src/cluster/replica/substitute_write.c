@@ -107,13 +107,39 @@ struct replica_operation *replica_guards_new(const struct replica_operation *wri
     return stand_in_new(&view, ops, n);
 }
 
-/* Builds the substitute that fetches an earlier result. It replaces guards with guards that hold,
- * and changes with guards that fail. It keeps the number of operations, because a stored result
- * only matches a command with that number. If the write deletes, the last of several changes
- * becomes a delete: only a command that deletes gets the numbers of deleted keys (`counts`) in its
- * result. */
-struct replica_operation *replica_recall_new(const struct replica_operation *write,
-                                             uint32_t *ret_place)
+/* Turns `ops` into a recall. No command only asks for a saved result, but the state machine answers
+ * any command whose request id it knows with that result. So a recall is a transaction that cannot
+ * succeed by itself: its guards hold before position `unknown_at`, and fail from there on. The id,
+ * the author and the note stay. */
+static void recall_fill(struct command_op *ops, size_t n, size_t unknown_at)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (ops[i].type != COMMAND_OP_REQUEST && ops[i].type != COMMAND_OP_AUTHOR &&
+            ops[i].type != COMMAND_OP_NOTE) {
+            ops[i] = constant_guard(i < unknown_at);
+        }
+    }
+}
+
+struct replica_operation *replica_recall_new(uint32_t unknown_at)
+{
+    const size_t n = (size_t)unknown_at + 1;
+    struct command_op *ops = calloc(n, sizeof(*ops));
+
+    if (ops == NULL) {
+        return NULL;
+    }
+    recall_fill(ops, n, unknown_at);
+    struct replica_operation *recall = replica_command_new(COMMAND_TXN, ops, n);
+    free(ops);
+    return recall;
+}
+
+/* The recall keeps the number of operations, because a saved result only matches a command with that
+ * number. If the write deletes, the last of several changes becomes a delete: only a command that
+ * deletes gets the numbers of deleted keys (`counts`) in its result. */
+struct replica_operation *replica_recall_of(const struct replica_operation *write,
+                                            uint32_t *ret_unknown_at)
 {
     struct command_view view;
     size_t n_before;
@@ -123,16 +149,15 @@ struct replica_operation *replica_recall_new(const struct replica_operation *wri
     if (ops == NULL) {
         return NULL;
     }
-    ops[0].options = COMMAND_REQUEST_WAITS;
-    for (size_t i = 1; i < view.n_ops; i++) {
+    for (size_t i = 0; i < view.n_ops; i++) {
         deletes = deletes || is_delete(&ops[i]);
-        if (ops[i].type == COMMAND_OP_AUTHOR || ops[i].type == COMMAND_OP_NOTE) {
-            continue;
-        }
-        ops[i] = deletes && i > n_before && i + 1 == view.n_ops
-                     ? (struct command_op){.type = COMMAND_OP_DELETE, .key = "-", .key_len = 1}
-                     : constant_guard(i < n_before);
     }
-    *ret_place = (uint32_t)n_before;
+    recall_fill(ops, view.n_ops, n_before);
+    ops[0].options = COMMAND_REQUEST_WAITS;
+    if (deletes && view.n_ops - n_before > 1) {
+        ops[view.n_ops - 1] =
+            (struct command_op){.type = COMMAND_OP_DELETE, .key = "-", .key_len = 1};
+    }
+    *ret_unknown_at = (uint32_t)n_before;
     return stand_in_new(&view, ops, view.n_ops);
 }

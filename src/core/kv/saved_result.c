@@ -1,6 +1,8 @@
-/* When a write fails on damaged data, finds out whether an earlier request with the same request id
- * has succeeded. saved_result.h lists the outcomes. */
+/* Finds out whether an earlier request with the same request id has succeeded. saved_result.h lists
+ * the outcomes. */
 #include "core/kv/saved_result.h"
+
+/* ---- After a failure on damaged data ---- */
 
 static enum kv_step recall_send(struct kv_call *call);
 
@@ -13,15 +15,10 @@ static enum kv_step recall_replied(struct kv_call *call)
     return kv_fail_with(call, KV_REPLICA, call->status == 0 ? REPLICA_FORGOTTEN : call->status);
 }
 
-/* Submits an empty write that only returns the saved result of the request id. Its condition is
- * always false, so it cannot succeed if the saved result expires just before the command is
- * applied. */
 static enum kv_step recall_send(struct kv_call *call)
 {
-    struct kv_write write = {.guards = {write_no_guard}, .n_guards = 1};
+    struct replica_operation *operation = replica_recall_new(0);
 
-    write.guards[0].result = KV_EQUAL;
-    struct replica_operation *operation = kv_write_operation(&write, NULL, 0);
     if (operation != NULL) {
         operation->only_repeats = true;
     }
@@ -52,4 +49,38 @@ enum kv_step kv_saved_result_missed(struct kv_call *call)
 {
     call->has_no_result = true;
     return kv_fail_with(call, KV_TIERS, TIERS_CORRUPT);
+}
+
+/* ---- After a failure that retries must meet too ---- */
+
+/* The position at which kv_saved_result_settle() is refused. It is stored with the refusal, so it
+ * must not change. */
+#define GIVEN_UP_AT 3
+
+static enum kv_step settle_replied(struct kv_call *call)
+{
+    if (call->status != 0) {
+        return kv_fail_with(call, call->status == REPLICA_REFUSED ? KV_REFUSED : KV_REPLICA,
+                            call->status);
+    }
+    call->revision = call->reply->revision;
+    return KV_STEP_DONE;
+}
+
+static enum kv_step settle_begin(struct kv_call *call)
+{
+    return kv_submit(call, replica_recall_new(GIVEN_UP_AT), settle_replied);
+}
+
+void kv_saved_result_settle(struct kv_call *call)
+{
+    call->error = KV_OK;
+    call->reply = NULL;
+    call->again = NULL;
+    call->resume = settle_begin;
+}
+
+bool kv_saved_result_is_given_up(const struct kv_call *call, const struct kv_write *write)
+{
+    return call->error == KV_REFUSED && call->written.guard >= write->n_guards;
 }

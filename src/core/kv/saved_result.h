@@ -1,8 +1,15 @@
-/* Looks up the saved result of a request id after a request has failed on damaged data.
+/* Asks for the saved result of a request id, for a request that cannot build its command.
  *
- * Damage can prevent a request from building its command. But an earlier request with the same id
- * may have succeeded before the damage, so reporting "nothing was changed" could be wrong. The call
- * therefore asks for the saved result, with a write that has `only_repeats` set:
+ * An earlier request with the same id may have succeeded, so reporting "nothing was changed" could be
+ * wrong. The call therefore submits a recall (replica_recall_new()).
+ */
+#ifndef TIERKV_CORE_KV_SAVED_RESULT_H
+#define TIERKV_CORE_KV_SAVED_RESULT_H
+
+#include "core/kv/call.h"
+
+/* Starts the lookup if a call with a request id has failed on damaged data. Use it after
+ * KV_STEP_DONE. Returns true if the call now has further steps. Its recall has `only_repeats` set:
  *
  * - No result is saved: the call fails with KV_TIERS and TIERS_CORRUPT, as it would without an id.
  *   Nothing is added to the log.
@@ -11,16 +18,20 @@
  * - A success is saved: the call fails with REPLICA_FORGOTTEN, and call->recalled is the revision
  *   of that write. An API whose response needs only the revision can still report success.
  */
-#ifndef TIERKV_CORE_KV_SAVED_RESULT_H
-#define TIERKV_CORE_KV_SAVED_RESULT_H
-
-#include "core/kv/call.h"
-
-/* Starts the lookup if a call with a request id has failed on damaged data. Use it after
- * KV_STEP_DONE. Returns true if the call now has further steps. */
 bool kv_saved_result_look_up(struct kv_call *call);
 /* Fails the call with TIERS_CORRUPT, and notes that no result is saved. Use this step when a write
  * with `only_repeats` returns REPLICA_DAMAGED. */
 enum kv_step kv_saved_result_missed(struct kv_call *call);
+
+/* Continues a failed call that has a request id: gets the saved result, or else gives the id up.
+ *
+ * - A success is saved: the call succeeds, and call->revision is the revision of that write.
+ * - Otherwise it fails with KV_REFUSED. A refusal is then saved, so no other attempt with this id
+ *   can still succeed.
+ */
+void kv_saved_result_settle(struct kv_call *call);
+/* Returns whether kv_write() was refused because an earlier attempt has given the id up. Such a
+ * refusal names a guard that `write` does not have, if `write` has at most three. */
+bool kv_saved_result_is_given_up(const struct kv_call *call, const struct kv_write *write);
 
 #endif

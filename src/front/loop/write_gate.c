@@ -165,7 +165,7 @@ static void passage_advance(struct passage *passage)
         passage->stage = STAGE_TRIED;
         send_or_return(request->loop, operation, 0);
     } else if (operation->status == REPLICA_BREAKS_RULE && request->id_is_added &&
-               (recall = replica_recall_new(operation, &passage->unknown_at)) != NULL) {
+               (recall = replica_recall_of(operation, &passage->unknown_at)) != NULL) {
         passage->stage = STAGE_RECALLED;
         passage->refusal = operation->refusal;
         operation->refusal = NULL;
