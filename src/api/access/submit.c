@@ -14,6 +14,7 @@
 #include "front/loop/runner.h"
 #include "security/grant_json.h"
 #include "state/grants/issuer.h"
+#include "state/grants/stamp.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -96,11 +97,11 @@ static void changed(struct runner *runner)
         expiry = grant_json_expiry(stored != NULL ? stored->token : submission->change.token);
     }
     const bool is_kept = (operation->marks & COMMAND_KEPT) != 0;
-    json_t *answer = json_pack("{sI sb ss* ss* so*}", "version",
-                               (json_int_t)(is_kept ? operation->present / 2 : grants->version),
-                               "enabled", is_kept ? operation->present % 2 != 0 : grants->enabled,
-                               "id", submission->secret != NULL ? id : NULL, "token",
-                               submission->secret, "expires_ms", expiry);
+    const struct grants_stamp stamp =
+        is_kept ? grants_stamp_decode(operation->grants_stamp) : grants_stamp_of(grants);
+    json_t *answer = json_pack(
+        "{sI sb ss* ss* so*}", "version", (json_int_t)stamp.version, "enabled", stamp.enabled, "id",
+        submission->secret != NULL ? id : NULL, "token", submission->secret, "expires_ms", expiry);
     if (submission->warnings != NULL) {
         json_object_set(answer, "warnings", submission->warnings);
     }

@@ -200,7 +200,10 @@ struct replica_operation {
                  * status is 0 or REPLICA_FORGOTTEN. */
                 uint32_t marks;
             };
-            uint64_t present;
+            union {
+                uint64_t present;
+                uint64_t grants_stamp; /* See replica_grant_new() */
+            };
             uint32_t *counts;
             /* With `everywhere`, the write returns once every member has it durably, or after two
              * election timeouts. The result `lagging` names the members that have not confirmed it
@@ -345,8 +348,8 @@ struct replica_operation *replica_compact_new(uint64_t revision);
  * Returns NULL if out of memory, or if the change cannot be encoded.
  *
  * After REPLICA_REFUSED, `present` is an enum grants_refusal. After a success with a client's
- * request id (COMMAND_KEPT in `marks`), `present` is twice the version of the grants after the
- * change, plus 1 if they were enabled.
+ * request id (COMMAND_KEPT in `marks`), `grants_stamp` describes the grants after the change
+ * (state/grants/stamp.h).
  */
 struct replica_operation *replica_grant_new(const struct grants_change *change);
 /* Like replica_grant_new, but changes a rule. The result `present` is the version of the rules

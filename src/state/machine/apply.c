@@ -16,6 +16,7 @@
  */
 #include "base/cluster_version_table.h"
 #include "state/command/request.h"
+#include "state/grants/stamp.h"
 #include "state/machine/erasure_rows.h"
 #include "state/machine/lease.h"
 #include "state/machine/outdated_leases.h"
@@ -161,16 +162,16 @@ static int apply_new(struct state *state, const struct command_view *command,
 }
 
 /* Adds details to a successful result before it is saved, so that a client's retry can get the same
- * response. Two fields are reused for this. `refused_at` gets flags (enum command_mark) that say
- * whether the command changed anything. For a change of users or roles, `present` gets twice their
- * version number, plus 1 if access control is enabled. */
+ * response: whether the command changed anything, and the stamp of changed users or roles. An
+ * erasure and a rule keep the number that they have put into `present`. */
 static void marks_add(const struct state *state, enum command_type type,
                       struct state_result *result)
 {
-    const struct grants *grants = state->access.grants;
-    result->refused_at = COMMAND_KEPT | (state->store.taken ? COMMAND_CHANGED : 0);
-    if (type != COMMAND_ERASE && type != COMMAND_RULE) {
-        result->present = type == COMMAND_GRANT ? 2 * grants->version + grants->enabled : 0;
+    result->marks = COMMAND_KEPT | (state->store.taken ? COMMAND_CHANGED : 0);
+    if (type == COMMAND_GRANT) {
+        result->grants_stamp = grants_stamp_encode(grants_stamp_of(state->access.grants));
+    } else if (type != COMMAND_ERASE && type != COMMAND_RULE) {
+        result->present = 0;
     }
 }
 

@@ -129,8 +129,8 @@ static int adapt_saved_result(const struct state_result *first, const struct com
     if (first->status != 0 && first->n_leading != 0 && first->refused_at >= first->n_leading) {
         ret_result->refused_at = first->refused_at - first->n_leading + n_leading;
     }
-    if (first->status == 0 && first->refused_at != 0) {
-        ret_result->refused_at |= COMMAND_REPEATED;
+    if (first->status == 0 && first->marks != 0) {
+        ret_result->marks |= COMMAND_REPEATED;
     }
     if (first->status != 0 || !has_counts(*command)) {
         return 0;

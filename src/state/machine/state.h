@@ -48,15 +48,20 @@ enum state_status {
 struct state_result {
     int status;        /* 0, an enum state_status, or TIERS_BUSY if the member table is full */
     uint64_t revision; /* The store's revision after the command */
-    /* If a transaction was refused, `refused_at` is the index of the operation that failed, and
-     * `present` is the mod_revision of its key. After a success with a client's request id,
-     * `refused_at` holds bits of enum command_mark. Other commands have their own uses for
-     * `present`: see for example replica_grant_new(). */
-    uint32_t refused_at;
+    union {
+        uint32_t refused_at; /* If a transaction was refused: the index of the failed operation */
+        uint32_t marks;      /* After a success with a client's request id: enum command_mark */
+    };
     /* In a result that is saved under a request id: how many operations at the command's start hold
      * the id, the author and the note; 0 if unknown. */
     uint32_t n_leading;
-    uint64_t present;
+    union {
+        /* If a transaction was refused: the mod_revision of the failed operation's key. Other
+         * commands have their own uses for it: see for example replica_rule_new(). */
+        uint64_t present;
+        /* With `marks`, after a change of users or roles: see state/grants/stamp.h */
+        uint64_t grants_stamp;
+    };
     /* The number of keys that each operation has changed, if the command is a transaction with a
      * delete; otherwise NULL. The caller frees the array. */
     uint32_t *counts;
