@@ -27,7 +27,6 @@
 #include "damage.h"
 #include "kept_versions.h"
 #include "mover/mover.h"
-#include "observers.h"
 #include "tiers/backlog.h"
 #include "tiers/lists.h"
 #include "warm/batch.h"

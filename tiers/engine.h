@@ -33,6 +33,7 @@
 #include "heat/heat.h"
 #include "hot/dirty.h"
 #include "hot/hot.h"
+#include "observers.h"
 #include "placement/rules.h"
 #include "profiler/sampler.h"
 #include "reader/residency.h"
@@ -195,29 +196,7 @@ struct tiers {
      * the log could not repeat that, so the generation is flushed at once. */
     bool covers_damage;
     int apply_error; /* A group failed half-way: its generation must never be flushed */
-    /* Called with the new record after each change, or NULL. Set by tiers_apply_observe. */
-    void (*changed)(void *context, const struct tiers_record *record);
-    void *changed_context;
-    /* Called with the previous version of a changed user key, if that version's record is in
-     * memory. Set by tiers_apply_observe_former; may be NULL. */
-    void (*former)(void *context, const struct tiers_record *record);
-    void *former_context;
-    /* If the previous version of a changed key is not in memory, but is short and in the warm tier,
-     * read it from there for the `former` callback. */
-    bool wants_formers;
-    /* The version being replaced while `changed` runs; tiers_apply_former returns it. */
-    const struct engine_current *replacing;
-    tiers_resized sized;
-    void *sized_context;
-    /* Called with each user key that changes, or NULL. Set by tiers_observe_keys. */
-    void (*key_changed)(void *context, const void *key, size_t key_len);
-    void *key_changed_context;
-    struct { /* Callback for each replaced version whose revision is at most revision_max. */
-        uint64_t revision_max;
-        tiers_replaced call;
-        tiers_replaced_packed call_packed; /* Takes the compressed ones instead; or NULL */
-        void *context;
-    } replaced;
+    struct observers observers;
 
     _Atomic uint64_t deletion; /* Revision of the last deletion of a user key */
     _Atomic uint64_t revision; /* Copy of applied.revision that can be read without the mutex */
@@ -396,13 +375,6 @@ const struct tiers_record *engine_short_record(struct warm_read *read, const voi
  * in the warm tier as a short frame, and small enough for a dictionary. */
 const struct tiers_packed *engine_short_packed(struct warm_read *read,
                                                const struct warm_item *item);
-
-/* Whether replaced versions should stay compressed. They do not if an observer needs their plain
- * values anyway. */
-static inline bool engine_wants_packed(const struct tiers *tiers)
-{
-    return tiers->replaced.call_packed != NULL && !tiers->wants_formers;
-}
 
 /* Looks up a key's current version in the hot tier. Returns its record or tombstone, which the
  * caller releases, or NULL if the hot tier lacks the key. */

@@ -7,12 +7,21 @@
 
 /* ---- Calling ---- */
 
+static bool is_durable(struct tiers *tiers, uint64_t revision)
+{
+    pthread_mutex_lock(&tiers->position_mutex);
+    const uint64_t durable = tiers->durable.revision;
+    pthread_mutex_unlock(&tiers->position_mutex);
+    return revision <= durable;
+}
+
 /* Gives the version `current` to the observer of tiers/packed.h. Returns false if that is not
  * wanted, or if the version is not at hand in compressed form. */
 static bool notify_packed(struct tiers *tiers, const struct tiers_record *by,
                           const struct engine_current *current)
 {
-    if (!engine_wants_packed(tiers)) {
+    const struct observers *observers = &tiers->observers;
+    if (!observers_want_packed(observers)) {
         return false;
     }
     const struct tiers_packed *made = NULL;
@@ -23,7 +32,8 @@ static bool notify_packed(struct tiers *tiers, const struct tiers_record *by,
     if (packed == NULL) {
         return false;
     }
-    tiers->replaced.call_packed(tiers->replaced.context, by, packed);
+    observers->of[OBSERVER_PACKED].call.packed(observers->of[OBSERVER_REPLACED].context, by,
+                                               packed);
     tiers_packed_release(made);
     return true;
 }
@@ -31,8 +41,11 @@ static bool notify_packed(struct tiers *tiers, const struct tiers_record *by,
 void observers_tell_replaced(struct tiers *tiers, const struct tiers_record *by,
                              const struct engine_current *current)
 {
+    const struct observers *observers = &tiers->observers;
+    const struct observer *replaced = &observers->of[OBSERVER_REPLACED];
+    const struct observer *former = &observers->of[OBSERVER_FORMER];
     const uint64_t revision = current->meta.mod_revision;
-    const bool is_wanted = revision - 1 < tiers->replaced.revision_max;
+    const bool is_wanted = revision - 1 < observers->replaced_revision_max;
     if (is_wanted) {
         tiers->kept->by = by;
         tiers->kept->replaced = current;
@@ -41,19 +54,17 @@ void observers_tell_replaced(struct tiers *tiers, const struct tiers_record *by,
         }
     }
     const struct tiers_record *old = NULL;
-    if (current->item != NULL && (is_wanted || tiers->wants_formers)) {
+    if (current->item != NULL && (is_wanted || observers->wants_formers)) {
         old = engine_short_record(tiers->apply_read, tiers_record_key(by), by->key_len,
                                   current->item);
     }
     const struct tiers_record *record = old != NULL ? old : current->record;
     if (is_wanted) {
-        struct tiers_position durable;
-        tiers_position_durable(tiers, &durable);
-        tiers->replaced.call(tiers->replaced.context, by, revision, record,
-                             revision <= durable.revision);
+        replaced->call.replaced(replaced->context, by, revision, record,
+                                is_durable(tiers, revision));
     }
-    if (record != NULL && tiers->former != NULL) {
-        tiers->former(tiers->former_context, record);
+    if (record != NULL && former->call.record != NULL) {
+        former->call.record(former->context, record);
     }
     if (old != NULL) {
         tiers_record_release(old);
@@ -63,75 +74,83 @@ void observers_tell_replaced(struct tiers *tiers, const struct tiers_record *by,
 void observers_tell_changed(struct tiers *tiers, const struct tiers_record *record,
                             const struct engine_current *old)
 {
-    if (tiers->changed != NULL) {
-        tiers->replacing = old;
-        tiers->changed(tiers->changed_context, record);
+    const struct observer *changed = &tiers->observers.of[OBSERVER_CHANGED];
+    const struct observer *key = &tiers->observers.of[OBSERVER_KEY];
+    const struct observer *resized = &tiers->observers.of[OBSERVER_RESIZED];
+    if (changed->call.record != NULL) {
+        tiers->observers.replacing = old;
+        changed->call.record(changed->context, record);
     }
-    if (tiers->key_changed != NULL && record->space == TIERS_SPACE_USER) {
-        tiers->key_changed(tiers->key_changed_context, tiers_record_key(record), record->key_len);
+    if (record->space != TIERS_SPACE_USER) {
+        return;
     }
-    if (tiers->sized != NULL && record->space == TIERS_SPACE_USER) {
-        tiers->sized(tiers->sized_context, tiers_record_key(record), record->key_len,
-                     old->exists ? old->value_len : TIERS_ABSENT,
-                     record->tombstone ? TIERS_ABSENT : record->value_len);
+    if (key->call.key != NULL) {
+        key->call.key(key->context, tiers_record_key(record), record->key_len);
+    }
+    if (resized->call.resized != NULL) {
+        resized->call.resized(resized->context, tiers_record_key(record), record->key_len,
+                              old->exists ? old->value_len : TIERS_ABSENT,
+                              record->tombstone ? TIERS_ABSENT : record->value_len);
     }
 }
 
-/* ---- Setting ---- */
+bool tiers_apply_former(const struct tiers *tiers, struct tiers_former *ret_former)
+{
+    const struct engine_current *old = tiers->observers.replacing;
+    *ret_former = (struct tiers_former){old->meta, old->claims, old->value_len};
+    return old->exists;
+}
 
-void tiers_apply_observe(struct tiers *tiers,
-                         void (*changed)(void *context, const struct tiers_record *record),
+/* ---- Setting: each event has a public name, which checks the type of its callback ---- */
+
+static void observer_set(struct tiers *tiers, enum observer_event event, union observer_call call,
                          void *context)
 {
-    tiers->changed = changed;
-    tiers->changed_context = context;
+    tiers->observers.of[event] = (struct observer){.call = call, .context = context};
+}
+
+void tiers_apply_observe_packed(struct tiers *tiers, tiers_replaced_packed replaced)
+{
+    observer_set(tiers, OBSERVER_PACKED, (union observer_call){.packed = replaced}, NULL);
+}
+
+void tiers_apply_observe_replaced(struct tiers *tiers, uint64_t revision_max,
+                                  tiers_replaced replaced, void *context)
+{
+    tiers->observers.replaced_revision_max = revision_max;
+    observer_set(tiers, OBSERVER_REPLACED, (union observer_call){.replaced = replaced}, context);
 }
 
 void tiers_apply_observe_former(struct tiers *tiers,
                                 void (*former)(void *context, const struct tiers_record *record),
                                 void *context)
 {
-    tiers->former = former;
-    tiers->former_context = context;
+    observer_set(tiers, OBSERVER_FORMER, (union observer_call){.record = former}, context);
 }
 
 void tiers_apply_want_formers(struct tiers *tiers, bool are_wanted)
 {
-    tiers->wants_formers = are_wanted;
+    tiers->observers.wants_formers = are_wanted;
 }
 
-bool tiers_apply_former(const struct tiers *tiers, struct tiers_former *ret_former)
+void tiers_apply_observe(struct tiers *tiers,
+                         void (*changed)(void *context, const struct tiers_record *record),
+                         void *context)
 {
-    const struct engine_current *old = tiers->replacing;
-    *ret_former = (struct tiers_former){old->meta, old->claims, old->value_len};
-    return old->exists;
+    observer_set(tiers, OBSERVER_CHANGED, (union observer_call){.record = changed}, context);
 }
 
-void tiers_apply_observe_replaced(struct tiers *tiers, uint64_t revision_max,
-                                  tiers_replaced replaced, void *context)
-{
-    tiers->replaced.revision_max = revision_max;
-    tiers->replaced.call = replaced;
-    tiers->replaced.context = context;
-}
-
-void tiers_apply_observe_packed(struct tiers *tiers, tiers_replaced_packed replaced)
-{
-    tiers->replaced.call_packed = replaced;
-}
-
-void tiers_apply_observe_sizes(struct tiers *tiers, tiers_resized resized, void *context)
-{
-    tiers->sized = resized;
-    tiers->sized_context = context;
-}
-
+/* Only this setter may be called on another thread than the applier. */
 void tiers_observe_keys(struct tiers *tiers,
                         void (*changed)(void *context, const void *key, size_t key_len),
                         void *context)
 {
     pthread_mutex_lock(&tiers->apply_mutex);
-    tiers->key_changed = changed;
-    tiers->key_changed_context = context;
+    observer_set(tiers, OBSERVER_KEY, (union observer_call){.key = changed}, context);
     pthread_mutex_unlock(&tiers->apply_mutex);
+}
+
+void tiers_apply_observe_sizes(struct tiers *tiers, tiers_resized resized, void *context)
+{
+    observer_set(tiers, OBSERVER_RESIZED, (union observer_call){.resized = resized}, context);
 }

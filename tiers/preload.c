@@ -468,9 +468,10 @@ bool tiers_preload_key(struct tiers_preload *preload, enum tiers_space space, co
     if (item == NULL) {
         return false;
     }
+    const struct observers *observers = &preload->tiers->observers;
     preload->replaced_max =
-        preload->tiers->wants_formers ? UINT64_MAX : preload->tiers->replaced.revision_max;
-    preload->wants_packed = engine_wants_packed(preload->tiers);
+        observers->wants_formers ? UINT64_MAX : observers->replaced_revision_max;
+    preload->wants_packed = observers_want_packed(observers);
     item->hash = hash;
     item_index(preload, preload->n - 1);
     return true;
