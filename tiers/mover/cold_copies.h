@@ -5,8 +5,8 @@
 #ifndef TIERS_MOVER_COLD_COPIES_H
 #define TIERS_MOVER_COLD_COPIES_H
 
+#include "base/rate.h"
 #include "cold/cold.h"
-#include "mover/rate.h"
 
 #include <stddef.h>
 #include <stdint.h>

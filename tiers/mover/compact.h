@@ -4,7 +4,7 @@
 #ifndef TIERS_MOVER_COMPACT_H
 #define TIERS_MOVER_COMPACT_H
 
-#include "mover/rate.h"
+#include "base/rate.h"
 
 #include <stddef.h>
 #include <stdint.h>

@@ -4,7 +4,7 @@
 #ifndef TIERS_MOVER_SCRUB_H
 #define TIERS_MOVER_SCRUB_H
 
-#include "mover/rate.h"
+#include "base/rate.h"
 
 #include <stdint.h>
 

@@ -6,8 +6,8 @@
  * tokens of a quarter of a second. Over any time, the bytes stay below limit * (time + 0.25 s) +
  * one batch.
  */
-#ifndef TIERS_MOVER_RATE_H
-#define TIERS_MOVER_RATE_H
+#ifndef TIERKV_BASE_RATE_H
+#define TIERKV_BASE_RATE_H
 
 #include <stdint.h>
 

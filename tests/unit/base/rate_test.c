@@ -1,7 +1,8 @@
 /* The token bucket: work gets its limit, never more, and never waits without a limit. */
-#include "unit/tiers/cold/fixture.h"
+#include "base/rate.h"
 
-#include "tiers/mover/rate.h"
+#include "lib/random.h"
+#include "lib/test.h"
 
 #define MIB ((uint64_t)1 << 20)
 

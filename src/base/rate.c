@@ -1,5 +1,5 @@
 /* A token bucket that limits the bytes per second of background work. See rate.h. */
-#include "mover/rate.h"
+#include "base/rate.h"
 
 /* The bucket holds at most the bytes that the limit allows in this many seconds. */
 #define KEPT_SECONDS 0.25
