@@ -1,12 +1,10 @@
 /* A token bucket that limits the bytes per second of background work. See rate.h. */
 #include "base/rate.h"
 
-/* The bucket holds at most the bytes that the limit allows in this many seconds. */
-#define KEPT_SECONDS 0.25
-
-void rate_init(struct rate *rate, uint64_t bytes_per_second_max, uint64_t now_ms)
+void rate_init(struct rate *rate, uint64_t bytes_per_second_max, uint64_t saved_ms, uint64_t now_ms)
 {
-    *rate = (struct rate){.bytes_per_second_max = bytes_per_second_max, .filled_ms = now_ms};
+    *rate = (struct rate){
+        .bytes_per_second_max = bytes_per_second_max, .saved_ms = saved_ms, .filled_ms = now_ms};
 }
 
 uint64_t rate_wait_ms(struct rate *rate, uint64_t now_ms)
@@ -19,8 +17,9 @@ uint64_t rate_wait_ms(struct rate *rate, uint64_t now_ms)
         rate->tokens += limit * (double)(now_ms - rate->filled_ms) / 1000;
         rate->filled_ms = now_ms;
     }
-    if (rate->tokens > limit * KEPT_SECONDS) {
-        rate->tokens = limit * KEPT_SECONDS;
+    const double tokens_max = limit * (double)rate->saved_ms / 1000;
+    if (rate->tokens > tokens_max) {
+        rate->tokens = tokens_max;
     }
     if (rate->tokens >= 0) {
         return 0;
@@ -35,4 +34,11 @@ void rate_pay(struct rate *rate, uint64_t bytes)
     if (rate->bytes_per_second_max != 0) {
         rate->tokens -= (double)bytes;
     }
+}
+
+uint64_t rate_pay_and_plan(struct rate *rate, uint64_t bytes, uint64_t now_ms)
+{
+    (void)rate_wait_ms(rate, now_ms); /* Refills, so that idle time beyond saved_ms pays nothing */
+    rate_pay(rate, bytes);
+    return now_ms + rate_wait_ms(rate, now_ms);
 }

@@ -21,7 +21,7 @@
 void mover_copies_open(struct mover *mover)
 {
     const struct tiers *tiers = mover->tiers;
-    rate_init(&mover->copies.rate, tiers->options.cold_write_bytes_per_second_max,
+    rate_init(&mover->copies.rate, tiers->options.cold_write_bytes_per_second_max, RATE_SAVED_MS,
               engine_now_ms(tiers));
 }
 

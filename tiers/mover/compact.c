@@ -131,7 +131,7 @@ void mover_compact_abandon(struct mover *mover)
 void mover_compact_open(struct mover *mover)
 {
     const struct tiers *tiers = mover->tiers;
-    rate_init(&mover->compaction.rate, tiers->options.compact_bytes_per_second_max,
+    rate_init(&mover->compaction.rate, tiers->options.compact_bytes_per_second_max, RATE_SAVED_MS,
               engine_now_ms(tiers));
 }
 

@@ -21,7 +21,7 @@ void mover_scrub_open(struct mover *mover)
     struct mover_scrub *scrub = &mover->scrub;
     const struct tiers_options *options = &mover->tiers->options;
     uint64_t now_ms = engine_now_ms(mover->tiers);
-    rate_init(&scrub->rate, options->scrub_bytes_per_second_max, now_ms);
+    rate_init(&scrub->rate, options->scrub_bytes_per_second_max, RATE_SAVED_MS, now_ms);
     scrub->pass_ms = now_ms;
     /* Begin the first pass at a pseudo-random segment. Otherwise a node that restarts often would
      * never verify the last segments. */

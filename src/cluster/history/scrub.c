@@ -176,14 +176,14 @@ bool scrub_step(struct scrub *scrub, struct period *present, uint64_t now_ms)
         return begins;
     }
     const bool is_doubted = next.volume->health == VOLUME_DOUBTED;
-    const uint64_t bytes = volume_scrub(&next), rate = scrub->bytes_per_second_max;
+    const uint64_t bytes = volume_scrub(&next);
     const double share =
         is_doubted || scrub->pass_bytes == 0
             ? 0
             : (double)number_least(bytes, scrub->pass_bytes) / (double)scrub->pass_bytes;
     const uint64_t spread_at_ms = now_ms + (uint64_t)(share * (double)scrub->interval_ms / 2);
     scrub->bytes_total += bytes;
-    scrub->doubt_at_ms = now_ms + (rate != 0 ? (bytes * 1000 + rate - 1) / rate : 0);
+    scrub->doubt_at_ms = rate_pay_and_plan(&scrub->rate, bytes, now_ms);
     scrub->step_at_ms = spread_at_ms > scrub->doubt_at_ms ? spread_at_ms : scrub->doubt_at_ms;
     return begins;
 }

@@ -11,12 +11,13 @@
 #ifndef TIERKV_CLUSTER_HISTORY_SCRUB_H
 #define TIERKV_CLUSTER_HISTORY_SCRUB_H
 
+#include "base/rate.h"
 #include "cluster/history/period.h"
 
-/* The scrubber's state. The owner sets interval_ms (0: no passes) and bytes_per_second_max (0: no
- * limit). */
+/* The scrubber's state. The owner sets interval_ms (0: no passes) and `rate`. */
 struct scrub {
-    uint64_t interval_ms, bytes_per_second_max;
+    uint64_t interval_ms;
+    struct rate rate;
     /* The earliest times for the next pass, its next step, and the next step in a volume in which a
      * reader has met damage. */
     uint64_t pass_at_ms, step_at_ms, doubt_at_ms;

@@ -12,6 +12,7 @@
 #ifndef TIERKV_CLUSTER_LOG_PRIVATE_H
 #define TIERKV_CLUSTER_LOG_PRIVATE_H
 
+#include "base/rate.h"
 #include "base/read_failures.h"
 #include "base/worker.h"
 #include "cluster/log/bad_blocks.h"
@@ -76,6 +77,7 @@ struct log_scrub {
     uint64_t index, offset;
     uint64_t last; /* The last entry that this pass checks */
     uint64_t pass_ms, piece_at_ms;
+    struct rate rate;
     uint64_t damaged; /* An entry of the newest damaged segment; 0: none */
     struct log_faults faults;
 };

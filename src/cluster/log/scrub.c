@@ -116,7 +116,7 @@ static void piece_failed(struct log *log, struct log_segment *segment, int error
 
 /* Collects the worker's result, if it is ready, and sets the position and the time of the next
  * piece. */
-static void piece_reap(struct log *log, const struct log_scrub_options *options, uint64_t now_ms)
+static void piece_reap(struct log *log, uint64_t now_ms)
 {
     struct log_scrub *scrub = &log->scrub;
     const int error = worker_result(scrub->worker, &scrub->job, false);
@@ -128,8 +128,7 @@ static void piece_reap(struct log *log, const struct log_scrub_options *options,
     const uint64_t bytes = number_least(
         scrub->place.end, number_most(scrub->place.offset - scrub->offset, PIECE_BYTES) +
                               3 * (uint64_t)LOG_MARK_BYTES);
-    const uint64_t rate = options->bytes_per_second_max;
-    scrub->piece_at_ms = now_ms + (rate != 0 ? bytes * 1000 / rate : 0);
+    scrub->piece_at_ms = rate_pay_and_plan(&scrub->rate, bytes, now_ms);
     scrub->is_reading = false;
     struct log_place place;
     struct log_segment *segment = piece_segment(log, &place);
@@ -162,6 +161,7 @@ static void pass_begin_if_due(struct log *log, const struct log_scrub_options *o
         return;
     }
     scrub->pass_ms = now_ms;
+    rate_init(&scrub->rate, options->bytes_per_second_max, 0, now_ms);
     scrub->index = 0;
     scrub->last = log->last;
     scrub->directory = log->options.directory;
@@ -176,7 +176,7 @@ uint64_t log_scrub(struct log *log, const struct log_scrub_options *options, uin
         pass_begin_if_due(log, options, now_ms);
     }
     if (scrub->is_reading) {
-        piece_reap(log, options, now_ms);
+        piece_reap(log, now_ms);
     }
     if (scrub->worker != NULL && !scrub->is_reading && now_ms >= scrub->piece_at_ms) {
         piece_begin(log);
