@@ -74,16 +74,12 @@ struct history_moment history_moment_now(const struct replica *replica)
     return (struct history_moment){applied.index, applied.revision};
 }
 
-/* Postpones *after_ms by the time that `bytes` take at the rate limit of copies. Idle time counts
- * as credit, but only up to one tick of the loop's timer. */
-void history_piece_pay(const struct replica *replica, size_t bytes, uint64_t *after_ms)
+/* The next piece may have to wait for a tick of the loop's timer, so the bucket saves that long. */
+void history_piece_rate_init(const struct replica *replica, struct rate *rate)
 {
-    const uint64_t rate = replica->options.transfer_bytes_per_second_max;
-    const uint64_t now = replica_now_ms(replica);
-    if (*after_ms + REPLICA_HOUSEKEEPING_MS < now) {
-        *after_ms = now - REPLICA_HOUSEKEEPING_MS;
-    }
-    *after_ms += rate != 0 ? (uint64_t)bytes * RATE_SHARE * 1000 / rate : 0;
+    const uint64_t whole = replica->options.transfer_bytes_per_second_max;
+    rate_init(rate, (whole + RATE_SHARE - 1) / RATE_SHARE, REPLICA_HOUSEKEEPING_MS,
+              replica_now_ms(replica));
 }
 
 bool history_piece_ask(struct replica *replica, struct history_asking *asking,
@@ -116,7 +112,8 @@ static void piece_fetched(struct replica *replica, struct history_asking *asking
         copier->state = SHARING_COPIER_HOLDS;
         copier->n_repeats = 0;
         copier->lookup.operation = answer;
-        history_piece_pay(replica, answer->copy->n, &copier->after_ms);
+        copier->after_ms =
+            rate_pay_and_plan(&copier->rate, answer->copy->n, replica_now_ms(replica));
     }
 }
 
@@ -184,6 +181,7 @@ static void copy_begin(struct replica *replica, const struct history_reach *sour
                        const struct history_status *own)
 {
     struct history_copier *copier = &replica->sharing->copier;
+    history_piece_rate_init(replica, &copier->rate);
     copier->source = source->id;
     copier->source_oldest = source->oldest;
     copier->is_source_whole = source->wanted == 0;

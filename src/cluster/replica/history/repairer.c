@@ -60,7 +60,8 @@ static void piece_fetched(struct replica *replica, struct history_asking *asking
     if (status == 0) {
         answer->copy->is_import = true;
         answer->copy->cursor[0] = HISTORY_CURSOR_PATCHES;
-        history_piece_pay(replica, answer->copy->n, &repairer->after_ms);
+        repairer->after_ms =
+            rate_pay_and_plan(&repairer->rate, answer->copy->n, replica_now_ms(replica));
         repairer->lookup = (struct history_lookup){.operation = answer, .landed = piece_stored};
         repairer->state = SHARING_REPAIRER_STORES;
         status = history_lookup_begin(replica, &repairer->lookup, history_moment_now(replica));
@@ -113,6 +114,7 @@ void history_repairer_tick(struct replica *replica)
     if (own.holes != 0 && own.holes != repairer->number) {
         repairer->number = history_holes_get(replica->history_feed->history, &repairer->holes);
         repairer->began_ms = replica_now_ms(replica);
+        history_piece_rate_init(replica, &repairer->rate);
         if (history_sharing_is_possible(replica)) {
             history_reach_survey(replica);
         }

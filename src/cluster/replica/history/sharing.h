@@ -22,6 +22,7 @@
 #define TIERKV_CLUSTER_REPLICA_HISTORY_SHARING_H
 
 #include "base/bytes.h"
+#include "base/rate.h"
 #include "cluster/history/history.h"
 #include "cluster/peer/window.h"
 #include "cluster/replica/forward/transport.h"
@@ -167,6 +168,7 @@ struct history_copier {
     bool has_whole_source;
     bool has_ended;
     uint64_t after_ms, pause_ms; /* Earliest time for the next step; current backoff */
+    struct rate rate;
     raft_id source, failed;
     uint64_t source_oldest;
     bool is_source_whole;
@@ -182,9 +184,8 @@ struct history_moment history_moment_now(const struct replica *replica);
  * function. Returns false if memory runs out. */
 bool history_piece_ask(struct replica *replica, struct history_asking *asking,
                        struct history_copy *next, raft_id to);
-/* Applies the rate limit: postpones *after_ms, the earliest time for the next piece, in proportion
- * to `bytes`. */
-void history_piece_pay(const struct replica *replica, size_t bytes, uint64_t *after_ms);
+/* Sets up the rate limit for the pieces of one copy or repair. */
+void history_piece_rate_init(const struct replica *replica, struct rate *rate);
 /* Fetches or stores the next piece, once the rate limit allows it. */
 void history_copier_turn(struct replica *replica);
 /* Checks whether the history wants a copy, and if so chooses a member to copy from. */
@@ -203,6 +204,7 @@ struct history_repairer {
     } state;
     size_t hole, member; /* Current indexes into `holes` and sharing.reaches */
     uint64_t began_ms, after_ms;
+    struct rate rate;
     struct history_copy next;
     struct history_asking asking;
     struct history_lookup lookup; /* lookup.operation holds the fetched piece */

@@ -74,8 +74,7 @@ struct sending {
      * `offset`. */
     bool is_skipping;
 
-    /* Rate limit and flow control. These fields are reset for each connection. */
-    uint64_t began_ns, paced_bytes;
+    /* Flow control. These fields are reset for each connection. */
     struct window window;
     size_t queued_bytes; /* Sent, and not known to have arrived */
 };
@@ -97,21 +96,26 @@ static int sending_pause(struct sending *sending, long ns)
     return tiers_checkpoint_is_in_the_way(sending->checkpoint) ? TIERS_NO_SPACE : 0;
 }
 
+/* Begins the time over which the rate is averaged. */
+static void throttle_reset(struct transfer_serving *serving)
+{
+    rate_init(&serving->rate, serving->replica->options.transfer_bytes_per_second_max,
+              RATE_SAVES_ALL, clock_now_ms());
+}
+
 /* Waits until the average rate is within the limit. */
 static int throttle(struct sending *sending, size_t n)
 {
     struct transfer_serving *serving = sending->serving;
-    uint64_t limit = serving->replica->options.transfer_bytes_per_second_max;
     int error = 0;
     sending->sent_bytes += n;
-    sending->paced_bytes += n;
-    while (limit != 0 && error == 0 && !serving->has_next) {
-        double elapsed = (double)(clock_now_ns() - sending->began_ns) / 1e9;
-        double ahead_ms = 1000 * ((double)sending->paced_bytes / (double)limit - elapsed);
+    rate_pay(&serving->rate, n);
+    while (error == 0 && !serving->has_next) {
+        const uint64_t ahead_ms = rate_wait_ms(&serving->rate, clock_now_ms());
         if (ahead_ms < 5) {
             break;
         }
-        error = sending_pause(sending, (long)(1e6 * (ahead_ms < LOOK_MS ? ahead_ms : LOOK_MS)));
+        error = sending_pause(sending, 1000000L * (long)(ahead_ms < LOOK_MS ? ahead_ms : LOOK_MS));
     }
     return error;
 }
@@ -170,8 +174,8 @@ static int head_send(struct sending *sending)
     bytes_little_endian_put(head, TRANSFER_TICKET_MAGIC, 4);
     bytes_little_endian_put(head + 4, serving->ticket, 8);
     bytes_little_endian_put(head + 12, serving->manifest_bytes, 4);
-    sending->began_ns = clock_now_ns();
-    sending->paced_bytes = sending->queued_bytes = 0;
+    throttle_reset(sending->serving);
+    sending->queued_bytes = 0;
     sending->window = (struct window){0};
     const int error = bytes_send(sending, head + from, sizeof(head) - from);
     if (error != 0) {
@@ -219,7 +223,7 @@ static int stream_write(void *context, const void *bytes, size_t n)
         return SINK_BROKEN;
     }
     if (sending->is_skipping) {
-        sending->began_ns = clock_now_ns();
+        throttle_reset(sending->serving);
         sending->is_skipping = n == 0;
     }
     if (n == 0) {

@@ -25,6 +25,7 @@
 #ifndef TIERKV_CLUSTER_REPLICA_TRANSFER_TRANSFER_H
 #define TIERKV_CLUSTER_REPLICA_TRANSFER_TRANSFER_H
 
+#include "base/rate.h"
 #include "base/thread.h"
 #include "cluster/peer/preamble.h"
 #include "cluster/replica/transfer/disk_shortage.h"
@@ -61,6 +62,7 @@ struct transfer_serving {
     uint64_t wanted_until_ms;
     _Atomic bool is_hurried; /* The thread should wait only briefly for a reconnect */
     _Atomic bool ended;
+    struct rate rate; /* Limits the average of the current connection. Only the thread uses it */
 
     /* The sending thread. Its lock guards the fields below. It runs at normal priority, because the
      * cluster lacks a member until the transfer ends. At a low priority, other programs on a busy
