@@ -33,7 +33,7 @@ static const char health_details[] =
     "  disks                  under 10 % free, full, hanging or failing\n"
     "  damage                 under repair, or lost: it names the keys that you may read\n"
     "  memory                 short, so that the hot tier has shrunk or over 90 % is used\n"
-    "  tiers                  an index over three quarters of warm-bytes, or a policy that hangs\n"
+    "  tiers                  an index over three quarters of warm-bytes\n"
     "  certificates           under 14 days left, also for CAs\n"
     "  versions               not the same on all members\n"
     "  clocks                 over 1 s away from those of most members\n"
