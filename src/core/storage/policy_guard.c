@@ -9,7 +9,7 @@
  *
  * Only the policy's own time counts: a thread computes in it, or all threads in it sleep. So nothing
  * is charged while a thread waits for a processor or a disk, or is stopped by a signal or a debugger.
- * Neither is a thread charged that waits for a lock of such a thread.
+ * Neither is a thread charged that sleeps on a lock of such a thread.
  */
 #include "core/storage/policy_guard.h"
 
