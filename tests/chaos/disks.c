@@ -2,13 +2,13 @@
 #include "chaos/disks.h"
 
 #include "chaos/nodes.h"
-#include "disk/faults.h"
 #include "lib/hosts.h"
 #include "lib/http.h"
 #include "lib/process.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "lib/wait.h"
+#include "suite/disk/faults.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -12,7 +12,7 @@ enum disk_kind { DISK_DATA, DISK_COLD, DISK_KINDS_N };
 
 struct disk;
 
-/* Before disks_open(): all cold disks are as slow as hard disks, by bench/disk/hard_disk.c. */
+/* Before disks_open(): all cold disks are as slow as hard disks, by bench/suite/disk/hard_disk.c. */
 void disks_use_hard_disks(void);
 /* After hosts_open(), before any thread starts. Returns false without loop devices. */
 bool disks_open(const char *folder);

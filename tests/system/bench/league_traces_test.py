@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""bench/league_traces.py, on small recordings in the five formats."""
+"""bench/suite/league_traces.py, on small recordings in the five formats."""
 
 import gzip
 import lzma
@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-SCRIPT = Path(__file__).resolve().parents[3] / "bench/league_traces.py"
+SCRIPT = Path(__file__).resolve().parents[3] / "bench/suite/league_traces.py"
 
 
 class LeagueTraces(unittest.TestCase):
