@@ -129,11 +129,15 @@ static int run(struct volume_series *series, uint64_t changes)
     free(entry);
     free(outcome.bytes);
     printf("change_cpu_ns %.0f\nvolumes %zu\n", 1e9 * cpu / (double)changes, series->n_volumes);
-    uint64_t last = series->writer.place.revision;
-    if (error == 0) {
-        error = queries_run(series, last > BACK ? last - BACK : 1, "back");
+    if (error != 0) {
+        return error;
     }
-    return error == 0 ? queries_run(series, UINT64_MAX, "last") : error;
+    uint64_t last = series->writer.place.revision;
+    error = queries_run(series, last > BACK ? last - BACK : 1, "back");
+    if (error != 0) {
+        return error;
+    }
+    return queries_run(series, UINT64_MAX, "last");
 }
 
 int main(int argc, char **argv)
