@@ -6,6 +6,7 @@
 #include "cluster/replica/lease/leases.h"
 #include "cluster/replica/lease/timekeeper.h"
 #include "cluster/replica/operation_return.h"
+#include "cluster/replica/parts.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/write/stage.h"
 #include "state/command/codec.h"
@@ -186,6 +187,7 @@ static int set_up(void **state)
 {
     tested = calloc(1, sizeof(*tested));
     assert_non_null(tested);
+    assert_true(parts_allocate(tested));
     tested->options.election_timeout_ms = ELECTION_MS;
     now_ms = 5000000;
     is_deposed = false;
@@ -199,6 +201,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     leases_forget(tested, REPLICA_SHUTDOWN);
+    parts_free(tested);
     free(tested);
     return 0;
 }
