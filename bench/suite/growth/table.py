@@ -238,10 +238,9 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
     ("shape: export long keys", 200, "bytes a key", JOB, shapes.export_long_keys),
     ("shape: render deep folders", 90, "levels", JOB, shapes.render_deep_folders),
     ("shape: import large values", 50, "kB a value", JOB, shapes.import_large_values),
-    # These three are single requests that must read more than they answer. So their cost may follow the size.
-    ("shape: history of a large revision", 3000, "changes", JOB, shapes.history_of_large_revision),
-    ("shape: history without values", 100, "kB a value", JOB, shapes.history_without_values),
-    ("shape: a past page after created keys", 3000, "newer keys", JOB, shapes.past_page_after_created),
+    ("shape: history of a large revision", 3000, "changes", ONE, shapes.history_of_large_revision),
+    ("shape: history without values", 100, "kB a value", ONE, shapes.history_without_values),
+    ("shape: a past page after created keys", 3000, "newer keys", ONE, shapes.past_page_after_created),
 
     ("refusal: a folder", 1, "times 400 MiB", ONE, commands.huge_folder),
     ("refusal: properties", 1, "times 400 MiB", ONE,
