@@ -1,7 +1,7 @@
 /* Lists the revisions that have changed some key ranges (revisions.h). For each volume, from the
  * newest to the oldest:
  *
- * 1. Collect the ranges' rows from the volume's index, and sort them by revision.
+ * 1. Pick the rows of the newest revisions from the volume's index (shortlist.h).
  * 2. Read the entries of these rows, and no others. Erased versions are left out; damage fails the
  *    query.
  *
@@ -13,7 +13,7 @@
 #include "base/array.h"
 #include "cluster/history/history.h"
 #include "cluster/history/period.h"
-#include "cluster/history/row_list.h"
+#include "cluster/history/shortlist.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -33,52 +33,6 @@ struct walk {
     size_t work, bytes;
     size_t changes_capacity, revisions_capacity;
 };
-
-/* ---- Collecting the index rows of the requested keys ---- */
-
-static bool is_asked(const struct history_revisions *back, const struct tree_row *row)
-{
-    size_t low = 0, high = back->n_spans;
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        if (row_span_ends_after(&back->spans[middle], row)) {
-            high = middle;
-        } else {
-            low = middle + 1;
-        }
-    }
-    return low < back->n_spans && row_span_has(&back->spans[low], row);
-}
-
-/* Collects the requested rows of the volume being written. Stops at the first row of a revision
- * beyond the n_max wanted ones; that row shows that more revisions exist. */
-static int newest_collect(const struct walk *walk, struct row_list *found)
-{
-    const struct rows *rows = &walk->journal->writer.rows;
-    uint64_t last = 0;
-    int error = 0;
-    for (size_t i = rows_before(rows, walk->before), n = 0;
-         i > 0 && n <= walk->back->n_max && error == 0; i--) {
-        struct tree_row row;
-        rows_get(rows, i - 1, &row);
-        if (is_asked(walk->back, &row)) {
-            n += row.revision != last;
-            last = row.revision;
-            error = row_list_add(found, &row);
-        }
-    }
-    return error;
-}
-
-static int finished_collect(struct walk *walk, size_t i, struct row_list *found)
-{
-    int error = volume_series_file_open(walk->journal, i);
-    for (size_t k = 0; k < walk->back->n_spans && error == 0; k++) {
-        error = row_list_collect(found, &walk->journal->volumes[i], &walk->back->spans[k], 0,
-                                 walk->before);
-    }
-    return error;
-}
 
 /* ---- Adding revisions and their changes to the answer ---- */
 
@@ -117,19 +71,19 @@ static int change_add(struct walk *walk, const struct volume *volume, const stru
     return error;
 }
 
-/* Adds the revision that these n rows share, with as many of its changes as fit. */
+/* Adds a revision, with as many changes of its n rows as fit. */
 static int revision_add(struct walk *walk, const struct volume *volume,
-                        const struct row_list_item *rows, size_t n)
+                        const struct shortlist_revision *listed, const struct row_list_item *rows,
+                        size_t n)
 {
     assert(n > 0);
     struct history_revisions *back = walk->back;
     struct history_revision revision = {
-        .revision = rows[0].row.revision, .first = walk->changes->n, .n_left_out = n};
+        .revision = listed->revision, .first = walk->changes->n, .n_left_out = listed->n_changes};
     const size_t bytes_end = walk->bytes + walk->changes->bytes_max;
     int error =
         array_reserve(&back->revisions, &walk->revisions_capacity, back->n + 1) ? 0 : -ENOMEM;
-    for (size_t i = 0;
-         error == 0 && i < n && i < HISTORY_REVISION_CHANGES_MAX && walk->bytes < bytes_end; i++) {
+    for (size_t i = 0; error == 0 && i < n && walk->bytes < bytes_end; i++) {
         error = change_add(walk, volume, &rows[i].row, &revision);
     }
     if (error == 0 && revision.n_left_out > 0) {
@@ -141,22 +95,26 @@ static int revision_add(struct walk *walk, const struct volume *volume,
     return error;
 }
 
-/* Adds the revisions in `found` to the answer, newest first. If the answer fills up or WORK_MAX is
- * reached first, sets walk->back->next, where the next page continues. */
-static int rows_take(struct walk *walk, const struct volume *volume, const struct row_list *found)
+/* Adds the list's revisions to the answer, newest first. If the volume has more than the answer
+ * takes, or WORK_MAX is reached first, sets walk->back->next, where the next page continues. */
+static int revisions_take(struct walk *walk, const struct volume *volume,
+                          const struct shortlist *list)
 {
+    const struct row_list_item *rows = list->rows.rows;
+    size_t i = 0, first = list->rows.n;
     int error = 0;
-    for (size_t end = found->n, first = end; end > 0 && error == 0; end = first) {
-        if (walk->back->n == walk->back->n_max || walk->bytes >= walk->changes->bytes_max ||
-            walk->work >= WORK_MAX) {
-            walk->back->next = walk->before;
+    for (; i < list->n && error == 0; i++) {
+        if (walk->bytes >= walk->changes->bytes_max || walk->work >= WORK_MAX) {
             break;
         }
-        while (first > 0 &&
-               found->rows[first - 1].row.revision == found->rows[end - 1].row.revision) {
+        const size_t end = first;
+        while (first > 0 && rows[first - 1].row.revision == list->revisions[i].revision) {
             first--;
         }
-        error = revision_add(walk, volume, &found->rows[first], end - first);
+        error = revision_add(walk, volume, &list->revisions[i], &rows[first], end - first);
+    }
+    if (i < list->n || list->has_older) {
+        walk->back->next = walk->before;
     }
     return error;
 }
@@ -170,7 +128,11 @@ static int volume_walk(struct walk *walk, size_t i)
     struct volume_series *journal = walk->journal;
     const bool is_finished = i < journal->n_volumes;
     const struct volume *volume = is_finished ? &journal->volumes[i] : &journal->writer.volume;
-    struct row_list found = {0};
+    struct shortlist list = {.spans = walk->back->spans,
+                             .n_spans = walk->back->n_spans,
+                             .before = walk->before,
+                             .revisions_max = walk->back->n_max - walk->back->n,
+                             .rows_max = HISTORY_REVISION_CHANGES_MAX};
     if (volume->tree.revision + 1 >= walk->before) {
         return 0;
     }
@@ -180,20 +142,22 @@ static int volume_walk(struct walk *walk, size_t i)
     }
     int error;
     if (is_finished) {
-        error = finished_collect(walk, i, &found);
+        error = volume_series_file_open(journal, i);
+        if (error == 0) {
+            error = shortlist_from_file(&list, volume);
+        }
     } else {
-        error = newest_collect(walk, &found);
+        error = shortlist_from_memory(&list, &journal->writer.rows);
     }
-    row_list_sort(&found);
     if (error == 0) {
-        error = rows_take(walk, volume, &found);
+        error = revisions_take(walk, volume, &list);
     }
     walk->before = volume->tree.revision + 1;
     if (is_finished) {
-        walk->work += walk->back->n_spans * WORK_SEEK + found.n * WORK_ROW;
+        walk->work += walk->back->n_spans * WORK_SEEK + list.n_rows_read * WORK_ROW;
         volume_series_file_release(journal, i);
     }
-    row_list_free(&found);
+    shortlist_free(&list);
     return volume_doubt(volume_series_at(journal, i), error);
 }
 

@@ -65,6 +65,22 @@ int row_list_collect_few(struct row_list *found, const struct volume *volume,
     return error == -ENOENT ? 0 : error;
 }
 
+void row_list_drop_before(struct row_list *found, uint64_t revision)
+{
+    const size_t n = found->n;
+    const unsigned char *key = found->keys;
+    row_list_clear(found);
+    for (size_t i = 0; i < n; i++) {
+        const struct row_list_item item = found->rows[i];
+        if (item.row.revision >= revision) {
+            memmove(found->keys + found->keys_used, key, item.row.key_len);
+            found->keys_used += item.row.key_len;
+            found->rows[found->n++] = item;
+        }
+        key += item.row.key_len;
+    }
+}
+
 void row_list_sort(struct row_list *found)
 {
     const unsigned char *key = found->keys;

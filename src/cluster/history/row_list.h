@@ -44,6 +44,8 @@ int row_list_collect(struct row_list *found, const struct volume *volume,
 int row_list_collect_few(struct row_list *found, const struct volume *volume,
                          const struct history_span *span, uint64_t after, uint64_t before,
                          size_t rows_max);
+/* Removes the rows of earlier revisions. Must come before row_list_sort. */
+void row_list_drop_before(struct row_list *found, uint64_t revision);
 /* Sorts the rows by revision, then by key. No row may be added afterwards until row_list_clear. */
 void row_list_sort(struct row_list *found);
 void row_list_clear(struct row_list *found);

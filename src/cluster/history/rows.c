@@ -242,11 +242,31 @@ static void keys_sort(const struct rows *rows, struct sorted *sorted, struct sor
     }
 }
 
+/* Whether each row has a higher key than the one before, as after an import or a prefix's delete. */
+static bool keys_ascend(const struct rows *rows)
+{
+    for (size_t i = 1; i < rows->n; i++) {
+        const struct row *earlier = &rows->rows[i - 1], *later = &rows->rows[i];
+        if (key_compare(rows->keys + earlier->key, earlier->key_len, rows->keys + later->key,
+                        later->key_len) >= 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 uint32_t *rows_order(const struct rows *rows, size_t *ret_n, size_t *ret_n_keys)
 {
     const size_t n = rows->n;
-    struct sorted *sorted = malloc((2 * n + 1) * sizeof(*sorted));
     uint32_t *order = malloc((n + 1) * sizeof(*order));
+    if (order != NULL && keys_ascend(rows)) {
+        for (size_t i = 0; i < n; i++) {
+            order[i] = (uint32_t)i;
+        }
+        *ret_n = *ret_n_keys = n;
+        return order;
+    }
+    struct sorted *sorted = malloc((2 * n + 1) * sizeof(*sorted));
     if (sorted == NULL || order == NULL) {
         free(sorted);
         free(order);
