@@ -193,7 +193,7 @@ struct put {
         uint64_t expires_ms;
         bool exists, is_owned;
     } present;
-    bool may_revive;
+    bool has_revival_guard; /* See revival_guard_add() */
     /* The detailed error (call->cause) if the version to restore was not in the history. */
     int lost_cause;
 };
@@ -218,7 +218,7 @@ static void put_done(struct runner *runner)
                       "the first request with this Idempotency-Key did not find the version: try "
                       "again with a new one",
                       RESPOND_OUTCOME_NOT_APPLIED);
-    } else if (put->may_revive && call->written.present == 0 && !is_lock_lost) {
+    } else if (put->has_revival_guard && call->written.guard == 0) {
         respond_error(request_take(runner->request), loop, 409, "ended",
                       "the key had a lease, a lock or a TTL, and has ended: bring it back with ttl "
                       "or lease, or for ever with force",
@@ -239,6 +239,22 @@ static uint64_t left_ms_of(const struct kv_row *row)
     return (row->claims.lease | row->claims.holder) == 0 && end_ms > now_ms ? end_ms - now_ms : 0;
 }
 
+/* Gives a rollback that must not revive an ended key its first guard. The guard always holds, unless
+ * rollback_prepare() finds that the earlier version had an end. A saved refusal names its guard by
+ * position, so the positions must follow from the request alone: a retry may not find that version. */
+static void revival_guard_add(struct put *put)
+{
+    const struct write_query *query = &put->change.query;
+    struct kv_write *write = &put->change.write;
+
+    put->has_revival_guard =
+        query->from != 0 && query->keep && !query->force && query->ttl_ms == 0 && query->lease == 0;
+    if (put->has_revival_guard) {
+        memmove(write->guards + 1, write->guards, write->n_guards++ * sizeof(*write->guards));
+        write->guards[0] = (struct kv_guard){put->op.key, KV_COMPARE_MOD, KV_NOT_EQUAL, UINT64_MAX};
+    }
+}
+
 /* Prepares put->op to restore the earlier version `former`. Unless the request has ?ttl= or
  * ?lease=, these rules decide when the key expires:
  *
@@ -251,7 +267,6 @@ static uint64_t left_ms_of(const struct kv_row *row)
 static void rollback_prepare(struct put *put, const struct kv_row *former)
 {
     struct write_query *query = &put->change.query;
-    struct kv_write *write = &put->change.write;
     const bool had_end = (former->expires_ms | former->claims.lease | former->claims.holder) != 0;
     const bool may_extend = !query->keep && !put->present.is_owned;
 
@@ -262,32 +277,30 @@ static void rollback_prepare(struct put *put, const struct kv_row *former)
         query->ttl_ms = left_ms_of(former);
     }
     const bool names_end = query->ttl_ms != 0 || query->lease != 0;
-    put->may_revive = query->keep && !names_end && !query->force && had_end;
 
     put->op.value = former->value;
     put->op.flags = former->flags;
     put->op.keeps_lease = !names_end;
     put->op.keeps_expiry = !names_end && (former->expires_ms != 0 || !may_extend);
-    if (put->may_revive) {
-        /* Require that the key exists. This guard goes first, so that an absent key fails it before
-         * any other. */
-        memmove(write->guards + 1, write->guards, write->n_guards++ * sizeof(*write->guards));
-        write->guards[0] = (struct kv_guard){put->op.key, KV_COMPARE_MOD, KV_NOT_EQUAL, 0};
+    if (put->has_revival_guard && had_end && !names_end) {
+        put->change.write.guards[0].number = 0; /* The key must exist */
     }
 }
 
 static void earlier_result_fetched(struct runner *runner)
 {
-    if (runner->call.error == KV_REFUSED) {
+    const struct put *put = (struct put *)runner;
+
+    if (kv_saved_result_is_given_up(&runner->call, &put->change.write)) {
         runner->call.error = KV_COMPACTED;
-        runner->call.cause = ((struct put *)runner)->lost_cause;
+        runner->call.cause = put->lost_cause;
     }
     put_done(runner);
 }
 
 /* Handles a rollback with an Idempotency-Key when the version to restore is no longer in the
- * history. The request may be a retry of a rollback that has already succeeded, and then gets that
- * result. Otherwise it fails, and so do its retries. */
+ * history. The request may be a retry of a rollback that has succeeded or was refused, and then gets
+ * that result. Otherwise it fails, and so do its retries. */
 static void earlier_result_fetch(struct put *put)
 {
     put->lost_cause = put->runner.call.cause;
@@ -403,6 +416,7 @@ void change_submit(h2o_req_t *req, struct loop *loop, const struct change *chang
     } else if ((put = native_call_new(req, loop, NULL, sizeof(*put), put_continue)) != NULL) {
         put->change = *change;
         put->op = op;
+        revival_guard_add(put);
         kv_lease_permit(&put->runner.call,
                         (struct kv_lease_use){.lease = query->lease, .key = op.key});
         runner_run(&put->runner);

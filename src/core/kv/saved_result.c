@@ -53,15 +53,19 @@ enum kv_step kv_saved_result_missed(struct kv_call *call)
 
 /* ---- After a failure that retries must meet too ---- */
 
-/* The position at which kv_saved_result_settle() is refused. It is stored with the refusal, so it
- * must not change. */
-#define GIVEN_UP_AT 3
+/* The position at which kv_saved_result_settle() is refused. It lies behind the guards of any write.
+ * Nodes of 0.8.0 save the position 3 instead, and understand this one. */
+#define GIVEN_UP_AT KV_WRITE_GUARDS_MAX
 
 static enum kv_step settle_replied(struct kv_call *call)
 {
+    if (call->status == REPLICA_REFUSED) {
+        call->written =
+            (struct kv_written){.guard = call->reply->refused_at, .present = call->reply->present};
+        return kv_fail_with(call, KV_REFUSED, call->status);
+    }
     if (call->status != 0) {
-        return kv_fail_with(call, call->status == REPLICA_REFUSED ? KV_REFUSED : KV_REPLICA,
-                            call->status);
+        return kv_fail_with(call, KV_REPLICA, call->status);
     }
     call->revision = call->reply->revision;
     return KV_STEP_DONE;

@@ -26,12 +26,13 @@ enum kv_step kv_saved_result_missed(struct kv_call *call);
 /* Continues a failed call that has a request id: gets the saved result, or else gives the id up.
  *
  * - A success is saved: the call succeeds, and call->revision is the revision of that write.
- * - Otherwise it fails with KV_REFUSED. A refusal is then saved, so no other attempt with this id
- *   can still succeed.
+ * - A refusal is saved: the call fails with KV_REFUSED and call->written, as after kv_write().
+ * - Nothing is saved: the id is *given up*. That is saved as a refusal, so no other attempt with this
+ *   id can still succeed.
  */
 void kv_saved_result_settle(struct kv_call *call);
-/* Returns whether kv_write() was refused because an earlier attempt has given the id up. Such a
- * refusal names a guard that `write` does not have, if `write` has at most three. */
+/* Returns whether the call was refused because this or an earlier attempt has given the id up. Such a
+ * refusal names a guard that `write` does not have. */
 bool kv_saved_result_is_given_up(const struct kv_call *call, const struct kv_write *write);
 
 #endif
