@@ -31,6 +31,9 @@ struct tiers_advice {
     /* If false, the engine has seen too few reads since its start or its last change of size, and
      * the curves are not to be trusted. */
     bool enough_reads;
+    /* After enough reads, the hot tier still has room. It evicts nothing, so it misses only the first
+     * read of a value. More memory would miss that too, and is predicted to gain nothing. */
+    bool hot_has_room;
 };
 
 /* Fills in `advice` from a running engine. The prices, latencies, target and quantile of its input

@@ -10,6 +10,7 @@
  */
 #include "profiler/advice.h"
 
+#include "profiler/cost.h"
 #include "tiers/tiers.h"
 
 #include <math.h>
@@ -323,13 +324,29 @@ double tiers_advice_value_room(const struct tiers_advice *advice, double warm_by
            fmin(advice->input.index_bytes, warm_bytes * INDEX_SHARE_MAX / ADVICE_WARM_FILL);
 }
 
+/* Returns the size beyond which memory answers no more reads. */
+static double useful_bytes_max(const struct tiers_advice *advice)
+{
+    return advice->hot_has_room ? advice->measured.hot_bytes : INFINITY;
+}
+
 int tiers_advice_of(const struct tiers_advice *advice, double hot_bytes, double warm_bytes,
                     struct tiers_cost_split *ret_split)
 {
     struct tiers_cost_input input = advice->input;
+    const double useful_bytes = fmin(hot_bytes, useful_bytes_max(advice));
 
-    input.value_curve = value_curve_of(advice, hot_bytes);
-    return tiers_cost_of(&input, hot_bytes, warm_bytes, ret_split);
+    if (!isfinite(hot_bytes)) {
+        return TIERS_INVALID;
+    }
+    input.value_curve = value_curve_of(advice, useful_bytes);
+    const int error = tiers_cost_of(&input, useful_bytes, warm_bytes, ret_split);
+    if (error != 0) {
+        return error;
+    }
+    ret_split->hot_bytes = hot_bytes;
+    ret_split->cost += input.prices.memory * (hot_bytes - useful_bytes) / COST_GB_BYTES;
+    return 0;
 }
 
 /* Improves *best by the cheapest split with at least `hot_bytes` of memory, if the SSD's curve is
@@ -340,9 +357,12 @@ static void cheapest_consider(const struct tiers_advice *advice, double hot_byte
     struct tiers_cost_input input = advice->input;
     struct tiers_cost cost;
 
+    if (hot_bytes > useful_bytes_max(advice)) {
+        return;
+    }
     input.hot_bytes_min = hot_bytes;
     input.value_curve = value_curve_of(advice, hot_bytes);
-    if (tiers_cost(&input, &cost) == 0 && cost.cheapest.feasible &&
+    if (cost_cheapest(&input, useful_bytes_max(advice), &cost) == 0 && cost.cheapest.feasible &&
         cost.cheapest.cost < best->cost) {
         *best = cost.cheapest;
     }
@@ -354,7 +374,7 @@ int tiers_advice_cheapest(const struct tiers_advice *advice, struct tiers_cost *
     struct tiers_cost cost;
 
     input.value_curve = value_curve_of(advice, input.hot_bytes_min);
-    if (tiers_cost(&input, &cost) != 0) {
+    if (cost_cheapest(&input, useful_bytes_max(advice), &cost) != 0) {
         return TIERS_INVALID;
     }
     double tried = input.hot_bytes_min;

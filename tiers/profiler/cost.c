@@ -11,14 +11,13 @@
  * cheaper than the hard disk. Both sizes are ends of pieces. If the target is for a quantile, the
  * smallest sizes that answer that share of reads are tried too.
  */
-#include "tiers/cost.h"
+#include "profiler/cost.h"
 
 #include "tiers/tiers.h"
 
 #include <math.h>
 #include <stdlib.h>
 
-#define GB_BYTES 1e9
 /* The most sizes to try for one tier: the curve's points, both of its ends, the minimum size, and
  * the size that reaches the quantile. */
 #define CANDIDATES_MAX (TIERS_COST_POINTS_MAX + 4)
@@ -36,6 +35,7 @@ struct problem {
     const struct tiers_cost_input *input;
     struct line hot;
     struct line values;
+    double hot_bytes_max; /* Of the search */
 };
 
 struct candidates {
@@ -149,7 +149,7 @@ static void split_judge(const struct problem *problem, double hot_bytes, double 
     split.cost =
         (input->prices.memory * hot_bytes + input->prices.ssd * (warm_bytes + input->index_bytes) +
          input->prices.hdd * split.cold_bytes) /
-        GB_BYTES;
+        COST_GB_BYTES;
     if (input->quantile == 0) {
         split.latency_us = latencies->memory * split.share_hot + latencies->ssd * split.share_warm +
                            latencies->hdd * split.share_cold;
@@ -178,7 +178,7 @@ static void split_consider(const struct problem *problem, double hot_bytes, doub
 {
     struct tiers_cost_split split;
 
-    split_judge(problem, hot_bytes, warm_bytes, &split);
+    split_judge(problem, fmin(hot_bytes, problem->hot_bytes_max), warm_bytes, &split);
     if (split_better(&split, best)) {
         *best = split;
     }
@@ -234,7 +234,7 @@ static void consider_means(const struct problem *problem, const struct candidate
                        warm->bytes[i], best);
     }
     for (size_t i = 0; i < hot->n; i++) {
-        double share = line_share(&problem->hot, hot->bytes[i]);
+        double share = line_share(&problem->hot, fmin(hot->bytes[i], problem->hot_bytes_max));
         double warm_share = share_missing(input, share * by_memory, by_ssd);
         split_consider(problem, hot->bytes[i], line_bytes(&problem->values, warm_share), best);
     }
@@ -251,13 +251,15 @@ static int problem_make(const struct tiers_cost_input *input, struct problem *re
     return 0;
 }
 
-int tiers_cost(const struct tiers_cost_input *input, struct tiers_cost *ret_cost)
+int cost_cheapest(const struct tiers_cost_input *input, double hot_bytes_max,
+                  struct tiers_cost *ret_cost)
 {
     struct problem problem;
 
     if (problem_make(input, &problem) != 0) {
         return TIERS_INVALID;
     }
+    problem.hot_bytes_max = fmax(hot_bytes_max, input->hot_bytes_min);
     struct candidates hot, warm;
     candidates_make(&problem.hot, input->hot_bytes_min, input->quantile, &hot);
     candidates_make(&problem.values, 0, input->quantile, &warm);
@@ -271,9 +273,15 @@ int tiers_cost(const struct tiers_cost_input *input, struct tiers_cost *ret_cost
     if (input->quantile == 0) {
         consider_means(&problem, &hot, &warm, &best);
     }
-    *ret_cost = (struct tiers_cost){
-        .cheapest = best, .memory_cost = input->prices.memory * input->memory_bytes / GB_BYTES};
+    *ret_cost = (struct tiers_cost){.cheapest = best,
+                                    .memory_cost =
+                                        input->prices.memory * input->memory_bytes / COST_GB_BYTES};
     return 0;
+}
+
+int tiers_cost(const struct tiers_cost_input *input, struct tiers_cost *ret_cost)
+{
+    return cost_cheapest(input, INFINITY, ret_cost);
 }
 
 int tiers_cost_of(const struct tiers_cost_input *input, double hot_bytes, double warm_bytes,

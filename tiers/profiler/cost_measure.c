@@ -87,6 +87,7 @@ int tiers_advice_measure(struct tiers *tiers, struct tiers_advice *advice)
     advice->listed_share =
         view.reads.cold > 0 ? fmin(view.reads.cold_listed / view.reads.cold, 1) : 0;
     advice->enough_reads = view.enough_reads;
+    advice->hot_has_room = view.enough_reads && atomic_load(&tiers->hot_has_room);
     advice->input.hot_bytes_min = HOT_BYTES_MIN;
     advice->input.memory_bytes = view.memory_bytes;
     advice->input.hot_curve = view.hot_curve;

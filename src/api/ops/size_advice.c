@@ -1,13 +1,15 @@
 /* Says which tier to enlarge (size_advice.h). It compares the predicted mean time of a read at
  * twice each size, and at four times if twice gains too little.
  *
- * A hot tier with room evicts nothing, so it misses only the first read of a value. A larger one
- * would miss that too. The prediction knows only full tiers, so it does not count for such a tier.
+ * A gain counts only if it shows in the sentence's figures: fewer reads reach the hard disk, or else
+ * more come from memory.
  *
  * The sentences avoid the words hot, warm and cold, because `tierkv tiers` prints them below a
  * table, whose rows scripts find by these words.
  */
 #include "api/ops/size_advice.h"
+
+#include <math.h>
 
 /* Places in the lists of "sizes". */
 enum step { STEP_HALF, STEP_NOW, STEP_TWICE, STEP_FOUR_TIMES, STEPS };
@@ -19,7 +21,6 @@ enum step { STEP_HALF, STEP_NOW, STEP_TWICE, STEP_FOUR_TIMES, STEPS };
 struct option {
     const char *more, *medium;
     const json_t *splits;
-    bool has_room; /* The tier does not use its present size */
 };
 
 static double predicted(const struct option *option, enum step step, const char *name)
@@ -27,10 +28,22 @@ static double predicted(const struct option *option, enum step step, const char 
     return json_number_value(json_object_get(json_array_get(option->splits, step), name));
 }
 
+/* Returns a share of the reads as the sentence prints it: in percent, with one decimal. */
+static double percent(const struct option *option, enum step step, const char *name)
+{
+    return round(1000 * predicted(option, step, name)) / 10;
+}
+
+static bool spares_hard_disk(const struct option *option, enum step step)
+{
+    return percent(option, step, "share_cold") < percent(option, STEP_NOW, "share_cold");
+}
+
 /* Returns the share of the waiting time that the larger size saves. */
 static double gain(const struct option *option, enum step step)
 {
-    if (option->has_room) {
+    if (!spares_hard_disk(option, step) &&
+        percent(option, step, "share_hot") <= percent(option, STEP_NOW, "share_hot")) {
         return 0;
     }
     const double now_us = predicted(option, STEP_NOW, "latency_us");
@@ -42,20 +55,21 @@ static json_t *winner_sentence(const struct option *winner, const struct option 
                                enum step step)
 {
     const char *times = step == STEP_TWICE ? "twice" : "four times";
+    const bool spares = spares_hard_disk(winner, step);
+    const char *share = spares ? "share_cold" : "share_hot";
 
     return json_sprintf(
         "%s would help more: with %s %s, reads would wait %.0f %% less (%.0f %% with %s %s), "
-        "and %.1f %% of them would reach the hard disk instead of %.1f %%.",
+        "and %.1f %% of them would %s instead of %.1f %%.",
         winner->more, times, winner->medium, 100 * gain(winner, step), 100 * gain(loser, step),
-        times, loser->medium, 100 * predicted(winner, step, "share_cold"),
-        100 * predicted(winner, STEP_NOW, "share_cold"));
+        times, loser->medium, percent(winner, step, share),
+        spares ? "reach the hard disk" : "come from memory", percent(winner, STEP_NOW, share));
 }
 
-json_t *size_advice_sentence(const json_t *sizes, bool memory_has_room)
+json_t *size_advice_sentence(const json_t *sizes)
 {
-    const struct option memory = {"More memory", "the memory", json_object_get(sizes, "hot"),
-                                  memory_has_room};
-    const struct option ssd = {"A larger SSD", "the SSD", json_object_get(sizes, "warm"), false};
+    const struct option memory = {"More memory", "the memory", json_object_get(sizes, "hot")};
+    const struct option ssd = {"A larger SSD", "the SSD", json_object_get(sizes, "warm")};
 
     if (json_array_size(memory.splits) < STEPS || json_array_size(ssd.splits) < STEPS) {
         return NULL;
@@ -70,5 +84,5 @@ json_t *size_advice_sentence(const json_t *sizes, bool memory_has_room)
     return json_sprintf(
         "Neither more memory nor a larger SSD would help, even at four times the size; "
         "%.1f %% of the reads reach the hard disk.",
-        100 * predicted(&ssd, STEP_NOW, "share_cold"));
+        percent(&ssd, STEP_NOW, "share_cold"));
 }

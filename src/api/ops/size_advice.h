@@ -5,8 +5,7 @@
 #include <jansson.h>
 
 /* Returns the sentence for the response's object "sizes", as a new JSON string. Returns NULL if
- * memory runs out, or if `sizes` is incomplete. `memory_has_room` says that the hot tier still takes
- * every value that is read. */
-json_t *size_advice_sentence(const json_t *sizes, bool memory_has_room);
+ * memory runs out, or if `sizes` is incomplete. */
+json_t *size_advice_sentence(const json_t *sizes);
 
 #endif

@@ -427,11 +427,8 @@ void tiers_cost_report(struct report *report)
     json_object_set_new(object, "enough_reads", json_boolean(advice.enough_reads));
     json_object_set_new(object, "sizes", sizes_json(&advice));
     if (advice.enough_reads) {
-        struct tiers_placement placement;
-        tiers_placement(options->tiers, &placement);
-        json_object_set_new(
-            object, "advice",
-            size_advice_sentence(json_object_get(object, "sizes"), placement.hot_has_room));
+        json_object_set_new(object, "advice",
+                            size_advice_sentence(json_object_get(object, "sizes")));
     }
     if (!asked_add(object, options->tiers, &asked, advice)) {
         json_decref(object);

@@ -20,11 +20,11 @@ static json_t *splits(double twice_us, double four_times_us)
 }
 
 /* Takes both lists. The text is valid until the next call. */
-static const char *advice_with_room(json_t *memory, json_t *ssd, bool memory_has_room)
+static const char *advice_for(json_t *memory, json_t *ssd)
 {
     static char text[512];
     json_t *sizes = json_pack("{so so}", "hot", memory, "warm", ssd);
-    json_t *sentence = size_advice_sentence(sizes, memory_has_room);
+    json_t *sentence = size_advice_sentence(sizes);
 
     assert_non_null(sentence);
     snprintf(text, sizeof(text), "%s", json_string_value(sentence));
@@ -35,17 +35,28 @@ static const char *advice_with_room(json_t *memory, json_t *ssd, bool memory_has
     return text;
 }
 
-static const char *advice_for(json_t *memory, json_t *ssd)
+/* Twice the size and more have the figures `then`. */
+static json_t *splits_of(const char *now, const char *then)
 {
-    return advice_with_room(memory, ssd, false);
+    return json_pack("[oooo]", json_loads(now, 0, NULL), json_loads(now, 0, NULL),
+                     json_loads(then, 0, NULL), json_loads(then, 0, NULL));
 }
 
-TEST(memory_that_has_room_is_not_worth_enlarging)
+TEST(a_gain_that_no_figure_shows_is_not_advised)
 {
-    assert_non_null(strstr(advice_with_room(splits(10, 0), splits(620, 500), true),
-                           "A larger SSD would help more: with twice the SSD, reads would wait 38 "
-                           "% less (0 % with twice the memory)"));
-    assert_non_null(strstr(advice_with_room(splits(10, 0), splits(1000, 990), true), "Neither"));
+    const char *now = "{\"latency_us\": 4, \"share_hot\": 0.9996, \"share_cold\": 0.0004}";
+    const char *then = "{\"latency_us\": 1, \"share_hot\": 1, \"share_cold\": 0}";
+
+    assert_non_null(strstr(advice_for(splits_of(now, then), splits_of(now, now)), "Neither"));
+}
+
+TEST(memory_that_relieves_only_the_ssd_is_advised_by_its_own_share)
+{
+    const char *now = "{\"latency_us\": 50, \"share_hot\": 0.5, \"share_cold\": 0}";
+    const char *then = "{\"latency_us\": 20, \"share_hot\": 0.8, \"share_cold\": 0}";
+
+    assert_non_null(strstr(advice_for(splits_of(now, then), splits_of(now, now)),
+                           "and 80.0 % of them would come from memory instead of 50.0 %."));
 }
 
 TEST(the_tier_that_saves_more_waiting_is_named)

@@ -6,6 +6,7 @@
 #include "tiers/advice.h"
 #include "tiers/lists.h"
 #include "tiers/reader/private.h"
+#include "tiers/resize.h"
 #include "tiers/testing.h"
 #include "unit/tiers/engine_fixture.h"
 
@@ -339,6 +340,37 @@ TEST(for_values_of_half_a_page)
     /* Half-empty pages would count as index, which the advice takes to be the same at any size. */
     assert_in_range((uint64_t)advice.input.index_bytes, 0, KEYS * 64);
     assert_size_agrees(&advice, HALF_PAGES, HOT_BYTES, 1.5 * WARM_BYTES);
+}
+
+/* Its only misses are the first reads of values, which a larger tier would miss too. */
+TEST(memory_that_has_room_gains_nothing_from_more)
+{
+    const double hot_bytes = 22 * MIB;
+    struct tiers_cost_split now, more;
+    struct tiers_cost cost;
+    struct trial trial;
+
+    /* It grows only now, because the writes would have filled it. */
+    trial_open(&trial, SKEWED, HOT_BYTES, WARM_BYTES);
+    trial.f->options.hot_bytes = (uint64_t)hot_bytes;
+    assert_int_equal(tiers_resize(trial.f->tiers, &trial.f->options, NULL, 0), 0);
+    play(&trial, REQUESTS / 2);
+    struct tiers_advice advice = advice_of(&trial);
+    assert_true(advice.enough_reads);
+    assert_true(trial.f->tiers->hot_has_room);
+    trial_close(&trial);
+
+    assert_int_equal(tiers_advice_of(&advice, hot_bytes, WARM_BYTES, &now), 0);
+    assert_int_equal(tiers_advice_of(&advice, 2 * hot_bytes, WARM_BYTES, &more), 0);
+    assert_true(now.share_hot < 0.99);
+    assert_float_equal(more.latency_us, now.latency_us, 1e-6);
+    assert_float_equal(more.cost - now.cost, advice.input.prices.memory * hot_bytes / 1e9, 1e-6);
+
+    /* Only memory with all data could meet this target. */
+    advice.input.target_us = advice.input.latencies.memory;
+    assert_int_equal(tiers_advice_cheapest(&advice, &cost), 0);
+    assert_true(cost.cheapest.hot_bytes <= hot_bytes);
+    assert_true(cost.cheapest.latency_us <= advice.input.latencies.ssd);
 }
 
 TEST(few_reads_are_not_enough)
