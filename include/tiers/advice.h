@@ -16,6 +16,11 @@
 extern "C" {
 #endif
 
+/* When the warm tier exceeds its budget, values leave until only this share of it is used. */
+#define TIERS_ADVICE_WARM_FILL (15.0 / 16)
+/* The most SSD bytes for each stored byte of a value: half a page may take a whole one. */
+#define TIERS_ADVICE_SSD_PER_BYTE_MAX 2.1
+
 struct tiers_advice {
     /* As from tiers_cost_measure. Its value_curve holds for the present memory. */
     struct tiers_cost_input input;
@@ -42,6 +47,10 @@ int tiers_advice_measure(struct tiers *tiers, struct tiers_advice *advice);
 
 /* Returns the bytes that the option warm_bytes leaves to the values, beside the index. */
 double tiers_advice_value_room(const struct tiers_advice *advice, double warm_bytes);
+
+/* Estimates the bytes that `keys` keys of `key_bytes` each take in the cold tier beside their values.
+ * `value_bytes` is the sum of those values, without compression. */
+double tiers_advice_cold_extra_bytes(double keys, double key_bytes, double value_bytes);
 
 /* Like tiers_cost_of and tiers_cost, for any size of memory. `warm_bytes` counts values only. */
 int tiers_advice_of(const struct tiers_advice *advice, double hot_bytes, double warm_bytes,

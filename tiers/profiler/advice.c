@@ -321,7 +321,7 @@ void tiers_advice_fit(struct tiers_advice *advice, double share_cold)
 double tiers_advice_value_room(const struct tiers_advice *advice, double warm_bytes)
 {
     return warm_bytes -
-           fmin(advice->input.index_bytes, warm_bytes * INDEX_SHARE_MAX / ADVICE_WARM_FILL);
+           fmin(advice->input.index_bytes, warm_bytes * INDEX_SHARE_MAX / TIERS_ADVICE_WARM_FILL);
 }
 
 /* Returns the size beyond which memory answers no more reads. */

@@ -4,9 +4,6 @@
 
 #include "tiers/advice.h"
 
-/* When the warm tier exceeds its budget, values leave until only this share of it is used. */
-#define ADVICE_WARM_FILL (15.0 / 16)
-
 /* Returns the share at `bytes` of a curve that ends at `bytes_all`. */
 double advice_share(const struct tiers_cost_curve *curve, double bytes_all, double bytes);
 

@@ -5,6 +5,7 @@
 #include "tiers/cost.h"
 
 #include "cold/pack.h"
+#include "cold/record.h"
 #include "profiler/advice.h"
 #include "profiler/outlook.h"
 #include "profiler/profiler.h"
@@ -13,12 +14,9 @@
 #include <math.h>
 #include <string.h>
 
-/* Estimated bytes that a key of typical length takes in the cold tier beside its value: in a record
- * of its own, and in a pack (cold/pack.h). */
-#define RECORD_BYTES_PER_KEY 115.0
-#define PACKED_BYTES_PER_KEY 8.0
-/* The most SSD bytes for each stored byte of a value: half a page may take a whole one. */
-#define PER_BYTE_MAX 2.1
+#define TYPICAL_KEY_BYTES 36
+/* What a small value adds to its pack (cold/pack.h): its part of the header and of the list of keys. */
+#define PACKED_BYTES_PER_KEY 8
 /* The warm tier leaves some garbage even at rest, which counts against its budget. */
 #define WITH_GARBAGE (33.0 / 32)
 /* A warm tier whose values take this share of their room is full. It gets emptier and fuller with
@@ -26,14 +24,22 @@
 #define FULL_SHARE    0.75
 #define HOT_BYTES_MIN (1u << 20)
 
+double tiers_advice_cold_extra_bytes(double keys, double key_bytes, double value_bytes)
+{
+    if (value_bytes <= keys * COLD_PACK_VALUE_BYTES_MAX) {
+        return keys * PACKED_BYTES_PER_KEY;
+    }
+    /* Each value has a record of its own, with a header, the key and padding. */
+    return keys * (COLD_RECORD_HEADER_BYTES + key_bytes + COLD_RECORD_ALIGN - 1);
+}
+
 /* Estimates the bytes that the cold values would take in the warm tier. They may compress
  * differently from the warm values, so the worse of the two tiers' compression ratios is used. */
 static double cold_stored_bytes(const struct tiers_stats *stats)
 {
     double plain = (double)stats->cold_value_bytes, keys = (double)stats->cold_keys;
-    const bool is_packed = plain <= keys * COLD_PACK_VALUE_BYTES_MAX;
     double stored = (double)stats->cold_live_bytes -
-                    keys * (is_packed ? PACKED_BYTES_PER_KEY : RECORD_BYTES_PER_KEY);
+                    tiers_advice_cold_extra_bytes(keys, TYPICAL_KEY_BYTES, plain);
 
     if (plain < keys * WARM_COMPRESSED_VALUE_MIN) {
         return plain;
@@ -52,16 +58,17 @@ static void sizes_measure(const struct tiers_stats *stats, struct tiers_advice *
     const double stored = (double)stats->warm_stored_bytes;
     const double live = (double)stats->warm_used_bytes - (double)stats->warm_garbage_bytes;
     const double values = fmax(live - (double)stats->warm_index_bytes, 0);
-    const double per_byte = stored > 0 ? fmin(fmax(values / stored, 1), PER_BYTE_MAX) : 1;
+    const double per_byte =
+        stored > 0 ? fmin(fmax(values / stored, 1), TIERS_ADVICE_SSD_PER_BYTE_MAX) : 1;
 
-    input->index_bytes = fmax(live - stored * per_byte, 0) / ADVICE_WARM_FILL;
+    input->index_bytes = fmax(live - stored * per_byte, 0) / TIERS_ADVICE_WARM_FILL;
     const double room = tiers_advice_value_room(advice, (double)stats->warm_budget_bytes);
-    const double held = stored * per_byte / ADVICE_WARM_FILL;
+    const double held = stored * per_byte / TIERS_ADVICE_WARM_FILL;
     const bool is_full = stats->cold_keys > 0 && held >= room * FULL_SHARE;
     advice->measured.warm_bytes = is_full ? room : held;
 
     const double cold_on_ssd =
-        cold_stored_bytes(stats) * per_byte * WITH_GARBAGE / ADVICE_WARM_FILL;
+        cold_stored_bytes(stats) * per_byte * WITH_GARBAGE / TIERS_ADVICE_WARM_FILL;
     input->data_bytes = fmax(held, advice->measured.warm_bytes) + cold_on_ssd;
     /* Without cold values to measure, assume that a value takes the same on both disks. */
     const double cold = input->data_bytes - advice->measured.warm_bytes;

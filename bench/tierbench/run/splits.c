@@ -25,27 +25,15 @@
 
 #define COST_STEP_MIN  1e-6 /* Splits whose costs differ by less than this share count as equal */
 #define WARM_BYTES_MIN 1048576.0
-/* The engine moves values to the cold tier until the warm tier is at this share of its size. */
-#define WARM_FILL (15.0 / 16)
 /* Disk bytes that the cold tier needs for each byte of current data. A file of the cold tier is
  * compacted only when half of its content is obsolete, unless space is short. */
 #define DISK_PER_LIVE 2
-
-/* What a cold record has beside its value: a header, the key, and padding. */
-#define RECORD_EXTRA_BYTES (72 + WORKLOAD_KEY_BYTES + 7)
-/* Small values share a pack instead. Each then adds its part of the header and of the list of keys. */
-#define PACKED_VALUE_BYTES_MAX 2048
-#define PACKED_EXTRA_BYTES     8
 
 /* The model assumes that the engine needs at most this many times the simulation's memory for the
  * same hit rate. The hot tier's shards, unflushed records and admission rules cost memory. A larger
  * factor has another cause, such as a short warm-up. */
 #define MEMORY_FACTOR_MAX 2.5
 #define BISECTIONS        20
-
-/* The most SSD bytes for each stored byte of a value. LMDB gives a whole page to a value of half a
- * page. */
-#define SSD_PER_BYTE_MAX 2.1
 
 struct model {
     /* Input of tiers_cost(). The SSD and disk prices are multiplied by the two factors below: the
@@ -123,14 +111,6 @@ static bool set_latencies(struct model *model, const struct latency *latencies,
     return true;
 }
 
-/* Estimates the bytes that all keys would take in the cold tier beside their values. */
-static double cold_extra_bytes(double keys, double value_bytes)
-{
-    const bool is_packed = value_bytes <= keys * PACKED_VALUE_BYTES_MAX;
-
-    return keys * (is_packed ? PACKED_EXTRA_BYTES : RECORD_EXTRA_BYTES);
-}
-
 /* Derives from the run how much SSD and disk a byte of a value takes, and scales the prices by
  * these factors. */
 static void set_space(struct model *model, const struct tiers_cost_tiers *prices,
@@ -138,15 +118,17 @@ static void set_space(struct model *model, const struct tiers_cost_tiers *prices
 {
     struct tiers_cost_input *input = &model->input;
     double used_bytes = (double)stats->warm_used_bytes, stored = (double)stats->warm_stored_bytes;
-    double per_stored = stored > 0 ? (used_bytes - input->index_bytes) / stored : SSD_PER_BYTE_MAX;
+    double per_stored =
+        stored > 0 ? (used_bytes - input->index_bytes) / stored : TIERS_ADVICE_SSD_PER_BYTE_MAX;
     double compression = stored > 0 ? stored / (double)stats->warm_value_bytes : 1;
 
-    per_stored = fmin(fmax(per_stored, 1), SSD_PER_BYTE_MAX);
+    per_stored = fmin(fmax(per_stored, 1), TIERS_ADVICE_SSD_PER_BYTE_MAX);
     double per_byte = per_stored * compression;
     /* Attribute to the key index all used SSD space that the values do not take. */
     input->index_bytes = fmax(input->index_bytes, used_bytes - per_stored * stored) / per_byte;
-    model->ssd_per_byte = per_byte / WARM_FILL;
-    const double extra_bytes = cold_extra_bytes((double)stats->warm_keys, input->data_bytes);
+    model->ssd_per_byte = per_byte / TIERS_ADVICE_WARM_FILL;
+    const double extra_bytes = tiers_advice_cold_extra_bytes((double)stats->warm_keys,
+                                                             WORKLOAD_KEY_BYTES, input->data_bytes);
     model->disk_per_byte = DISK_PER_LIVE * (compression + extra_bytes / fmax(input->data_bytes, 1));
     input->prices.memory = prices->memory;
     input->prices.ssd = prices->ssd * model->ssd_per_byte;
