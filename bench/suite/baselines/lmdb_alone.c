@@ -7,6 +7,7 @@
  * each thread can wait for the disk. `list` walks over all keys again and again, in pages that have
  * a snapshot each, and copies keys and values. The program exits with 1 after any error.
  */
+#include "suite/compare/assignments.h"
 #include "tierbench/base/clock.h"
 #include "tierbench/load/workload.h"
 
@@ -236,36 +237,20 @@ static void run_list(struct load *load)
 static const char *usage = "usage: lmdb_alone fill|read|list FOLDER [NAME=NUMBER]...\n"
                            "numbers: keys value_bytes threads seconds\n";
 
-static void set_number(struct load *load, const char *assignment)
-{
-    const char *equals = strchr(assignment, '=');
-    size_t name_len = equals == NULL ? 0 : (size_t)(equals - assignment);
-    uint64_t number = equals == NULL ? 0 : strtoull(equals + 1, NULL, 10);
-
-#define NAMED(name) (name_len == strlen(name) && strncmp(assignment, name, name_len) == 0)
-    if (NAMED("keys")) {
-        load->keys = number;
-    } else if (NAMED("value_bytes")) {
-        load->value_bytes = number;
-    } else if (NAMED("threads")) {
-        load->threads = (unsigned)number;
-    } else if (NAMED("seconds")) {
-        load->seconds = (double)number;
-    } else {
-        die(assignment, usage);
-    }
-#undef NAMED
-}
-
 int main(int argc, char **argv)
 {
-    struct load load = {.keys = 100000, .value_bytes = 1024, .threads = 1, .seconds = 1};
+    struct load load = {0};
 
     if (argc < 3) {
         die("too few arguments", usage);
     }
-    for (int i = 3; i < argc; i++) {
-        set_number(&load, argv[i]);
+    char **words = argv + 3;
+    load.keys = assignments_take(words, "keys", 100000);
+    load.value_bytes = assignments_take(words, "value_bytes", 1024);
+    load.threads = (unsigned)assignments_take(words, "threads", 1);
+    load.seconds = (double)assignments_take(words, "seconds", 1);
+    if (*words != NULL) {
+        die(*words, usage);
     }
     if (load.keys == 0 || load.keys > UINT32_MAX || load.value_bytes == 0 ||
         load.value_bytes % sizeof(uint64_t) != 0 || load.value_bytes > VALUE_BYTES_MAX ||

@@ -8,10 +8,11 @@
  */
 #include "suite/compare/tiers_load/load.h"
 
+#include "suite/compare/assignments.h"
+
 #include <tiers/testing.h>
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define DEPTH_MAX 1024
@@ -30,55 +31,37 @@ static const char *usage =
     "numbers: keys value_bytes threads depth seconds warmup hot_bytes warm_bytes map_bytes\n"
     "         segment_bytes cold_limit direct_io io_uring batch zipf_percent scattered\n";
 
-static void set_number(struct load *load, const char *assignment)
+static void load_numbers_take(struct load *load, char **words)
 {
-    const char *equals = strchr(assignment, '=');
-    size_t name_len = equals == NULL ? 0 : (size_t)(equals - assignment);
-    uint64_t number = equals == NULL ? 0 : strtoull(equals + 1, NULL, 10);
+    const uint64_t batch = assignments_take(words, "batch", 1);
 
-#define NAMED(name) (name_len == strlen(name) && strncmp(assignment, name, name_len) == 0)
-    if (NAMED("keys")) {
-        load->keys = number;
-    } else if (NAMED("value_bytes")) {
-        load->value_bytes = number;
-    } else if (NAMED("threads")) {
-        load->threads = (unsigned)number;
-    } else if (NAMED("depth")) {
-        load->depth = (unsigned)number;
-    } else if (NAMED("batch")) {
-        load->batch = number < TIERS_PREFETCH_MAX ? (unsigned)number : TIERS_PREFETCH_MAX;
-    } else if (NAMED("seconds")) {
-        load->seconds = (double)number;
-    } else if (NAMED("warmup")) {
-        load->warmup = (double)number;
-    } else if (NAMED("zipf_percent")) {
-        load->theta = (double)number / 100;
-    } else if (NAMED("hot_bytes")) {
-        load->options.hot_bytes = number;
-    } else if (NAMED("warm_bytes")) {
-        load->options.warm_bytes = number;
-    } else if (NAMED("map_bytes")) {
-        load->options.warm_map_bytes = number;
-    } else if (NAMED("segment_bytes")) {
-        load->options.cold_segment_bytes = number;
-    } else if (NAMED("cold_limit")) {
-        load->options.cold_write_bytes_per_second_max = number;
-    } else if (NAMED("direct_io")) {
-        load->options.direct_io = number != 0;
-    } else if (NAMED("scattered")) {
-        load->scattered = number != 0;
-    } else if (NAMED("io_uring")) {
-        tiers_io_uring_refuse(number == 0);
-    } else {
-        die(assignment, usage);
-    }
-#undef NAMED
+    load->batch = batch < TIERS_PREFETCH_MAX ? (unsigned)batch : TIERS_PREFETCH_MAX;
+    load->keys = assignments_take(words, "keys", 100000);
+    load->value_bytes = assignments_take(words, "value_bytes", 64);
+    load->threads = (unsigned)assignments_take(words, "threads", 1);
+    load->depth = (unsigned)assignments_take(words, "depth", 1);
+    load->seconds = (double)assignments_take(words, "seconds", 1);
+    load->warmup = (double)assignments_take(words, "warmup", 0);
+    load->theta = (double)assignments_take(words, "zipf_percent", 0) / 100;
+    load->scattered = assignments_take(words, "scattered", 0) != 0;
+}
+
+static void engine_numbers_take(struct tiers_options *options, char **words)
+{
+    options->hot_bytes = assignments_take(words, "hot_bytes", options->hot_bytes);
+    options->warm_bytes = assignments_take(words, "warm_bytes", options->warm_bytes);
+    options->warm_map_bytes = assignments_take(words, "map_bytes", options->warm_map_bytes);
+    options->cold_segment_bytes =
+        assignments_take(words, "segment_bytes", options->cold_segment_bytes);
+    options->cold_write_bytes_per_second_max =
+        assignments_take(words, "cold_limit", options->cold_write_bytes_per_second_max);
+    options->direct_io = assignments_take(words, "direct_io", options->direct_io) != 0;
+    tiers_io_uring_refuse(assignments_take(words, "io_uring", 1) == 0);
 }
 
 int main(int argc, char **argv)
 {
-    struct load load = {
-        .keys = 100000, .value_bytes = 64, .threads = 1, .depth = 1, .batch = 1, .seconds = 1};
+    struct load load = {0};
     size_t at = 0;
 
     if (argc < 4) {
@@ -87,8 +70,11 @@ int main(int argc, char **argv)
     tiers_options_init(&load.options);
     load.options.warm_dir = argv[2];
     load.options.cold_dir = argv[3];
-    for (int i = 4; i < argc; i++) {
-        set_number(&load, argv[i]);
+    char **words = argv + 4;
+    load_numbers_take(&load, words);
+    engine_numbers_take(&load.options, words);
+    if (*words != NULL) {
+        die(*words, usage);
     }
     if (load.keys == 0 || load.value_bytes == 0 || load.value_bytes > VALUE_BYTES_MAX ||
         load.threads == 0 || load.threads > THREADS_MAX || load.theta >= 1 ||
