@@ -6,44 +6,35 @@
  * callback charges the item's cost to the step budget in struct walk, and aborts the match when the
  * budget is used up.
  *
- * The callback cannot see all work, so PCRE2 also runs under the thread's time limit, which may
- * abandon it anywhere. Its objects are then in no defined state. So we track the blocks that it
- * allocates, and free those instead of the objects.
+ * The callback also polls the thread's time limit. But nothing can stop PCRE2 within one item, or
+ * while it compiles a pattern. So that work begins only if its estimate (pattern_cost.h) fits into
+ * the time that is left.
  */
 #include "base/form/pattern.h"
 
+#include "base/form/pattern_cost.h"
 #include "base/number.h"
 #include "base/text.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
-#include <ctype.h>
 #include <pcre2.h>
-#include <stddef.h>
 #include <stdlib.h>
-#include <sys/queue.h>
 
 #define PATTERNS_BYTES_MAX (1 << 20) /* The limit for all compiled patterns of one schema */
-#define CODE_POINTS        UINT64_C(0x110000)
-#define FOLDED_MAX         (4 * CODE_POINTS) /* The limit for patterns.n_folded */
+#define SOURCE_BYTES_MAX   65535     /* PCRE2 tells the callback an item's position in 16 bits */
+#define FOLDED_MAX         (4 * PATTERN_COST_CODE_POINTS) /* The limit for patterns.n_folded */
+#define COMPILE_MS_MAX     1000 /* The limit for one pattern's estimate. A stop may wait that long */
+#define NS_PER_MS          1000000
 #define HEAP_KIB_MAX       16384 /* The limit for PCRE2's backtracking memory in one validation */
 
 #define OPTIONS       (PCRE2_UTF | PCRE2_DOLLAR_ENDONLY | PCRE2_NEVER_BACKSLASH_C | PCRE2_AUTO_CALLOUT)
 #define OPTIONS_ECMA  (PCRE2_ALT_BSUX | PCRE2_ALLOW_EMPTY_CLASS | PCRE2_MATCH_UNSET_BACKREF)
 #define OPTIONS_PLAIN (PCRE2_ALT_CIRCUMFLEX | PCRE2_DUPNAMES | PCRE2_MATCH_UNSET_BACKREF)
 
-/* The header of a block of memory that PCRE2 has allocated. */
-struct block {
-    LIST_ENTRY(block) link;
-};
-
-static_assert(sizeof(struct block) % alignof(max_align_t) == 0, "the memory after it is aligned");
-
-LIST_HEAD(blocks, block);
-
 struct pattern {
     struct pattern *older;
-    struct blocks blocks; /* The memory of `code` */
     pcre2_code *code;
+    struct pattern_cost cost;
     /* A fixed cost that is charged to the work budget for each pattern item that PCRE2 tries. Its
      * unit is the work of reading one byte of text. It accounts for work that the callback cannot
      * see: at any item PCRE2 may copy all capture groups, or step back for a lookbehind. */
@@ -53,63 +44,14 @@ struct pattern {
 };
 
 struct matcher {
-    struct blocks blocks; /* The memory of `context` and `data` */
     pcre2_match_context *context;
     pcre2_match_data *data;
     const struct pattern *pattern;
     /* The position in the text at which the previous pattern item began, and that item's cost for
      * each byte that it reads. */
     size_t position, weight;
+    uint64_t text_ns; /* The result of pattern_cost_text_ns() */
 };
-
-/* The arguments and results of the calls of PCRE2 that run under the time limit. */
-struct compilation {
-    struct pattern *pattern;
-    uint32_t options;
-    pcre2_compile_context *context;
-    int error;
-};
-
-struct match {
-    const struct matcher *matcher;
-    const char *text;
-    size_t n;
-    int result;
-};
-
-static void *block_allocate(size_t bytes, void *context)
-{
-    struct blocks *blocks = context;
-
-    time_limit_hold();
-    struct block *block = malloc(sizeof(*block) + bytes);
-    if (block != NULL) {
-        LIST_INSERT_HEAD(blocks, block, link);
-    }
-    time_limit_release();
-    return block != NULL ? block + 1 : NULL;
-}
-
-static void block_free(void *memory, void *context)
-{
-    (void)context;
-    if (memory != NULL) {
-        struct block *block = (struct block *)memory - 1;
-        time_limit_hold();
-        LIST_REMOVE(block, link);
-        free(block);
-        time_limit_release();
-    }
-}
-
-static void blocks_free(struct blocks *blocks)
-{
-    for (struct block *block = LIST_FIRST(blocks), *next; block != NULL; block = next) {
-        next = LIST_NEXT(block, link);
-        free(block);
-    }
-    LIST_INIT(blocks);
-}
 
 static bool is_class_escape(const char *at, const char *end)
 {
@@ -134,83 +76,49 @@ static void hyphens_escape(const char *at, const char *end, struct text *out)
     }
 }
 
-/* Whether the pattern may have an option that ignores case, such as (?i) or (?si:. */
-static bool may_ignore_case(const char *text, size_t n)
-{
-    bool is_in_options = false;
-
-    for (size_t i = 2; i < n; i++) {
-        is_in_options = (is_in_options || (text[i - 2] == '(' && text[i - 1] == '?')) &&
-                        (isalpha((unsigned char)text[i]) || text[i] == '^');
-        if (is_in_options && text[i] == 'i') {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Returns an upper bound for the code point that begins at `at`, or 0 for ASCII. */
-static uint64_t code_point_bound(const char *at, const char *end)
-{
-    const unsigned char first = (unsigned char)at[0];
-
-    if (first == '\\' && end - at >= 3 && isalpha((unsigned char)at[1])) {
-        if (at[2] == '{') {
-            return strchr("uxoN", at[1]) != NULL ? CODE_POINTS : 0;
-        }
-        return at[1] == 'u' ? 0x10000 : 0;
-    }
-    return first >= 0xf0 ? CODE_POINTS : first >= 0xe0 ? 0x10000 : first >= 0xc0 ? 0x800 : 0;
-}
-
-/* Returns about how many characters PCRE2 may look up to compile the pattern. To ignore case, it
- * visits each character of a range, which takes milliseconds for the widest. Any character might
- * end a range. */
-static uint64_t folded_count(const char *text, size_t n)
-{
-    uint64_t sum = 0;
-
-    if (!may_ignore_case(text, n)) {
-        return 0;
-    }
-    for (size_t i = 0; i < n; i++) {
-        sum += code_point_bound(text + i, text + n);
-    }
-    return sum;
-}
-
-static void compilation_run(void *context)
-{
-    struct compilation *compilation = context;
-    struct pattern *pattern = compilation->pattern;
-    size_t offset;
-
-    pattern->code =
-        pcre2_compile((PCRE2_SPTR)pattern->text.bytes, pattern->text.n - 1, compilation->options,
-                      &compilation->error, &offset, compilation->context);
-}
-
-/* Compiles pattern->text into pattern->code. Returns 0, or a PCRE2 error code. The result means
- * nothing if the time limit is over. */
+/* Compiles pattern->text into pattern->code. Returns 0, or a PCRE2 error code. */
 static int compile(struct pattern *pattern, bool is_plain)
 {
-    pcre2_general_context *memory =
-        pcre2_general_context_create(block_allocate, block_free, &pattern->blocks);
-    pcre2_compile_context *context = memory != NULL ? pcre2_compile_context_create(memory) : NULL;
-    struct compilation compilation = {.pattern = pattern,
-                                      .options =
-                                          OPTIONS | (is_plain ? OPTIONS_PLAIN : OPTIONS_ECMA),
-                                      .context = context,
-                                      .error = PCRE2_ERROR_HEAP_FAILED};
+    pcre2_compile_context *context = pcre2_compile_context_create(NULL);
+    int error;
+    size_t offset;
 
-    if (context != NULL && !pattern->text.failed) {
-        pcre2_set_newline(context, is_plain ? PCRE2_NEWLINE_LF : PCRE2_NEWLINE_ANYCRLF);
-        pcre2_set_compile_extra_options(context, is_plain ? 0 : PCRE2_EXTRA_ALT_BSUX);
-        (void)time_limit_run(compilation_run, &compilation);
+    if (context == NULL) {
+        return PCRE2_ERROR_HEAP_FAILED;
     }
-    block_free(context, NULL);
-    block_free(memory, NULL);
-    return pattern->code != NULL ? 0 : compilation.error;
+    pcre2_set_max_pattern_length(context, SOURCE_BYTES_MAX);
+    pcre2_set_newline(context, is_plain ? PCRE2_NEWLINE_LF : PCRE2_NEWLINE_ANYCRLF);
+    pcre2_set_compile_extra_options(context, is_plain ? 0 : PCRE2_EXTRA_ALT_BSUX);
+    pattern->code = pcre2_compile((PCRE2_SPTR)pattern->text.bytes, pattern->text.n - 1,
+                                  OPTIONS | (is_plain ? OPTIONS_PLAIN : OPTIONS_ECMA), &error,
+                                  &offset, context);
+    pcre2_compile_context_free(context);
+    return pattern->code != NULL ? 0 : error;
+}
+
+/* Returns whether a pattern of this cost may be compiled. If not, reports the error to `walk`. */
+static bool compilation_admit(struct patterns *patterns, struct walk *walk,
+                              const struct walk_spot *spot, const struct pattern_cost *cost)
+{
+    const uint64_t ms = cost->compile_ns / NS_PER_MS;
+
+    if (patterns->is_hurried) {
+        patterns->n_folded += cost->n_folded;
+    }
+    if (patterns->n_folded > FOLDED_MAX) {
+        return walk_fail(
+            walk, spot,
+            "patterns with (?i) have too many characters beyond ASCII to compile quickly");
+    }
+    if (!time_limit_admit(ms)) {
+        return walk_stop(walk, TREE_TOO_SLOW);
+    }
+    if (ms > COMPILE_MS_MAX) {
+        return walk_fail(walk, spot,
+                         "the pattern could take more than 1 s to compile; use fewer wide ranges "
+                         "with (?i), or fewer calls of groups");
+    }
+    return true;
 }
 
 const struct pattern *pattern_new(struct patterns *patterns, struct walk *walk,
@@ -226,20 +134,20 @@ const struct pattern *pattern_new(struct patterns *patterns, struct walk *walk,
     }
     pattern->older = patterns->newest;
     patterns->newest = pattern;
-    if (patterns->is_hurried) {
-        patterns->n_folded += folded_count(text, n);
-    }
-    if (patterns->n_folded > FOLDED_MAX) {
-        walk_fail(walk, spot,
-                  "patterns with (?i) have too many characters beyond ASCII to compile quickly");
-        return NULL;
-    }
     if (patterns->is_plain) {
         text_add(&pattern->text, text, n);
     } else {
         hyphens_escape(text, text + n, &pattern->text);
     }
     text_add(&pattern->text, "", 1);
+    if (pattern->text.failed) {
+        walk_stop_memory(walk);
+        return NULL;
+    }
+    pattern->cost = pattern_cost_of(pattern->text.bytes, pattern->text.n - 1);
+    if (!compilation_admit(patterns, walk, spot, &pattern->cost)) {
+        return NULL;
+    }
     const int error = compile(pattern, patterns->is_plain);
     if (time_limit_is_over()) {
         walk_stop(walk, TREE_TOO_SLOW);
@@ -261,6 +169,8 @@ const struct pattern *pattern_new(struct patterns *patterns, struct walk *walk,
     pcre2_pattern_info(pattern->code, PCRE2_INFO_BACKREFMAX, &last_reference);
     pattern->may_reach = last_reference > 0 || memchr(text, '{', n) != NULL;
     pcre2_pattern_info(pattern->code, PCRE2_INFO_SIZE, &bytes);
+    pattern->cost.compiled_bytes = bytes;
+    pattern->cost.lookbehind = lookbehind;
     patterns->bytes += bytes;
     if (patterns->bytes > PATTERNS_BYTES_MAX) {
         walk_fail(walk, spot, "the patterns of the schema take more than 1 MiB when compiled");
@@ -274,7 +184,7 @@ void patterns_free(struct patterns *patterns)
     while (patterns->newest != NULL) {
         struct pattern *pattern = patterns->newest;
         patterns->newest = pattern->older;
-        blocks_free(&pattern->blocks);
+        pcre2_code_free(pattern->code);
         free(pattern->text.bytes);
         free(pattern);
     }
@@ -294,7 +204,7 @@ static size_t item_reach(const char *item, size_t n, size_t left)
 
 /* The callback that PCRE2 invokes before each item of the pattern. Charges the work budget for the
  * bytes that the previous item has read, and for trying the next item. Aborts the match if the
- * budget is used up. It runs within time_limit_run(), so it only computes. */
+ * budget is used up, or if the item may not end within the time limit. */
 static int charge_item(pcre2_callout_block *block, void *context)
 {
     struct walk *walk = context;
@@ -304,10 +214,8 @@ static int charge_item(pcre2_callout_block *block, void *context)
         position > matcher->position ? position - matcher->position : matcher->position - position;
     const size_t left = block->subject_length - position;
     const struct pattern *pattern = matcher->pattern;
-    const size_t reach = pattern->may_reach
-                             ? item_reach(pattern->text.bytes + block->pattern_position,
-                                          block->next_item_length, left)
-                             : 0;
+    const char *item = pattern->text.bytes + block->pattern_position;
+    const size_t reach = pattern->may_reach ? item_reach(item, block->next_item_length, left) : 0;
     /* A long character class costs more, because PCRE2 searches it for each character of the text.
      */
     const size_t weight = 1 + block->next_item_length / WALK_STEP_BYTES;
@@ -316,6 +224,11 @@ static int charge_item(pcre2_callout_block *block, void *context)
     /* A repetition is charged only after it has run. So abort now if this item alone could exceed
      * the whole budget. */
     if (left * weight / WALK_STEP_BYTES > WALK_STEPS_MAX) {
+        return PCRE2_ERROR_CALLOUT;
+    }
+    const uint64_t item_ns =
+        pattern_cost_item_ns(&pattern->cost, item, block->next_item_length, left);
+    if (!time_limit_admit((matcher->text_ns + item_ns) / NS_PER_MS)) {
         return PCRE2_ERROR_CALLOUT;
     }
     matcher->position = position;
@@ -334,13 +247,8 @@ static bool matcher_prepare(struct walk *walk)
         return walk_stop_memory(walk);
     }
     walk->matcher = matcher;
-    pcre2_general_context *memory =
-        pcre2_general_context_create(block_allocate, block_free, &matcher->blocks);
-    if (memory == NULL) {
-        return walk_stop_memory(walk);
-    }
-    matcher->context = pcre2_match_context_create(memory);
-    matcher->data = pcre2_match_data_create(1, memory);
+    matcher->context = pcre2_match_context_create(NULL);
+    matcher->data = pcre2_match_data_create(1, NULL);
     if (matcher->context == NULL || matcher->data == NULL) {
         return walk_stop_memory(walk);
     }
@@ -348,15 +256,6 @@ static bool matcher_prepare(struct walk *walk)
     pcre2_set_heap_limit(matcher->context, HEAP_KIB_MAX);
     pcre2_set_callout(matcher->context, charge_item, walk);
     return true;
-}
-
-static void match_run(void *context)
-{
-    struct match *match = context;
-    const struct matcher *matcher = match->matcher;
-
-    match->result = pcre2_match(matcher->pattern->code, (PCRE2_SPTR)match->text, match->n, 0, 0,
-                                matcher->data, matcher->context);
 }
 
 bool pattern_matches(const struct pattern *pattern, struct walk *walk, const char *text, size_t n)
@@ -368,15 +267,13 @@ bool pattern_matches(const struct pattern *pattern, struct walk *walk, const cha
     matcher->pattern = pattern;
     matcher->position = 0;
     matcher->weight = 1;
-    struct match match = {.matcher = matcher, .text = text, .n = n};
-    if (!time_limit_run(match_run, &match)) {
-        return walk_stop(walk, TREE_TOO_SLOW);
-    }
-    /* This stops the walk if charge_item() has used up the steps. */
+    matcher->text_ns = pattern_cost_text_ns(&pattern->cost, text, n);
+    const int result =
+        pcre2_match(pattern->code, (PCRE2_SPTR)text, n, 0, 0, matcher->data, matcher->context);
+    /* This stops the walk if charge_item() has used up the steps or the time. */
     if (!walk_spend(walk, 0)) {
         return false;
     }
-    const int result = match.result;
     if (result >= 0 || result == PCRE2_ERROR_NOMATCH) {
         return result >= 0;
     }
@@ -389,7 +286,8 @@ bool pattern_matches(const struct pattern *pattern, struct walk *walk, const cha
 void pattern_matcher_free(struct matcher *matcher)
 {
     if (matcher != NULL) {
-        blocks_free(&matcher->blocks);
+        pcre2_match_data_free(matcher->data);
+        pcre2_match_context_free(matcher->context);
         free(matcher);
     }
 }

@@ -1,14 +1,10 @@
 /* Limits a thread's processor time. See time_limit.h.
  *
  * A timer on the thread's own processor clock sends it a signal for each tick that it computes. The
- * handler counts the ticks, and sets a flag when the time is over. Our own code polls that flag.
- *
- * A flag is not enough for PCRE2. It calls back between the items of a pattern, but one item may
- * compute for minutes, and its compiler does not call back at all. So the handler jumps out of it.
+ * handler counts the ticks, and sets a flag when the time is over. The work polls that flag.
  */
 #include "base/form/time_limit.h"
 
-#include <setjmp.h>
 #include <signal.h>
 #include <time.h>
 #include <unistd.h>
@@ -25,9 +21,7 @@ static thread_local struct {
     timer_t timer;
     const atomic_bool *stopping;
     _Atomic uint64_t used_ms;
-    _Atomic uint64_t until_ms;    /* The last value of `used_ms` within the limit; 0 without one */
-    _Atomic(sigjmp_buf *) escape; /* Set during time_limit_run() */
-    atomic_bool is_held;
+    _Atomic uint64_t until_ms; /* The last value of `used_ms` within the limit; 0 without one */
 } own;
 
 /* Stores to a field of `own`. The fences keep the compiler from moving other work across the store,
@@ -52,17 +46,11 @@ static void on_tick(int number, siginfo_t *info, void *context)
         return;
     }
     time_limit_has_expired = true;
-    /* If the work is held, a later tick ends it. */
-    if (own.escape != NULL && !own.is_held) {
-        siglongjmp(*atomic_exchange(&own.escape, NULL), 1);
-    }
 }
 
 bool time_limit_open(const atomic_bool *stopping)
 {
-    /* With SA_NODEFER the handler leaves the signal mask alone, so a jump need not restore it. */
-    const struct sigaction action = {.sa_sigaction = on_tick,
-                                     .sa_flags = SA_SIGINFO | SA_RESTART | SA_NODEFER};
+    const struct sigaction action = {.sa_sigaction = on_tick, .sa_flags = SA_SIGINFO | SA_RESTART};
     const struct timespec tick = {.tv_nsec = TICK_MS * 1000000L};
     struct sigevent event = {.sigev_notify = SIGEV_THREAD_ID, .sigev_signo = TICK_SIGNAL};
     sigset_t signals;
@@ -105,25 +93,10 @@ uint64_t time_limit_used_ms(void)
     return own.used_ms;
 }
 
-bool time_limit_run(void (*work)(void *context), void *context)
+bool time_limit_admit(uint64_t ms)
 {
-    sigjmp_buf escape;
-
-    if (sigsetjmp(escape, 0) != 0) {
-        return false;
+    if (own.is_open && own.until_ms != 0 && own.used_ms + ms > own.until_ms) {
+        time_limit_has_expired = true;
     }
-    PUBLISH(own.escape, &escape);
-    work(context);
-    PUBLISH(own.escape, NULL);
-    return true;
-}
-
-void time_limit_hold(void)
-{
-    PUBLISH(own.is_held, true);
-}
-
-void time_limit_release(void)
-{
-    PUBLISH(own.is_held, false);
+    return !time_limit_is_over();
 }

@@ -42,12 +42,9 @@ static inline bool time_limit_is_over(void)
     return atomic_load_explicit(&time_limit_has_expired, memory_order_relaxed);
 }
 
-/* Calls `work`, which cannot poll time_limit_is_over(), and abandons it at any instruction when the
- * time is over. Returns false in that case. So `work` may only compute, in memory that the caller
- * can discard. It must put all else, such as malloc(), between time_limit_hold() and
- * time_limit_release(). Calls do not nest. */
-bool time_limit_run(void (*work)(void *context), void *context);
-void time_limit_hold(void);
-void time_limit_release(void);
+/* Call this before work that cannot poll time_limit_is_over(), with the longest time that it may
+ * take. Returns true if that time is left, or if no limit has begun. Otherwise the time is over at
+ * once, and the work must not begin. */
+bool time_limit_admit(uint64_t ms);
 
 #endif

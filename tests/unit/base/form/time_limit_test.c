@@ -1,4 +1,5 @@
-/* Each kind of slow input ends at the time limit. Without the limit, each takes seconds or minutes. */
+/* Each kind of slow input ends at the time limit, or is refused before it. Without the limit, most
+ * take seconds or minutes. */
 #include "base/form/time_limit.h"
 
 #include "base/form/form.h"
@@ -41,18 +42,6 @@ static char *repeated(const char *head, const char *middle, size_t n, const char
     return text.bytes;
 }
 
-/* ThreadSanitizer delays a signal until the next call of libc, which PCRE2 may not make for long. */
-static void skip_if_signals_are_late(void)
-{
-#if defined(__SANITIZE_THREAD__)
-    skip();
-#elif defined(__has_feature)
-#if __has_feature(thread_sanitizer)
-    skip();
-#endif
-#endif
-}
-
 /* Frees `source` and `value`. */
 static void expect_interrupted(char *source, char *value, uint32_t limit_ms)
 {
@@ -72,11 +61,69 @@ static void expect_interrupted(char *source, char *value, uint32_t limit_ms)
     free(value);
 }
 
-TEST_WITH(one_item_of_a_pattern_is_interrupted, set_up, tear_down)
+/* Frees `source`. */
+static void expect_compilation_interrupted(char *source)
 {
-    skip_if_signals_are_late();
+    struct form_schema *schema;
+    struct form_fault fault;
+    const uint64_t began_ms = time_limit_used_ms();
+
+    time_limit_begin(LIMIT_MS);
+    assert_int_equal(form_schema_new(source, strlen(source), &schema, &fault), FORM_BROKEN);
+    assert_false(time_limit_end());
+    assert_in_range(time_limit_used_ms() - began_ms, 0, USED_MS_MAX);
+    free(source);
+}
+
+/* Frees `source` and `value`. */
+static void expect_in_time(char *source, char *value)
+{
+    struct form_schema *schema;
+    struct form_fault fault;
+
+    time_limit_begin(TIME_LIMIT_COMPILE_MS);
+    assert_int_equal(form_schema_new(source, strlen(source), &schema, &fault), FORM_FITS);
+    assert_true(time_limit_end());
+    time_limit_begin(TIME_LIMIT_CHECK_MS);
+    assert_int_equal(form_check(FORM_JSON, schema, value, strlen(value), &fault), FORM_FITS);
+    assert_true(time_limit_end());
+    form_schema_free(schema);
+    free(source);
+    free(value);
+}
+
+TEST_WITH(graphemes_of_a_long_run_of_flags_are_refused, set_up, tear_down)
+{
     expect_interrupted(strdup("{\"pattern\":\"^\\\\X+$\"}"), repeated("", "\U0001F1E6", 60000, ""),
                        LIMIT_MS);
+}
+
+TEST_WITH(graphemes_of_ordinary_text_are_checked, set_up, tear_down)
+{
+    expect_in_time(strdup("{\"pattern\":\"^\\\\X+$\"}"),
+                   repeated("\"", "\U0001F1E9\U0001F1EA ", 30000, "\""));
+    expect_in_time(strdup("{\"pattern\":\"^(?:\\\\X)+$\"}"),
+                   repeated("\"", "\U0001F1E9\U0001F1EA", 300, "\""));
+}
+
+TEST_WITH(a_class_that_compiles_to_a_long_list_is_refused, set_up, tear_down)
+{
+    expect_interrupted(repeated("{\"pattern\":\"^[", "\\\\h", 1500, "\\\\pL]+$\"}"),
+                       repeated("", "a", 100000, ""), TIME_LIMIT_CHECK_MS);
+    expect_interrupted(repeated("{\"pattern\":\"(?i)^[", "\u0220-\u0586", 100, "\\\\pS]+$\"}"),
+                       repeated("", "\U0001F600", 200000, ""), TIME_LIMIT_CHECK_MS);
+}
+
+TEST_WITH(an_ordinary_class_is_checked_on_a_long_text, set_up, tear_down)
+{
+    expect_in_time(strdup("{\"pattern\":\"(?i)^[a-z\u0430-\u044f0-9+/=]+$\"}"),
+                   repeated("\"", "a", 1 << 20, "\""));
+}
+
+TEST_WITH(a_lookbehind_with_many_long_alternatives_is_refused, set_up, tear_down)
+{
+    expect_interrupted(repeated("{\"pattern\":\"^.*+(?<=", "a{65535}|", 1900, "b)\"}"),
+                       repeated("", "a", 65000, ""), LIMIT_MS);
 }
 
 TEST_WITH(items_that_read_backwards_are_interrupted, set_up, tear_down)
@@ -98,18 +145,50 @@ TEST_WITH(a_stop_interrupts_a_check, set_up, tear_down)
                        3600000);
 }
 
-TEST_WITH(a_compilation_is_interrupted, set_up, tear_down)
+TEST_WITH(wide_ranges_that_ignore_case_are_refused_in_each_spelling, set_up, tear_down)
 {
-    skip_if_signals_are_late();
-    char *source = repeated("{\"pattern\":\"(?i)", "[a-\U0010ffff]", 1000, "\"}");
+    static const char *const ranges[] = {"[a-\U0010ffff]",      "[a-\\\\\U0010ffff]",
+                                         "[a-\\\\u{10ffff}]",   "[a-\\\\o{4177777}]",
+                                         "[a-\\\\N{U+10ffff}]", "[a-\\\\Q\U0010ffff\\\\E]",
+                                         "[a- \\\\E\U0010ffff]"};
+
+    for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]); i++) {
+        expect_compilation_interrupted(repeated("{\"pattern\":\"(?ixx)", ranges[i], 1000, "\"}"));
+    }
+}
+
+TEST_WITH(many_calls_from_a_lookbehind_are_refused, set_up, tear_down)
+{
+    char *head = repeated("{\"pattern\":\"(?<=", "(?1)", 8000, ")");
+
+    expect_compilation_interrupted(repeated(head, "a", 32000, "(a)\"}"));
+    free(head);
+}
+
+TEST_WITH(a_compilation_is_interrupted_between_patterns, set_up, tear_down)
+{
+    expect_compilation_interrupted(
+        repeated("{\"allOf\":[", "{\"pattern\":\"(?i)[a-\U0010ffff]\"},", 1000, "{}]}"));
+}
+
+TEST_WITH(one_pattern_cannot_compile_for_long_even_without_a_limit, set_up, tear_down)
+{
+    char *source = repeated("{\"pattern\":\"(?i)", "[a-\U0010ffff]", 200, "\"}");
     struct form_schema *schema;
     struct form_fault fault;
 
-    time_limit_begin(LIMIT_MS);
     assert_int_equal(form_schema_new(source, strlen(source), &schema, &fault), FORM_BROKEN);
-    assert_false(time_limit_end());
+    assert_non_null(strstr(fault.message, "more than 1 s to compile"));
     assert_in_range(time_limit_used_ms(), 0, USED_MS_MAX);
     free(source);
+}
+
+TEST_WITH(many_words_and_narrow_ranges_that_ignore_case_compile, set_up, tear_down)
+{
+    expect_in_time(repeated("{\"pattern\":\"(?i)", "\u6771\u4eac\U0001F600|", 1000, "a\"}"),
+                   strdup("\"A\""));
+    expect_in_time(repeated("{\"pattern\":\"(?i)[", "\\\\u{1F600}-\\\\u{1F64F}", 500, "a]\"}"),
+                   strdup("\"A\""));
 }
 
 TEST_WITH(waiting_uses_no_time, set_up, tear_down)
