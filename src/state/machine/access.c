@@ -3,11 +3,14 @@
 #include "state/machine/access.h"
 
 #include "state/grants/change.h"
+#include "state/grants/issuer.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define KEY_HEAD_BYTES 2
+#define KEY_BYTES_MAX  (KEY_HEAD_BYTES + GRANTS_NAME_BYTES_MAX + 1) /* With a NUL */
 
 static int error_of(int grants_error)
 {
@@ -56,10 +59,71 @@ void access_close(struct access *access)
     grants_registry_free(access->registry);
 }
 
+/* Writes the key of a row, and returns its length. */
+static size_t row_key(enum grants_kind kind, const char *name, char ret_key[static KEY_BYTES_MAX])
+{
+    return (size_t)snprintf(ret_key, KEY_BYTES_MAX, "%c%c%s", STORE_ROW_ACCESS, kind, name);
+}
+
+static void row_announce(struct tiers_preload *preload, enum grants_kind kind, const char *name)
+{
+    char key[KEY_BYTES_MAX];
+    (void)tiers_preload_key(preload, TIERS_SPACE_SYSTEM, key, row_key(kind, name, key));
+}
+
+static bool change_announce(struct tiers_preload *preload, const struct grants_change *change)
+{
+    row_announce(preload, GRANTS_ROW_SWITCH, "");
+    if (change->adds_root) {
+        row_announce(preload, GRANTS_ROW_USER, GRANTS_ROOT);
+    }
+    switch (change->verb) {
+    case GRANTS_ENABLE:
+    case GRANTS_DISABLE:
+        return false;
+    case GRANTS_USER_ADD:
+    case GRANTS_USER_SET:
+    case GRANTS_USER_UPDATE:
+    case GRANTS_USER_REMOVE:
+    case GRANTS_USER_GRANT:
+    case GRANTS_USER_REVOKE:
+    case GRANTS_TOKEN_ADD:
+    case GRANTS_TOKEN_REMOVE:
+    case GRANTS_SIGN_IN_AGAIN:
+    case GRANTS_SIGN_OUT:
+        row_announce(preload, GRANTS_ROW_USER, change->name);
+        return false;
+    case GRANTS_ROLE_ADD:
+    case GRANTS_ROLE_SET:
+    case GRANTS_ROLE_GRANT:
+    case GRANTS_ROLE_REVOKE:
+        row_announce(preload, GRANTS_ROW_ROLE, change->name);
+        return false;
+    case GRANTS_ROLE_TRUST:
+        if (change->issuer != NULL && issuer_name_fits(change->issuer)) {
+            row_announce(preload, GRANTS_ROW_ISSUER, change->issuer);
+        }
+        return false;
+    default: /* It may take a role from users, end their sessions, or evict one */
+        return true;
+    }
+}
+
+bool access_rows_announce(struct tiers_preload *preload, const struct command_op *op)
+{
+    struct grants_change *change = grants_change_decode(op->value, op->value_len);
+    if (change == NULL) {
+        return false;
+    }
+    const bool writes_others = change_announce(preload, change);
+    free(change);
+    return writes_others;
+}
+
 static int row_store(void *context, enum grants_kind kind, const char *name, const char *row)
 {
-    char key[KEY_HEAD_BYTES + GRANTS_NAME_BYTES_MAX + 1];
-    const size_t n = (size_t)snprintf(key, sizeof(key), "%c%c%s", STORE_ROW_ACCESS, kind, name);
+    char key[KEY_BYTES_MAX];
+    const size_t n = row_key(kind, name, key);
     if (row == NULL) {
         return store_row_delete(context, key, n);
     }

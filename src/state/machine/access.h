@@ -27,6 +27,9 @@ void access_close(struct access *access);
  * change is refused, ret_result->present holds an enum grants_refusal. */
 int access_apply(struct access *access, struct command_view command, uint64_t cluster_version,
                  struct state_result *ret_result);
+/* Announces the rows that the change in `op` names, so that the engine preloads them. Returns true
+ * if the change may write other rows too, such as the users of a removed role. */
+bool access_rows_announce(struct tiers_preload *preload, const struct command_op *op);
 /* Ends all session tokens, when the cluster has got the new id `cluster_id`. */
 int access_sessions_end(struct access *access, uint64_t cluster_id);
 

@@ -12,6 +12,7 @@
 #include "state/machine/preload.h"
 #include "state/rules/change.h"
 
+#include "state/machine/access.h"
 #include "state/machine/erasure_rows.h"
 #include "state/machine/finished_copies.h"
 #include "state/machine/import.h"
@@ -300,7 +301,7 @@ static void commands_add(struct preload *preload, const struct catalog_rows *nam
                          struct command_entry_view entry)
 {
     uint64_t ended_ms = 0; /* Time of the entry's last LEASE_END; 0 if it has none */
-    bool has_requests = false;
+    bool has_requests = false, needs_all_access = false;
     for (size_t i = 0; i < entry.count; i++) {
         struct command_view command;
         command_entry_view_next(&entry, &command);
@@ -325,14 +326,12 @@ static void commands_add(struct preload *preload, const struct catalog_rows *nam
                 import_op_add(preload, op);
             } else if (type == COMMAND_RULE) {
                 rule_op_add(preload, &op);
+            } else if (type == COMMAND_GRANT) {
+                needs_all_access |= access_rows_announce(preload->engine, &op);
             }
         }
         if (type == COMMAND_NAMING || type == COMMAND_LEASE_END) {
             lease_add(preload, catalog_rows_first_timer(index));
-        } else if (type == COMMAND_GRANT) {
-            const char from = STORE_ROW_ACCESS;
-            const char to = (char)(from + 1);
-            range_add(preload, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, COMMAND_RANGE_KEYS_MAX, false);
         } else if (type == COMMAND_ERASE) {
             /* Requests to erase earlier versions of keys are kept in a bounded table. A new request
              * appends a row, and may delete the oldest. So announce both ends of that table. */
@@ -342,6 +341,10 @@ static void commands_add(struct preload *preload, const struct catalog_rows *nam
         preload->n_ops += command.n_ops;
         ended_ms =
             type == COMMAND_LEASE_END ? store_time(preload->store, command.time_ms) : ended_ms;
+    }
+    if (needs_all_access) {
+        const char from = STORE_ROW_ACCESS, to = STORE_ROW_ACCESS + 1;
+        range_add(preload, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, COMMAND_RANGE_KEYS_MAX, false);
     }
     static const enum store_row of_ids[] = {STORE_ROW_REQUESTS, STORE_ROW_FORWARDED,
                                             STORE_ROW_FORGOTTEN};

@@ -2,6 +2,7 @@
 #include "unit/state/machine/node_fixture.h"
 
 #include "lib/wait.h"
+#include "state/grants/change.h"
 #include "state/naming/catalog_txn.h"
 #include "unit/tiers/evict.h"
 
@@ -10,6 +11,7 @@
 #define KEYS    1200 /* They take at least 400 pages, and their rows 20 */
 #define LEASE   7
 #define ENDS_MS 5000
+#define ROLES   600
 /* For the pages that say where the trees begin. */
 #define FAULTS_MAX 6
 
@@ -175,6 +177,62 @@ IN_FOLDER(a_node_that_goes_finds_the_timers_of_its_checks)
     }
     step_set(0, &verb, NAMING_NODE, 0);
     apply_without_waiting(node_evict(node), COMMAND_NAMING, 1);
+}
+
+/* Preloads and applies one entry, which has the change for each of `n` roles. Returns
+ * whether the preload has done without a range. */
+static bool roles_change(struct node *node, struct grants_change change, size_t n)
+{
+    static unsigned char entry[2 << 20], command[4096];
+    static struct state_result results[ROLES];
+    struct command_entry_writer writer;
+    size_t entry_bytes = command_entry_begin_size();
+    command_entry_begin(&writer, entry);
+    for (size_t i = 0; i < n; i++) {
+        char name[32];
+        snprintf(name, sizeof(name), "role%zu", i);
+        change.name = name;
+        char *text = grants_change_encode(&change);
+        const struct command_op op = put("G", text);
+        const size_t bytes = command_size(COMMAND_GRANT, &op, 1);
+        assert_in_range(bytes, 1, sizeof(command));
+        command_encode(COMMAND_GRANT, &op, 1, 1000, command);
+        command_entry_add(&writer, command, bytes);
+        entry_bytes += command_entry_item_size(bytes);
+        free(text);
+    }
+    command_entry_end(&writer);
+
+    const bool takes_more = state_preload_entry(node->state, ++node->index, entry, entry_bytes);
+    REPEAT_UNTIL(state_preload_run(node->state));
+    assert_int_equal(
+        state_apply_entry(node->state, node->index, entry, entry_bytes, results, n, &effects), 0);
+    assert_int_equal(results[n - 1].status, 0);
+    return takes_more;
+}
+
+IN_FOLDER(a_change_of_a_role_finds_its_row_without_reading_the_others)
+{
+    static unsigned char from[400];
+    const struct grant grant = {
+        .rights = GRANTS_RIGHT_READ, .from = from, .from_len = sizeof(from)};
+    const struct grants_change set = {.verb = GRANTS_ROLE_SET, .grants = &grant, .n_grants = 1};
+    struct node *node = node_new();
+    (void)roles_change(node, set, ROLES);
+    node_evict(node);
+    const long before = faults();
+    assert_true(roles_change(node, set, ROLES));
+    assert_in_range(faults() - before, 0, FAULTS_MAX);
+    node_close(node);
+}
+
+IN_FOLDER(the_removal_of_a_role_preloads_all_users)
+{
+    struct node *node = node_new();
+    (void)roles_change(node, (struct grants_change){.verb = GRANTS_ROLE_ADD}, 1);
+    node_evict(node);
+    assert_false(roles_change(node, (struct grants_change){.verb = GRANTS_ROLE_REMOVE}, 1));
+    node_close(node);
 }
 
 static int expiring_count(void *context, const void *key, size_t key_len, uint64_t mod_revision,
