@@ -26,7 +26,7 @@ int edit_row(const struct edit *edit, enum grants_kind kind, const char *name, c
         result = GRANTS_TOO_MANY;
         goto done;
     }
-    after = json_dumps(row, JSON_COMPACT | JSON_SORT_KEYS);
+    after = json_dumps(row, ROW_PRINT_FLAGS);
     if (after == NULL) {
         result = GRANTS_NO_MEMORY;
         goto done;

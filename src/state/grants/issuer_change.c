@@ -8,6 +8,7 @@
 
 #include "state/grants/issuer.h"
 #include "state/grants/rows.h"
+#include "state/grants/trust_append.h"
 #include "state/grants/user_sessions.h"
 
 #include <string.h>
@@ -97,32 +98,8 @@ static int trust_is_like(const json_t *trust, const json_t *like)
            (json_object_get(like, "claims") == NULL || edit_same_member(trust, like, "claims"));
 }
 
-static int trust_add(const struct edit *edit, json_t *row, json_t *trust)
-{
-    json_t *trusts = json_object_get(row, "trusts");
-    for (size_t i = 0; i < json_array_size(trusts); i++) {
-        if (json_equal(json_array_get(trusts, i), trust)) {
-            return GRANTS_ACCEPTED;
-        }
-    }
-    if (json_array_size(trusts) >= ISSUER_TRUSTS_MAX) {
-        return GRANTS_TOO_MANY_TRUSTS;
-    }
-    if (json_array_append(trusts, trust) != 0) {
-        return GRANTS_NO_MEMORY;
-    }
-    return edit_version_note(edit, row, "version");
-}
-
-static int trust_remove(const struct edit *edit, json_t *row, const json_t *trust)
-{
-    if (!edit_array_drop(json_object_get(row, "trusts"), trust, trust_is_like)) {
-        return GRANTS_NO_TRUST;
-    }
-    return edit_version_note(edit, row, "version");
-}
-
-static int trusts_edit(const struct edit *edit, json_t *row)
+/* Makes the trust that the change names. The caller releases *ret_trust. */
+static int trust_read(const struct edit *edit, json_t **ret_trust)
 {
     const char *settings = edit->settings != NULL ? edit->settings : "{}";
     json_t *trust;
@@ -137,21 +114,51 @@ static int trusts_edit(const struct edit *edit, json_t *row)
     if (result == 0 && edit->claims != NULL) {
         result = member_parse(trust, "claims", edit->claims);
     }
-    if (result == 0 && edit->verb == GRANTS_ROLE_TRUST) {
-        result = trust_add(edit, row, trust);
-    } else if (result == 0) {
-        result = trust_remove(edit, row, trust);
+    if (result != 0) {
+        json_decref(trust);
+        return result;
     }
+    *ret_trust = trust;
+    return GRANTS_ACCEPTED;
+}
+
+static int trust_add(const struct edit *edit, const struct grants_issuer *issuer)
+{
+    json_t *trust;
+    int result = trust_read(edit, &trust);
+    if (result != 0) {
+        return result;
+    }
+    result = trust_append(edit->draft, issuer, trust);
     json_decref(trust);
     return result;
+}
+
+static int trust_remove(const struct edit *edit, json_t *row)
+{
+    json_t *trust;
+    const int result = trust_read(edit, &trust);
+    if (result != 0) {
+        return result;
+    }
+    const bool had = edit_array_drop(json_object_get(row, "trusts"), trust, trust_is_like);
+    json_decref(trust);
+    if (!had) {
+        return GRANTS_NO_TRUST;
+    }
+    return edit_version_note(edit, row, "version");
 }
 
 /* Edits the issuer's trusts, and keeps its set_version. */
 static int trusts_replace(const struct edit *edit, const struct grants_issuer *issuer)
 {
     const uint64_t set_version = issuer->set_version;
-    const int result =
-        edit_row(edit, GRANTS_ROW_ISSUER, edit->issuer, issuer->item.row, trusts_edit);
+    int result;
+    if (edit->verb == GRANTS_ROLE_TRUST) {
+        result = trust_add(edit, issuer);
+    } else {
+        result = edit_row(edit, GRANTS_ROW_ISSUER, edit->issuer, issuer->item.row, trust_remove);
+    }
     if (result != 0) {
         return result;
     }

@@ -5,6 +5,7 @@
 #include "base/key.h"
 #include "state/grants/issuer.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -277,7 +278,6 @@ static int role_read(json_t *json, size_t row_bytes, struct grants_role *role)
     return 0;
 }
 
-/* Whether a trust has a role, and at least one claim. All its claims must be strings. */
 static bool trust_is_valid(const json_t *trust)
 {
     json_t *claims = json_object_get(trust, "claims");
@@ -287,6 +287,17 @@ static bool trust_is_valid(const json_t *trust)
         }
     }
     return json_is_string(json_object_get(trust, "role")) && json_object_size(claims) > 0;
+}
+
+bool row_trusts_are_valid(const json_t *json)
+{
+    const json_t *trusts = json_object_get(json, "trusts");
+    for (size_t i = 0; i < json_array_size(trusts); i++) {
+        if (!trust_is_valid(json_array_get(trusts, i))) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static bool are_strings(const json_t *list)
@@ -334,12 +345,18 @@ static int issuer_read(json_t *json, struct grants_issuer *issuer)
     if (!issuer_options_read(issuer) || !are_strings(issuer->scopes)) {
         return GRANTS_DAMAGED;
     }
-    for (size_t i = 0; i < json_array_size(issuer->trusts); i++) {
-        if (!trust_is_valid(json_array_get(issuer->trusts, i))) {
-            return GRANTS_DAMAGED;
-        }
-    }
     return 0;
+}
+
+/* Issuers of different snapshots share parsed parts, and any thread may free an issuer. jansson
+ * counts references atomically, but does not order one thread's reads before another thread's
+ * free(). The mutex does. No other lock is taken while it is held. */
+static void issuer_free(struct grants_issuer *issuer)
+{
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    pthread_mutex_lock(&mutex);
+    json_decref(issuer->row);
+    pthread_mutex_unlock(&mutex);
 }
 
 static size_t item_bytes(enum grants_kind kind)
@@ -367,6 +384,34 @@ int row_parse(const char *row, size_t bytes, json_t **ret_json)
     return 0;
 }
 
+int row_item_new(enum grants_kind kind, const char *name, const char *row, size_t bytes,
+                 json_t *json, struct grants_item **ret_item)
+{
+    struct grants_item *item = calloc(1, item_bytes(kind));
+    if (item == NULL) {
+        return GRANTS_NO_MEMORY;
+    }
+    atomic_init(&item->references, 1);
+    item->name = strdup(name);
+    item->row = strndup(row, bytes);
+    int error;
+    if (item->name == NULL || item->row == NULL) {
+        error = GRANTS_NO_MEMORY;
+    } else if (kind == GRANTS_ROW_USER) {
+        error = user_read(json, (struct grants_user *)item);
+    } else if (kind == GRANTS_ROW_ISSUER) {
+        error = issuer_read(json, (struct grants_issuer *)item);
+    } else {
+        error = role_read(json, bytes, (struct grants_role *)item);
+    }
+    if (error != 0) {
+        row_release(kind, item);
+        return error;
+    }
+    *ret_item = item;
+    return 0;
+}
+
 int grants_row_read(enum grants_kind kind, const char *name, const char *row, size_t bytes,
                     struct grants_item **ret_item)
 {
@@ -378,30 +423,12 @@ int grants_row_read(enum grants_kind kind, const char *name, const char *row, si
     if (error != 0) {
         return error;
     }
-    struct grants_item *item = calloc(1, item_bytes(kind));
-    if (item == NULL) {
-        error = GRANTS_NO_MEMORY;
-        goto done;
-    }
-    atomic_init(&item->references, 1);
-    item->name = strdup(name);
-    item->row = strndup(row, bytes);
-    if (item->name == NULL || item->row == NULL) {
-        error = GRANTS_NO_MEMORY;
-    } else if (kind == GRANTS_ROW_USER) {
-        error = user_read(json, (struct grants_user *)item);
-    } else if (kind == GRANTS_ROW_ISSUER) {
-        error = issuer_read(json, (struct grants_issuer *)item);
+    if (kind == GRANTS_ROW_ISSUER && !row_trusts_are_valid(json)) {
+        error = GRANTS_DAMAGED;
     } else {
-        error = role_read(json, bytes, (struct grants_role *)item);
+        error = row_item_new(kind, name, row, bytes, json, ret_item);
     }
-done:
     json_decref(json);
-    if (error == 0) {
-        *ret_item = item;
-    } else if (item != NULL) {
-        row_release(kind, item);
-    }
     return error;
 }
 
@@ -413,7 +440,7 @@ void row_release(enum grants_kind kind, struct grants_item *item)
     if (kind == GRANTS_ROW_USER) {
         user_free((struct grants_user *)item);
     } else if (kind == GRANTS_ROW_ISSUER) {
-        json_decref(((struct grants_issuer *)item)->row);
+        issuer_free((struct grants_issuer *)item);
     } else {
         free(((struct grants_role *)item)->grants);
     }

@@ -19,10 +19,20 @@
 
 #include <jansson.h>
 
+/* Every release has printed its edited rows like this. trust_append.c relies on that. */
+#define ROW_PRINT_FLAGS (JSON_COMPACT | JSON_SORT_KEYS)
+
 /* Parses a row into a new user, role or issuer, which the caller releases with row_release. Returns
  * 0 or an enum grants_error. */
 int grants_row_read(enum grants_kind kind, const char *name, const char *row, size_t bytes,
                     struct grants_item **ret_item);
+/* Like grants_row_read, for a valid name and a row that is parsed into `json` already. An issuer
+ * keeps a reference to `json`, and the caller must have validated its trusts. */
+int row_item_new(enum grants_kind kind, const char *name, const char *row, size_t bytes,
+                 json_t *json, struct grants_item **ret_item);
+/* Whether each trust of a parsed row has a role, and at least one claim, and only strings as
+ * claims. */
+bool row_trusts_are_valid(const json_t *json);
 void row_release(enum grants_kind kind, struct grants_item *item);
 /* Parses JSON into *ret_json, which the caller releases. Returns 0 or an enum grants_error. */
 int row_parse(const char *row, size_t bytes, json_t **ret_json);
