@@ -120,10 +120,11 @@ TEST_WITH(an_ordinary_class_is_checked_on_a_long_text, set_up, tear_down)
                    repeated("\"", "a", 1 << 20, "\""));
 }
 
+/* The work itself may fit into this limit, but its estimate does not. */
 TEST_WITH(a_lookbehind_with_many_long_alternatives_is_refused, set_up, tear_down)
 {
     expect_interrupted(repeated("{\"pattern\":\"^.*+(?<=", "a{65535}|", 1900, "b)\"}"),
-                       repeated("", "a", 65000, ""), LIMIT_MS);
+                       repeated("", "a", 65000, ""), 10 * LIMIT_MS);
 }
 
 TEST_WITH(items_that_read_backwards_are_interrupted, set_up, tear_down)
