@@ -140,7 +140,11 @@ static const struct cli_option options[] = {
      "deleted."},
     {"prefix", 0, "PREFIX", KIND_TEXT, OWN(copy, only), "import export",
      "Only keys that begin with PREFIX."},
-    {"delete", 0, NULL, KIND_FLAG, AT(delete), "import export",
+    {"delete", 0, NULL, KIND_FLAG, AT(delete), "import",
+     "Delete all keys that the source lacks, except those with a lease, a lock or a TTL. With a "
+     "file or directory this needs --into, and deletes only below that prefix. A file that tierkv "
+     "export made of a prefix needs no --into."},
+    {"delete", 0, NULL, KIND_FLAG, AT(delete), "export",
      "Delete all keys that the source lacks, except those with a lease, a lock or a TTL."},
     {"overwrite", 0, NULL, KIND_FLAG, OWN(copy, overwrite), "import export",
      "Also undo what others have changed in the target since the last copy."},
@@ -200,9 +204,7 @@ static const struct cli_option options[] = {
      "For remove and demote: go on even if the cluster loses its majority. For replace: go on even "
      "if the old member is alive."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "import",
-     "Delete keys even if the source shows none at all. For a file: let --delete cover all keys, "
-     "trust that a list of the HTTP API is complete, or go on although a whole schema cannot be "
-     "checked."},
+     "Skip the safety checks that are listed below."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "export",
      "Delete keys in etcd even if the cluster shows none at all."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "revert rollback",
