@@ -181,8 +181,8 @@ target_link_options(cluster_replica_forward_client_test PRIVATE LINKER:--wrap=de
 target_link_options(cluster_replica_health_agreement_test PRIVATE
                     LINKER:--wrap=replica_loop_wake,--wrap=tiers_position_applied)
 target_link_options(client_cli_formats_layers_test PRIVATE LINKER:--wrap=settings_find)
-foreach(name api_etcd_range_cost core_kv_call core_kv_fetch core_kv_lease_permit core_kv_scan core_kv_secret
-             core_kv_view core_kv_write)
+foreach(name api_etcd_range_cost core_kv_call core_kv_fetch core_kv_lease_permit core_kv_rebase core_kv_scan
+             core_kv_secret core_kv_view core_kv_write)
     target_link_options(${name}_test PRIVATE LINKER:--wrap=replica_status)
 endforeach()
 target_link_options(tiers_mover_look_ups_test PRIVATE LINKER:--wrap=warm_find_entry)

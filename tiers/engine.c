@@ -339,6 +339,7 @@ void tiers_revision_skip(struct tiers *tiers, uint64_t revision)
     assert(tiers->apply_group);
     if (revision > tiers->applying.revision) {
         tiers->applying.revision = revision;
+        atomic_store(&tiers->deletions.unknown, revision);
     }
 }
 
@@ -379,6 +380,11 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
         } else if (counts && error != 0) {
             /* The old version is unreadable. Version 1 would claim that the key was absent. */
             meta.version = 2;
+        }
+        /* A key that loses its create_revision is as good as deleted. */
+        if (space == TIERS_SPACE_USER &&
+            (error != 0 || (old.exists && old.meta.create_revision != meta.create_revision))) {
+            atomic_store(&tiers->deletions.unknown, tiers->applying.revision);
         }
         error = record_apply(
             tiers, hash, record_new(space, key, key_len, value, value_len, &meta, claims), &old);
@@ -441,7 +447,8 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
     }
     if (may_exist) {
         if (space == TIERS_SPACE_USER) {
-            atomic_store(&tiers->deletion, tiers->applying.revision);
+            deletions_note(&tiers->deletions, (struct tiers_key){key, key_len},
+                           tiers->applying.revision);
         }
         error =
             record_apply(tiers, hash, record_tombstone_new(space, key, key_len, revision), &old);
@@ -626,7 +633,14 @@ uint64_t tiers_revision_applied(const struct tiers *tiers)
 
 uint64_t tiers_revision_deleted(const struct tiers *tiers)
 {
-    return atomic_load(&tiers->deletion);
+    return atomic_load(&tiers->deletions.last);
+}
+
+uint64_t tiers_range_revision_deleted(const struct tiers *tiers, const void *from, size_t from_len,
+                                      const void *to, size_t to_len)
+{
+    return deletions_find(&tiers->deletions, (struct tiers_key){from, from_len},
+                          (struct tiers_key){to, to_len});
 }
 
 int tiers_flush(struct tiers *tiers)

@@ -30,6 +30,7 @@
 #include "base/damage_site.h"
 #include "checkpoint/tight.h"
 #include "cold/cold.h"
+#include "deletions.h"
 #include "heat/heat.h"
 #include "hot/dirty.h"
 #include "hot/hot.h"
@@ -198,7 +199,7 @@ struct tiers {
     int apply_error; /* A group failed half-way: its generation must never be flushed */
     struct observers observers;
 
-    _Atomic uint64_t deletion; /* Revision of the last deletion of a user key */
+    struct deletions deletions;
     _Atomic uint64_t revision; /* Copy of applied.revision that can be read without the mutex */
 
     pthread_mutex_t position_mutex;

@@ -65,6 +65,10 @@ struct tiers_range_options {
     /* If not 0, the page begins this many keys before the end of the range, or at its first key if
      * it has fewer. The keys before that point are not read. */
     size_t last;
+    /* If not 0, the page omits the keys that were created after this revision, up to `omitted_max`
+     * of them. It ends with the next such key, whose row has no value. */
+    uint64_t created_max;
+    size_t omitted_max;
 };
 
 /* The request and the result for one page: the first keys of a range, in order, from one consistent
@@ -106,6 +110,12 @@ int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range);
 int tiers_reader_range_warm(struct tiers_reader *reader, struct tiers_range *range);
 /* Cancels the read of a page. `done` will not run, and `range` may be freed after the call. */
 void tiers_reader_range_cancel(struct tiers_reader *reader, struct tiers_range *range);
+
+/* Returns a revision after which no user key in [from, to) was deleted. to_len 0 means no upper
+ * bound. The result covers at least the changes that a finished read has seen. It may be too high:
+ * deletions of other keys can raise it, and so does tiers_open. Any thread. */
+uint64_t tiers_range_revision_deleted(const struct tiers *tiers, const void *from, size_t from_len,
+                                      const void *to, size_t to_len);
 
 #ifdef __cplusplus
 }

@@ -385,6 +385,14 @@ static int row_add(struct page *page, const struct page_query *query, struct war
     return value_add(page, query, snapshot, found, described->value, key + row->key_len);
 }
 
+/* Returns whether the key was created after the query's `created_max`. */
+static bool is_newer(const struct page_query *query, const struct row *found)
+{
+    const struct tiers_meta *meta =
+        found->record != NULL ? tiers_record_meta(found->record) : &found->item.meta;
+    return query->options.created_max != 0 && meta->create_revision > query->options.created_max;
+}
+
 /* Estimates in page->seeks how many seeks of the cold disk a page of keys_max rows would need.
  * Starts at `found`, the first row that needs this disk. Always returns TIERS_PENDING. */
 static int seeks_count(struct rows *rows, const struct row *found, const struct page_query *query,
@@ -400,7 +408,7 @@ static int seeks_count(struct rows *rows, const struct row *found, const struct 
             if (error) {
                 break;
             }
-        } else if (found->record == NULL && found->item.cold) {
+        } else if (found->record == NULL && found->item.cold && !is_newer(query, found)) {
             page->seeks += 1 + row.value_len / SEEK_BYTES;
         }
         error = rows_next(rows, &found);
@@ -418,7 +426,7 @@ static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
     const struct tiers_range_options *options = &query->options;
     unsigned char bound[TIERS_LONG_KEY_BYTES_MAX];
     const struct row *found = NULL;
-    size_t bytes_left = query->bytes_max;
+    size_t bytes_left = query->bytes_max, n_newer = 0;
     struct rows rows = {.view = view,
                         .snapshot = snapshot,
                         .space = query->space,
@@ -429,16 +437,25 @@ static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
         error = last_keys_seek(&rows, options->last, bound, &found);
     }
     while (error == 0) {
+        if (page->n == query->keys_max || n_newer > options->omitted_max) {
+            page->more = true;
+            return 0;
+        }
+        const bool is_unwanted = is_newer(query, found);
+        if (is_unwanted && n_newer++ < options->omitted_max) {
+            error = rows_next(&rows, &found);
+            continue;
+        }
         struct tiers_row row;
         rows_describe(found, &row);
         if (options->details || options->skips_cold) {
             details_find(query, found, &row);
         }
         const size_t name_len = folder_len(query, &row);
-        const bool with_value =
-            query->values && name_len == 0 && !(options->skips_cold && row.tier == TIERS_TIER_COLD);
+        const bool with_value = query->values && name_len == 0 && !is_unwanted &&
+                                !(options->skips_cold && row.tier == TIERS_TIER_COLD);
         const size_t bytes = row.key_len + (with_value ? row.value_len : 0);
-        if (page->n > 0 && (page->n == query->keys_max || bytes > bytes_left)) {
+        if (page->n > 0 && bytes > bytes_left) {
             page->more = true;
             return 0;
         }

@@ -11,6 +11,8 @@
  * - Repeat until there are enough rows.
  * - If the total count is wanted, count the remaining keys (fetch_count.c).
  *
+ * At a named revision, the engine omits most keys that were created later.
+ *
  * Rebasing back may shorten a page whose range has had many changes. With a separator, the engine
  * returns only the first key of each folder. If that key was created after the wanted revision, it
  * does not prove that the folder existed. The page then ends at this key, and the next page is read
@@ -103,6 +105,19 @@ static enum kv_step names_ask(struct kv_call *call, size_t names_max, size_t byt
     return step;
 }
 
+/* Returns how many keys the next page reads beyond the request's limit. At the current revision,
+ * they grow with each page, because others may be deleting the rows that were read. */
+static size_t slack_choose(const struct fetch *fetch)
+{
+    if (fetch->at != 0) {
+        return SLACK;
+    }
+    if (fetch->counts || fetch->n_pages > 0) {
+        return (size_t)SLACK << number_least(2 * fetch->n_pages, 10);
+    }
+    return 1;
+}
+
 /* Finishes the rows if there are enough, or if the span is exhausted. Otherwise chooses the size of
  * the next page, and requests it. */
 static enum kv_step rows_continue(struct kv_call *call)
@@ -134,12 +149,7 @@ static enum kv_step rows_continue(struct kv_call *call)
     if (fetch->separator.n > 0) {
         n = call->losses > 0 ? n : FETCH_FOLDED_KEYS_MAX;
     } else if (fetch->keep - fetch->rows.n < n) {
-        /* Read more extra keys with each page, because the pages may be full of keys that are newer
-         * than the wanted revision. */
-        const size_t slack = fetch->counts || fetch->at != 0 || fetch->n_pages > 0
-                                 ? (size_t)SLACK << number_least(2 * fetch->n_pages, 10)
-                                 : 1;
-        n = number_least(n, fetch->keep - fetch->rows.n + slack);
+        n = number_least(n, fetch->keep - fetch->rows.n + slack_choose(fetch));
     }
     return fetch_page_ask(call, n, number_least(bytes, enough - fetch->bytes), fetch->values,
                           page_taken);

@@ -2,7 +2,11 @@
  * part of the span, and keeping rows. fetch.c explains the terms. */
 #include "core/kv/fetch_page.h"
 
+#include "base/number.h"
 #include "core/kv/select.h"
+
+/* Most keys that the engine omits from one page, because they are newer than the wanted revision. */
+#define OMITTED_KEYS_MAX 8192
 
 enum kv_step fetch_end(struct kv_call *call, bool is_lost)
 {
@@ -13,12 +17,21 @@ enum kv_step fetch_end(struct kv_call *call, bool is_lost)
     return kv_go(call, fetch->then, KV_STEP_AGAIN);
 }
 
+/* Returns how many newer keys the engine may omit from the next page. They are few at first, because
+ * the answer may be complete before them. With a separator they stay few, because the rebase may
+ * shorten each page to FETCH_FOLDED_KEYS_MAX keys. */
+static size_t omitted_max_choose(const struct fetch *fetch, size_t keys_max)
+{
+    return number_least(keys_max << number_least(3 * fetch->n_pages, 15),
+                        fetch->separator.n > 0 ? FETCH_FOLDED_KEYS_MAX : OMITTED_KEYS_MAX);
+}
+
 enum kv_step fetch_page_ask(struct kv_call *call, size_t keys_max, size_t bytes_max, bool values,
                             kv_resume *taken)
 {
-    const struct kv_span *rest = &call->fetch.rest;
+    struct fetch *fetch = &call->fetch;
+    const struct kv_span *rest = &fetch->rest;
 
-    call->fetch.n_pages++;
     call->range = (struct tiers_range){.space = TIERS_SPACE_USER,
                                        .from = rest->from.at,
                                        .from_len = rest->from.n,
@@ -27,7 +40,12 @@ enum kv_step fetch_page_ask(struct kv_call *call, size_t keys_max, size_t bytes_
                                        .keys_max = keys_max,
                                        .bytes_max = bytes_max,
                                        .values = values,
-                                       .options.details = call->fetch.details};
+                                       .options.details = fetch->details};
+    if (fetch->at != 0 && !fetch->ignores_changes) {
+        call->range.options.created_max = fetch->at;
+        call->range.options.omitted_max = omitted_max_choose(fetch, keys_max);
+    }
+    fetch->n_pages++;
     return kv_go(call, taken, KV_STEP_READ);
 }
 
@@ -102,6 +120,7 @@ void fetch_rebase_set(struct kv_call *call, enum rebase_way way, const struct kv
 {
     struct fetch *fetch = &call->fetch;
     const bool is_back = way == REBASE_BACK;
+    const size_t keys_passed_max = call->range.keys_max + call->range.options.omitted_max;
 
     call->rebase = (struct rebase){
         .way = way,
@@ -115,8 +134,9 @@ void fetch_rebase_set(struct kv_call *call, enum rebase_way way, const struct kv
         .keep = fetch->separator.n > 0 || fetch->keep < fetch->rows.n ? SIZE_MAX
                                                                       : fetch->keep - fetch->rows.n,
         .counts = fetch->counts,
-        .keys_enough = fetch->separator.n > 0 ? FETCH_FOLDED_KEYS_MAX : call->range.keys_max,
+        .keys_enough = fetch->separator.n > 0 ? FETCH_FOLDED_KEYS_MAX : keys_passed_max,
         .bytes_enough = call->range.bytes_max,
+        .is_known = fetch->at != 0 && fetch->n_pages > 1,
         .then = then};
 }
 

@@ -6,6 +6,8 @@
  *
  * Back:
  *
+ * - If no key of the span was deleted after the target revision, the rows say which keys existed.
+ *   Narrow the span to the rows that need an earlier version.
  * - Ask the history for the first change of each key after the target revision. That change says
  *   whether the key existed, and usually includes the version that it replaced.
  * - Where that version is missing, ask the history for that key alone.
@@ -18,6 +20,7 @@
  */
 #include "core/kv/rebase.h"
 
+#include "base/number.h"
 #include "core/kv/call.h"
 #include "core/kv/secret.h"
 
@@ -223,6 +226,11 @@ static bool key_rebase(struct kv_call *call, size_t n_sorted, const struct histo
     if (rebase->view != NULL && !view_contains(rebase->view, key_of(first))) {
         return true;
     }
+    /* An absent key needs a row only to hide its changes in a later batch. */
+    if (row == NULL && rebase->way == REBASE_BACK && !first->existed &&
+        call->reply->changes->upto >= rebase->upto) {
+        return true;
+    }
     if (row == NULL) {
         struct kv_row added = {.key = key_of(first),
                                .mod_revision = rebase->upto,
@@ -255,7 +263,9 @@ static bool rows_rebase(struct kv_call *call, struct history_change *changes, si
     const struct rebase *rebase = &call->rebase;
     const size_t n_sorted = rebase->rows->n;
 
-    qsort(changes, n, sizeof(*changes), changes_compare);
+    if (!call->reply->changes->is_by_key) {
+        qsort(changes, n, sizeof(*changes), changes_compare);
+    }
     for (size_t first = 0, last = 0; last < n; last++) {
         if (last + 1 < n &&
             kv_bytes_compare(key_of(&changes[last]), key_of(&changes[last + 1])) == 0) {
@@ -394,12 +404,65 @@ static enum kv_step changes_taken(struct kv_call *call)
     return rebase_end(call, false);
 }
 
+/* ---- Going back in a span without deletes ---- */
+
+static bool may_have_deletes(const struct kv_call *call)
+{
+    const struct kv_span *span = &call->rebase.span;
+
+    return tiers_range_revision_deleted(call->tiers, span->from.at, span->from.n, span->to.at,
+                                        span->to.n) > call->rebase.after;
+}
+
+static void newer_drop(const struct rebase *rebase)
+{
+    for (size_t i = 0; i < rebase->rows->n; i++) {
+        struct kv_row *row = &rebase->rows->rows[i];
+        if (row->create_revision > rebase->after) {
+            row->mod_revision = ROW_ABSENT;
+        }
+    }
+    absent_drop(rebase->rows);
+}
+
+/* Asks only for the changes from the first to the last row that needs an earlier version. Without
+ * such a row, one query for any key remains. It makes a revision that the history lacks fail with
+ * and without deletes. */
+static enum kv_step changed_rows_ask(struct kv_call *call)
+{
+    struct rebase *rebase = &call->rebase;
+    const struct kv_row *rows = rebase->rows->rows;
+    size_t first = 0, end = number_least(rebase->rows->n, rebase->keep);
+
+    while (first < end && rows[first].mod_revision <= rebase->after) {
+        first++;
+    }
+    while (first < end && rows[end - 1].mod_revision <= rebase->after) {
+        end--;
+    }
+    if (first == end && rebase->is_known) {
+        return rebase_end(call, false);
+    }
+    if (first < end) {
+        rebase->span.from = rows[first].key;
+    }
+    const struct kv_bytes last = first < end ? rows[end - 1].key : rebase->span.from;
+    if (!span_behind(&call->work, last, &rebase->span.to)) {
+        return kv_fail_memory(call);
+    }
+    return changes_ask(call, rebase->after, false);
+}
+
 enum kv_step rebase_begin(struct kv_call *call)
 {
     const struct rebase *rebase = &call->rebase;
 
     if (rebase->after >= rebase->upto || rebase->span.empty) {
         return rebase_end(call, false);
+    }
+    if (rebase->way == REBASE_BACK && !may_have_deletes(call)) {
+        newer_drop(rebase);
+        return changed_rows_ask(call);
     }
     return changes_ask(call, rebase->after, false);
 }

@@ -11,7 +11,8 @@ enum rebase_way {
     /* Update the rows to revision `upto`. Each row may have been read at any revision from `after`
      * to `upto`. */
     REBASE_FORWARD,
-    /* Roll rows that were read at revision `upto` back to revision `after`. */
+    /* Roll rows that were read at revision `upto` back to revision `after`. Keys that were created
+     * in between may be missing from the rows. */
     REBASE_BACK,
     /* Compute only `grown`, the change in the number of keys. No rows are used. */
     REBASE_COUNT,
@@ -35,6 +36,8 @@ struct rebase {
     size_t keys_enough, bytes_enough;
     /* The rebase only saves other work. It is lost unless the changes are at hand in memory. */
     bool is_optional;
+    /* For REBASE_BACK, the history has already answered a query for the changes after `after`. */
+    bool is_known;
     kv_resume *then;
 
     /* Output. */

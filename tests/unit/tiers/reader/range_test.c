@@ -185,6 +185,47 @@ TEST_WITH(a_page_obeys_its_options, set_up, tear_down)
     complete_until(story, &is_done);
 }
 
+/* The store has the keys 0 to 9. Those from 2 to 7 are too new. */
+static void omitted_done(struct tiers_range *range, int status)
+{
+    const bool omits_all = range->options.omitted_max >= 6;
+    const size_t expected[] = {0, 1, omits_all ? 8 : 2 + range->options.omitted_max, 9};
+    assert_int_equal(status, 0);
+    assert_int_equal(range->n, omits_all ? 4 : 3);
+    assert_int_equal(range->more, !omits_all);
+    for (size_t i = 0; i < range->n; i++) {
+        char key[32];
+        assert_int_equal(range->rows[i].key_len, model_key_text(expected[i], key));
+        assert_memory_equal(range->rows[i].key, key, range->rows[i].key_len);
+        assert_int_equal(range->rows[i].value != NULL, omits_all || i < 2);
+    }
+    *(bool *)range->owner = true;
+}
+
+TEST_WITH(a_page_omits_newer_keys_up_to_its_limit, set_up, tear_down)
+{
+    struct story *story = *test_state;
+    struct tiers *tiers = story->f->tiers;
+    model_put_range(tiers, story->model, 0, 2, 10);
+    model_put_range(tiers, story->model, 8, 10, 10);
+    const uint64_t revision = tiers_revision_applied(tiers);
+    model_put_range(tiers, story->model, 0, 5, 10);
+    fixture_settle(story->f);
+    model_put_range(tiers, story->model, 5, 9, 10);
+    for (size_t omitted_max = 0; omitted_max < 8; omitted_max++) {
+        bool is_done = false;
+        struct tiers_range range = {
+            .keys_max = 100,
+            .bytes_max = SIZE_MAX,
+            .values = true,
+            .done = omitted_done,
+            .owner = &is_done,
+            .options = {.created_max = revision, .omitted_max = omitted_max}};
+        assert_int_equal(tiers_reader_range(story->reader, &range), 0);
+        complete_until(story, &is_done);
+    }
+}
+
 TEST_WITH(arguments_out_of_range_are_refused, set_up, tear_down)
 {
     struct story *story = *test_state;
