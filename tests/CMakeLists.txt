@@ -190,6 +190,8 @@ target_link_options(node_dns_index_test PRIVATE LINKER:--wrap=strcasecmp)
 target_link_options(state_grants_token_table_test PRIVATE LINKER:--wrap=memcmp,--wrap=strcmp)
 target_link_options(tiers_warm_moves_test PRIVATE LINKER:--wrap=mdb_txn_id)
 target_link_options(cluster_replica_preload_test PRIVATE LINKER:--wrap=LZ4_decompress_safe)
+target_link_options(cluster_history_page_test PRIVATE LINKER:--wrap=tiers_kept_read)
+target_link_options(cluster_history_previous_test PRIVATE LINKER:--wrap=block_read)
 target_link_options(cluster_history_scheduler_test PRIVATE LINKER:--wrap=kept_fetch_step)
 target_link_options(cluster_replica_limit_test PRIVATE LINKER:--wrap=quota_counter_turn)
 target_link_options(cluster_replica_history_sharing_test PRIVATE LINKER:--wrap=forward_batch_send,--wrap=replica_loop_wake

@@ -67,6 +67,7 @@ struct kept_wanted {
     size_t key_len;
 };
 int kept_find_many(struct period *period, struct kept_wanted *wanted, size_t n, uint64_t before,
+                   enum kept_detail detail,
                    int (*visit)(void *context, size_t i,
                                 const struct volume_series_change *version),
                    void *context);

@@ -12,7 +12,8 @@
 struct finding {
     struct tiers_kept *versions;
     const size_t *places; /* Each version's index among the wanted keys; NULL for a single key */
-    size_t first;         /* The first version of the read in progress */
+    enum kept_detail detail;
+    size_t first; /* The first version of the read in progress */
     int (*visit)(void *context, size_t i, const struct volume_series_change *version);
     void *context;
     int result;
@@ -46,8 +47,8 @@ static void version_take(void *context, size_t i, int status, const struct tiers
 static int versions_read(struct tiers *tiers, struct finding *finding, size_t n)
 {
     while (finding->first < n && finding->result == 0) {
-        finding->first += tiers_kept_read(tiers, finding->versions + finding->first,
-                                          n - finding->first, version_take, finding);
+        finding->first += (finding->detail == KEPT_VALUE ? tiers_kept_read : tiers_kept_describe)(
+            tiers, finding->versions + finding->first, n - finding->first, version_take, finding);
     }
     return finding->result < 0 ? finding->result : 0;
 }
@@ -83,12 +84,9 @@ int kept_find(struct period *period, const void *key, size_t key_len, uint64_t b
         return result < 0 ? result : 0;
     }
     struct visitor visitor = {visit, context};
-    struct finding finding = {.versions = &kept, .visit = one_visit, .context = &visitor};
-    if (detail == KEPT_VALUE) {
-        return versions_read(period->tiers, &finding, 1);
-    }
-    (void)tiers_kept_describe(period->tiers, &kept, 1, version_take, &finding);
-    return finding.result < 0 ? finding.result : 0;
+    struct finding finding = {
+        .versions = &kept, .detail = detail, .visit = one_visit, .context = &visitor};
+    return versions_read(period->tiers, &finding, 1);
 }
 
 static int places_compare(const void *a, const void *b, void *versions)
@@ -98,6 +96,7 @@ static int places_compare(const void *a, const void *b, void *versions)
 }
 
 int kept_find_many(struct period *period, struct kept_wanted *wanted, size_t n, uint64_t before,
+                   enum kept_detail detail,
                    int (*visit)(void *context, size_t i,
                                 const struct volume_series_change *version),
                    void *context)
@@ -122,7 +121,8 @@ int kept_find_many(struct period *period, struct kept_wanted *wanted, size_t n, 
             found[n + i] = found[places[i]];
         }
         error = versions_read(period->tiers,
-                              &(struct finding){found + n, places, 0, visit, context, 0}, n_found);
+                              &(struct finding){found + n, places, detail, 0, visit, context, 0},
+                              n_found);
     }
     free(found);
     free(places);

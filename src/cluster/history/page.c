@@ -663,6 +663,7 @@ static int kept_take(void *context, size_t i, const struct volume_series_change 
 static int kept_read(struct page *page)
 {
     const struct history_changes *changes = page->changes;
+    const enum kept_detail detail = changes->detail == HISTORY_VALUES ? KEPT_VALUE : KEPT_METADATA;
     struct kept_wanted *wanted = malloc((changes->n + 1) * sizeof(*wanted));
     int error = wanted != NULL ? 0 : -ENOMEM;
     for (size_t end = SIZE_MAX; error == 0 && changes->n < end;) {
@@ -675,7 +676,8 @@ static int kept_read(struct page *page)
                     (struct kept_wanted){changes->changes[i].key, changes->changes[i].key_len};
             }
         }
-        error = kept_find_many(page->present, wanted, n, changes->after + 1, kept_take, page);
+        error =
+            kept_find_many(page->present, wanted, n, changes->after + 1, detail, kept_take, page);
         answer_bound(page);
     }
     free(wanted);
@@ -789,12 +791,6 @@ static int (*const stages[STAGE_DONE])(struct page *page) = {
     [STAGE_PLACES] = places_find,     [STAGE_VERSIONS] = versions_advance,
     [STAGE_DELETES] = deletes_advance};
 
-static uint64_t rearrangements_of(const struct period *present)
-{
-    const uint64_t *n = present->journal.options.n_rearrangements;
-    return n != NULL ? *n : 0;
-}
-
 int page_begin(const struct page_stretch *stretches, size_t n, struct history_changes *changes,
                uint64_t revision, struct page **ret_page)
 {
@@ -814,7 +810,7 @@ int page_begin(const struct page_stretch *stretches, size_t n, struct history_ch
                                           : revision,
                           .applied = revision,
                           .n_stretches = n,
-                          .n_rearrangements = rearrangements_of(present),
+                          .n_rearrangements = period_rearrangements(present),
                           .began_ms = now_ms,
                           .paused_ms = now_ms,
                           .keys_max = keys_max,
@@ -829,7 +825,7 @@ int page_begin(const struct page_stretch *stretches, size_t n, struct history_ch
 
 int page_step(struct page *page, uint64_t until_ms)
 {
-    if (page->n_rearrangements != rearrangements_of(page->present)) {
+    if (page->n_rearrangements != period_rearrangements(page->present)) {
         return -ESTALE;
     }
     page->until_ms = until_ms;

@@ -185,4 +185,12 @@ static inline uint64_t period_erased(const struct period *period)
 /* Whether a version that was found in any period is erased (lookup.c). */
 bool period_is_erased(struct period *period, const struct volume_series_change *version);
 
+/* Returns the history's count of rearrangements (volume_series.h). A row that was found at another
+ * count is of no use. */
+static inline uint64_t period_rearrangements(const struct period *period)
+{
+    const uint64_t *n = period->journal.options.n_rearrangements;
+    return n != NULL ? *n : 0;
+}
+
 #endif

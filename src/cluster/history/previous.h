@@ -1,21 +1,27 @@
 /* Adds to each change in an answer the version that it has replaced: see `with_previous` in
  * changes.h. One revision may have changed many thousand keys, and each costs a search of the
- * history. So the work is resumable (step.h). It holds no place in the history's files.
+ * history. So the work is resumable (step.h), and the history may change between two steps.
  */
 #ifndef TIERKV_CLUSTER_HISTORY_PREVIOUS_H
 #define TIERKV_CLUSTER_HISTORY_PREVIOUS_H
 
 #include "cluster/history/changes.h"
 #include "cluster/history/period.h"
+#include "cluster/history/search_many.h"
 
 /* Initialize it with zeros, and set `held_bytes`. */
 struct previous {
     size_t held_bytes; /* The size of the answer without previous versions */
     size_t bytes;      /* The size of the previous versions so far */
-    /* The changes of the revision in progress, and the next one to list. */
-    size_t first, end, next;
-    struct previous_wanted *wanted; /* Those of them that may have a previous version */
+    /* The changes of the revision in progress, and the end of its batch. */
+    size_t first, end, batch_end;
+    /* The changes of the batch that may have a previous version, and the rows of these versions. */
+    struct previous_wanted *wanted;
+    struct search_many_key *keys;
     size_t n_wanted, n_found;
+    struct search_many search;
+    bool is_searching;
+    uint64_t n_rearrangements; /* The history's count when the batch began */
 };
 
 /* Adds the previous versions, revision by revision. Ends the answer before a revision for which a

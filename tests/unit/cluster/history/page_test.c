@@ -374,6 +374,36 @@ TEST_WITH(a_page_has_the_versions_that_the_engine_keeps, all_open, all_close)
     }
 }
 
+typedef typeof(tiers_kept_read) kept_reader;
+kept_reader kept_read_real __asm__("__real_tiers_kept_read");
+kept_reader kept_read_counted __asm__("__wrap_tiers_kept_read");
+static size_t n_values_read;
+
+size_t kept_read_counted(struct tiers *tiers, const struct tiers_kept *versions, size_t n,
+                         void (*take)(void *context, size_t i, int status,
+                                      const struct tiers_record *record),
+                         void *context)
+{
+    const size_t n_read = kept_read_real(tiers, versions, n, take, context);
+    n_values_read += n_read;
+    return n_read;
+}
+
+TEST_WITH(a_page_without_values_reads_none_from_the_engine, all_open, all_close)
+{
+    const uint64_t good = all_keep();
+    for (int values = 0; values < 2; values++) {
+        n_values_read = 0;
+        ask("", "", good, good + 1, STORY_KEYS, 1u << 20,
+            values ? HISTORY_VALUES : HISTORY_METADATA);
+        assert_int_equal(answer.n, STORY_KEYS);
+        for (size_t i = 0; i < answer.n; i++) {
+            change_check(&answer.changes[i], keys[i].number);
+        }
+        assert_int_equal(n_values_read, values ? STORY_KEYS : 0);
+    }
+}
+
 static bool all_are_released(void)
 {
     struct tiers_kept_status status;
