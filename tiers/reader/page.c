@@ -519,6 +519,7 @@ int page_fill(struct warm_read *snapshot, const struct page_query *query,
     if (error) {
         return error;
     }
+    warm_next_spare_digests(snapshot, query->options.created_max);
     error = rows_copy(view, snapshot, query, &start, cancelled, page);
     warm_read_end(snapshot);
     dirty_view_close(view);

@@ -280,6 +280,9 @@ int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
  * may return TIERS_NOT_FOUND instead of skipping deleted keys. `to` is borrowed; empty means no
  * end. */
 void warm_next_limit(struct warm_read *read, const void *to, size_t to_len);
+/* Until the snapshot ends, warm_next need not compute the digest of a key that was created after
+ * `revision`. The caller must not use the values of such keys. 0 means no key. */
+void warm_next_spare_digests(struct warm_read *read, uint64_t revision);
 /* Returns the number of deleted keys that warm_next has skipped since warm_next_limit. */
 size_t warm_next_skipped(const struct warm_read *read);
 
