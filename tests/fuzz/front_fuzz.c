@@ -397,10 +397,10 @@ static void step(struct client *client)
 /* Stands for libh2o behind the relay. The other modes try that side. */
 static bool relayed_answer(const struct loop_connection *client, int fd)
 {
-    static const char text[] =
+    static const char response[] =
         "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n";
     (void)client;
-    if (write(fd, text, sizeof(text) - 1) < 0) {
+    if (write(fd, response, sizeof(response) - 1) < 0) {
         abort();
     }
     close(fd);
