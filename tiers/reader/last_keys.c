@@ -149,7 +149,8 @@ int last_keys_seek(struct rows *rows, size_t n, unsigned char room[TIERS_LONG_KE
     struct bound low;
 
     bound_set(&low, (*row)->key, (*row)->key_len);
-    int error = low_raise(rows, n, &low);
+    /* No range has so many keys, and a probe must be able to add its surplus. */
+    int error = low_raise(rows, number_least(n, SIZE_MAX - SURPLUS), &low);
     rows->to = to;
     if (error) {
         return error;
