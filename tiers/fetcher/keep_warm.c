@@ -240,6 +240,7 @@ static bool has_keys(struct warm_read *read, const unsigned char *prefix, size_t
 static const char *advice_find(struct warm_read *read, const struct prefix *prefix)
 {
     unsigned char slashed[1 + TIERS_LONG_KEY_BYTES_MAX] = {'/'};
+    assert(prefix->len > 0 && prefix->len <= sizeof(prefix->bytes));
     memcpy(slashed + 1, prefix->bytes, prefix->len);
     if (prefix->bytes[0] == '/' && has_keys(read, prefix->bytes + 1, prefix->len - 1)) {
         return "some do without its first slash";

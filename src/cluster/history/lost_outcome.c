@@ -14,6 +14,7 @@
 #include "base/syntax/format_flags.h"
 #include "state/command/compression.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -110,6 +111,7 @@ static int known_find(struct volume_series *journal, struct entry_puts *all)
 static void put_derive(struct volume_series *journal, struct entry_puts *all, size_t i,
                        const struct command_op *op, uint64_t revision, struct outcome *outcome)
 {
+    assert(i < all->keys.n);
     const size_t earlier = rows_find(&all->keys, op->key, op->key_len, i);
     struct known key = all->known[earlier != SIZE_MAX ? earlier : i];
     journal->uncertain_upto = key.known || key.is_found ? journal->uncertain_upto : revision;

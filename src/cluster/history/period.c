@@ -148,6 +148,7 @@ struct volume_series *period_part(struct period *period, enum history_part part)
 
 bool period_volume_next(struct period *present, struct period_volume *at)
 {
+    assert(present != NULL);
     if (at->period == NULL) {
         *at = (struct period_volume){.period = present, .series = &present->journal};
     } else {

@@ -320,6 +320,7 @@ static bool rows_add(struct order_cache *cache, struct order *order, const struc
 bool order_cache_add(struct order_cache *cache, uint64_t id, const struct kv_rows *rows,
                      bool is_last)
 {
+    assert(id != 0);
     pthread_mutex_lock(&cache->mutex);
     struct order **place = place_find(cache, id);
     const bool is_added = place != NULL && rows_add(cache, *place, rows, is_last);

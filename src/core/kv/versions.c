@@ -5,6 +5,7 @@
 
 #include "core/kv/secret.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -65,6 +66,7 @@ static bool present_add(struct kv_versions *versions, const struct kv_row *row)
         return false;
     }
     if (found->n == search_limit(versions)) {
+        assert(found->n > 0); /* The limit is at least 1 */
         free(found->versions[--found->n].value);
         found->more = true;
     }

@@ -782,6 +782,7 @@ enum backup_piece backup_stream_next(struct backup_stream *stream, const void **
     enum backup_piece piece = BACKUP_PIECE_LATER;
     uint64_t events;
     pthread_mutex_lock(&backups->mutex);
+    /* NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): the eventfd is nonblocking */
     ssize_t n = read(stream->event_fd, &events, sizeof(events));
     (void)n; /* The read only resets the eventfd, and fails harmlessly if it was not set */
     free(stream->taken);

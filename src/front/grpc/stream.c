@@ -316,6 +316,7 @@ void grpc_end(struct grpc_call *call, int code, const char *text)
 {
     struct grpc_stream *stream = stream_of(call);
 
+    /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `call` is part of a stream */
     if (stream->ended) {
         return;
     }
@@ -585,6 +586,7 @@ static void message_wait_ended(struct room *room, bool is_granted)
 {
     struct grpc_stream *stream = H2O_STRUCT_FROM_MEMBER(struct grpc_stream, in_room, room);
 
+    /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `room` is part of a stream */
     if (stream->ended || envelope_is_complete(&stream->in)) {
         return;
     }

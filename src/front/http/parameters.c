@@ -306,6 +306,7 @@ bool parameters_parse_texts(const struct parameter_list *list, const char *text,
         }
         text = stop + 1;
     }
+    assert(parsing.repeatable[1] == NULL);
     if (parsing.has_repetition && !parameters_agree(begin, n, parsing.repeatable, error_text)) {
         return false;
     }

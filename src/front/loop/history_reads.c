@@ -172,6 +172,7 @@ static void query_end(struct query *query, int status, const struct history_chan
 static void room_found(struct room *room, bool is_granted)
 {
     struct query *query = H2O_STRUCT_FROM_MEMBER(struct query, room, room);
+    /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `room` is part of a query */
     if (!is_granted || !query->is_wanted(query)) {
         query_end(query, REPLICA_BUSY, NULL);
         return;

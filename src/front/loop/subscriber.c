@@ -67,6 +67,7 @@ static void room_found(struct room *room, bool is_granted)
         /* Release the reservation, and charge the same bytes to the memory budget only until the
          * loop next measures the memory of its connections. The page may still need a query of the
          * history, and the subscriber must hold no memory while it waits for that. */
+        /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `room` is in a subscriber */
         buffers_count(subscriber->loop, room->bytes);
         room_leave(room);
         subscriber->has_room = true;

@@ -8,6 +8,7 @@
 #include "state/grants/rows.h"
 #include "state/grants/token_table.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -301,6 +302,7 @@ static int items_differences(enum grants_kind kind, const struct grants_items *b
     const struct grants_item *old, *new;
     int error = 0;
     while (error == 0 && grants_comparison_next(&comparison, &old, &new)) {
+        assert(old != NULL || new != NULL);
         error = visit(context, kind, new != NULL ? new->name : old->name,
                       new != NULL ? new->row : NULL);
     }

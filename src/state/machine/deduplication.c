@@ -246,6 +246,7 @@ static int clients_shrink(struct deduplication *deduplication, struct store *sto
             error = TIERS_NO_MEMORY;
             break;
         }
+        assert(ids != NULL);
         error = saved_results_remove(&deduplication->clients, store, ids + n);
         n += oldest.n;
         age_ms = oldest.age_ms;
