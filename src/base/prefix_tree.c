@@ -9,9 +9,9 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* Appends the children of `node` to the tree, which has *n_nodes nodes. */
+/* Appends the children of `node` to the tree, which has *n_nodes nodes and room for `capacity`. */
 static void node_split(struct prefix_tree *tree, struct prefix_tree_node *node, const void *list,
-                       prefix_tree_getter *get, uint32_t *n_nodes)
+                       prefix_tree_getter *get, uint32_t *n_nodes, size_t capacity)
 {
     const uint32_t end = node->first + node->n;
     size_t low_len, high_len;
@@ -29,6 +29,7 @@ static void node_split(struct prefix_tree *tree, struct prefix_tree_node *node, 
         }
         const unsigned char label = (unsigned char)prefix[node->depth];
         if (node->n_children == 0 || tree->labels[*n_nodes - 1] != label) {
+            assert(*n_nodes < capacity);
             tree->labels[*n_nodes] = label;
             tree->nodes[(*n_nodes)++].first = i;
             node->n_children++;
@@ -54,7 +55,7 @@ bool prefix_tree_build(const void *list, size_t n, prefix_tree_getter *get,
     tree.nodes[0].n = (uint32_t)n;
     uint32_t n_nodes = 1;
     for (uint32_t i = 0; i < n_nodes; i++) {
-        node_split(&tree, &tree.nodes[i], list, get, &n_nodes);
+        node_split(&tree, &tree.nodes[i], list, get, &n_nodes, 2 * n);
     }
     assert(n_nodes < 2 * n);
     *ret_tree = tree;

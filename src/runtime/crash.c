@@ -10,6 +10,7 @@
 #include "base/thread.h"
 #include "runtime/log.h"
 
+#include <assert.h>
 #include <dlfcn.h>
 #include <execinfo.h>
 #include <limits.h>
@@ -61,7 +62,9 @@ static const char *file_name(const char *path, char link[LINK_BYTES])
         strncmp(link, before, strlen(before)) != 0) {
         return basename(path);
     }
-    link[(size_t)length - strlen(after)] = '\0';
+    const size_t end = (size_t)length - strlen(after);
+    assert(end < LINK_BYTES);
+    link[end] = '\0';
     return link + strlen(before);
 }
 

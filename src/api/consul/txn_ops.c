@@ -8,6 +8,7 @@
 #include "base/json/body_list.h"
 #include "tiers/tiers.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -215,6 +216,7 @@ static bool elements_read(struct txn_ops *body, const struct body_object *root,
                                "Transaction contains too many operations (more than %d)",
                                TXN_OPS_MAX);
         }
+        assert(body->n < n_ops);
         if (!element_read(body, text, n, value_bytes_max, error)) {
             return false;
         }

@@ -113,6 +113,7 @@ static void fail(struct watches *watches, enum etcd_error error)
 {
     struct stream *stream = of_watches(watches);
 
+    /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): the stream contains `watches`. */
     stream->error = error;
     watches_close(watches);
     if (has_room(watches)) {

@@ -95,8 +95,8 @@ static enum form_result settings_check(const struct form_rule *rule,
                                              [FORM_PROPERTIES] = syntax_write_properties,
                                              [FORM_ENV] = syntax_write_env};
     struct settings_format_error error;
-    char *text;
-    size_t n;
+    char *text = NULL;
+    size_t n = 0;
 
     if (!fields_write(writers[rule->syntax], settings, &text, &n, &error)) {
         *ret_is_unwritable = true;

@@ -240,6 +240,7 @@ static bool emit_added(struct splice *splice, const struct edit *parent,
                        const struct layout *layout, bool has_members)
 {
     for (const struct edit *edit = parent + 1; edit < parent->end; edit = edit->end) {
+        /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): no `end` lies beyond the array. */
         if (edit->was_met || edit_removes(edit)) {
             continue;
         }

@@ -12,6 +12,7 @@
 #include "base/number.h"
 #include "base/utf8.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -99,6 +100,7 @@ static bool side_split(const char *value, size_t n, size_t n_ends, bool drops_cr
         const char *end = memchr(value + at, '\n', n - at);
         const size_t length = end != NULL ? (size_t)(end - value) - at : n - at;
         const bool has_cr = drops_cr && end != NULL && length > 0 && end[-1] == '\r';
+        assert(side->n <= n_ends);
         side->lines[side->n++] = (struct line){value + at, length - has_cr, end != NULL, false};
         at += length + 1;
     }

@@ -12,6 +12,7 @@
 #include "client/library/call.h"
 #include "client/library/row.h"
 
+#include <assert.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -183,6 +184,7 @@ static bool load_merge(const struct cli *cli, const struct load *load, const jso
     {
         json_array_foreach(json_object_get(page, load->list), j, row)
         {
+            assert(next < all + n);
             *next = (struct listed){.row = row, .page = i};
             is_good = is_good && row_read(row, &next->name) == 0;
             next++;

@@ -123,7 +123,7 @@ static int body_send(struct tierkv_client *client, const char *body, enum tierkv
     if (level != TIERKV_LEVEL_DEFAULT) {
         snprintf(target, sizeof(target), "/txn?level=%s", call_levels[level]);
     } else {
-        strcpy(target, is_dry ? "/txn?dry_run" : "/txn");
+        snprintf(target, sizeof(target), "/txn%s", is_dry ? "?dry_run" : "");
     }
     return call_text(
         client,

@@ -15,8 +15,13 @@ struct unit {
     const char *others; /* Other spellings of `suffix`, in lower case, each between two blanks */
 };
 
+struct units {
+    const struct unit *list;
+    size_t n;
+};
+
 /* Each table has its largest unit first, so that printing takes the largest that divides the
- * number. For parsing, the unit with the empty suffix marks the end of a table. */
+ * number. The last unit has the factor 1. */
 static const struct unit units_plain[] = {{"", 1, ""}};
 static const struct unit units_bytes[] = {{"TiB", UINT64_C(1) << 40, " t tb ti "},
                                           {"GiB", UINT64_C(1) << 30, " g gb gi "},
@@ -27,16 +32,16 @@ static const struct unit units_bytes[] = {{"TiB", UINT64_C(1) << 40, " t tb ti "
 static const struct unit units_ms[] = {
     {"h", 3600000, ""}, {"m", 60000, ""}, {"s", 1000, ""}, {"ms", 1, ""}};
 
-static const struct unit *units_of(enum config_type type)
+static struct units units_of(enum config_type type)
 {
     switch (type) {
     case CONFIG_TYPE_bytes:
     case CONFIG_TYPE_share:
-        return units_bytes;
+        return (struct units){units_bytes, sizeof(units_bytes) / sizeof(*units_bytes)};
     case CONFIG_TYPE_ms:
-        return units_ms;
+        return (struct units){units_ms, sizeof(units_ms) / sizeof(*units_ms)};
     default:
-        return units_plain;
+        return (struct units){units_plain, sizeof(units_plain) / sizeof(*units_plain)};
     }
 }
 
@@ -70,14 +75,13 @@ static const struct unit *unit_take(enum config_type type, const char **at)
     memcpy(word, *at, length);
     word[length] = '\0';
     *at += length;
-    const struct unit *unit = units_of(type);
-    while (!unit_is(unit, word)) {
-        if (*unit->suffix == '\0') {
-            return NULL;
+    const struct units units = units_of(type);
+    for (size_t i = 0; i < units.n; i++) {
+        if (unit_is(&units.list[i], word)) {
+            return &units.list[i];
         }
-        unit++;
     }
-    return unit;
+    return NULL;
 }
 
 static bool fraction_parse(const char *at, uint64_t *ret_millionths)
@@ -129,8 +133,9 @@ void config_number_format(enum config_type type, uint64_t number,
         fraction_format(number, ret_text);
         return;
     }
-    const struct unit *unit = units_of(type);
-    while (unit->factor > 1 && (number == 0 || number % unit->factor != 0)) {
+    const struct units units = units_of(type);
+    const struct unit *unit = units.list, *last = &units.list[units.n - 1];
+    while (unit < last && (number == 0 || number % unit->factor != 0)) {
         unit++;
     }
     snprintf(ret_text, CONFIG_VALUE_TEXT_BYTES, "%" PRIu64 "%s", number / unit->factor,

@@ -16,6 +16,7 @@
 #include "client/cli/input_file.h"
 #include "client/cli/rows.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define BLOCK_BYTES (64u << 10)
@@ -119,6 +120,7 @@ static int value_read(struct spool_reader *reader, struct splitter *splitter,
     size_t checked = AHEAD_BYTES;
     while (!splitter_take(splitter, unread(reader), spool_available(reader), ret_value)) {
         if (spool_available(reader) > 4 * checked) {
+            assert(reader->buffer.n > 0);
             checked = spool_available(reader);
             if (outgrows_any_entry(unread(reader), checked)) {
                 return TOO_LARGE;

@@ -17,6 +17,8 @@
 #include "client/library/call.h"
 #include "client/library/row.h"
 
+#include <assert.h>
+
 #define SENDERS 6
 /* A step with a larger value is in flight alone, which bounds the memory. */
 #define SHARED_BYTES_MAX (2u << 20)
@@ -186,6 +188,7 @@ static int steps_each(const struct change_set *change_set, enum change_set_purpo
         worst_case_passes(change_set->changes->cli, schedule->input)) {
         return CLI_OK;
     }
+    assert(purpose <= CHANGE_SET_WRITE);
     struct pace pace = pace_begin(names[purpose], schedule->source.n);
     struct schedule_reader reader;
     int code = CLI_OK;

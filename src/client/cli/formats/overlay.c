@@ -13,6 +13,7 @@
 
 #include "base/format/parse_tree.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <stdlib.h>
 
@@ -47,6 +48,7 @@ size_t overlay_root_len(const struct setting *setting, enum overlay_kind kind)
 static struct setting *stem_find(struct settings *stems, const struct setting *setting, size_t n)
 {
     const struct setting *found = settings_find(stems, setting->name, n);
+    assert(found == NULL || stems->list != NULL);
     return found != NULL ? &stems->list[found - stems->list] : NULL;
 }
 

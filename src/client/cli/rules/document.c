@@ -21,6 +21,7 @@
 #include "client/cli/rules/rulebook.h"
 #include "client/library/row.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -506,6 +507,7 @@ int document_check(struct cli *cli, const struct input *input)
     for (size_t i = 0; code == CLI_OK && i < json_array_size(rules); i++) {
         const json_t *rule = json_array_get(rules, i);
         struct form_rule form = {0};
+        assert(reaches[i].input == input);
         warn_about_yaml(rule, &reaches[i]);
         if (reaches[i].may_check || (key != NULL && rulebook_may_check(rule, key, strlen(key)))) {
             code = rulebook_form_read(rule, &form);
