@@ -61,7 +61,8 @@ static enum kv_step puts_taken(struct kv_call *call)
         return puts_ask(call, n_puts, true);
     }
     for (size_t i = 0; i < n_puts; i++) {
-        const struct kv_row *put = &fetch->rows.rows[i];
+        struct kv_row *put = &fetch->rows.rows[i];
+        put->is_gone = false; /* A delete after the gap is an event of its own */
         struct kv_row *undone = kv_rows_find(gap->changes.rows, n_deletes, put->key);
         if (undone != NULL) {
             *undone = *put;

@@ -48,7 +48,8 @@ static int start(void **state)
            "POST /key {'a/1':'','b/1':'','c/1':'','e/1':'','e/2':'','f/1':'','lock/1x':''}", 200,
            "");
     expect(NODE(cluster, 0),
-           "POST /txn {'then':[{'delete':'e/1'},{'put':'e/2','value':'last'},{'delete':'f/1'}]}",
+           "POST /txn {'then':[{'delete':'e/1'},{'put':'e/2','value':'last'},{'delete':'f/1'},"
+           "{'put':'h/1','value':'last'},{'put':'h/2','value':'last'}]}",
            200, "");
     began = answered_number("revision");
     expect(NODE(cluster, 0), "POST /key {'other':''}", 200, "");
@@ -69,6 +70,8 @@ static int start(void **state)
     expect(NODE(cluster, 0), "POST /key {'a/1':'new','b/1':'new','e/2':'new','g/1':'new'}", 200,
            "");
     change("DELETE /key/lock/1x");
+    change("DELETE /key?prefix=h/");
+    change("PUT /key/h/2 again");
     cluster_node_stop(cluster, 0);
     cluster_node_run(cluster, 0);
     return 0;
@@ -100,6 +103,11 @@ TEST(a_watch_gets_the_changes_of_its_first_revision)
     expect_first("e/1", NULL, began, "0: -e/1");
     expect_first("e/2", NULL, began, "0: e/2=last");
     expect_first("e/", "e0", began, "0: -e/1 e/2=last");
+}
+
+TEST(a_put_of_the_first_revision_stays_a_put_if_its_key_was_deleted_later)
+{
+    expect_first("h/", "h0", began, "0: h/1=last h/2=last");
 }
 
 TEST(a_watch_that_has_missed_a_change_is_canceled)
