@@ -381,9 +381,9 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
             /* The old version is unreadable. Version 1 would claim that the key was absent. */
             meta.version = 2;
         }
-        /* A key that loses its create_revision is as good as deleted. */
-        if (space == TIERS_SPACE_USER &&
-            (error != 0 || (old.exists && old.meta.create_revision != meta.create_revision))) {
+        /* With any other create_revision, the keys no longer show which of them existed earlier. */
+        const uint64_t created = old.exists ? old.meta.create_revision : tiers->applying.revision;
+        if (space == TIERS_SPACE_USER && (error != 0 || meta.create_revision != created)) {
             atomic_store(&tiers->deletions.unknown, tiers->applying.revision);
         }
         error = record_apply(

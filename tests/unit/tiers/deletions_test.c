@@ -11,7 +11,7 @@ static int set_up(void **state)
     return 0;
 }
 
-enum change { PUT, DELETE, REPLACE, SKIP };
+enum change { PUT, DELETE, REPLACE, BACKDATE, SKIP };
 
 /* Returns the revision. */
 static uint64_t change_apply(struct tiers *tiers, enum change change, const char *key)
@@ -22,13 +22,14 @@ static uint64_t change_apply(struct tiers *tiers, enum change change, const char
     tiers_position_applied(tiers, &position);
     tiers_apply_begin(tiers, position.index + 1);
     const uint64_t revision = tiers_revision_next(tiers);
-    const struct tiers_meta meta = {
-        .create_revision = revision, .mod_revision = revision, .version = 1};
+    const struct tiers_meta meta = {.create_revision = change == BACKDATE ? 1 : revision,
+                                    .mod_revision = revision,
+                                    .version = 1};
     if (change == PUT) {
         assert_int_equal(tiers_put(tiers, TIERS_SPACE_USER, key, n, "v", 1, 0, 0, revision), 0);
     } else if (change == DELETE) {
         assert_int_equal(tiers_delete(tiers, TIERS_SPACE_USER, key, n, revision, &existed), 0);
-    } else if (change == REPLACE) {
+    } else if (change == REPLACE || change == BACKDATE) {
         assert_int_equal(tiers_put_meta(tiers, TIERS_SPACE_USER, key, n, "v", 1, &meta, NULL), 0);
     } else {
         tiers_revision_skip(tiers, revision + 100);
@@ -64,6 +65,8 @@ TEST_WITH(deletions_that_the_engine_has_not_seen_are_assumed, set_up, fixture_te
     struct fixture *f = *test_state;
     (void)change_apply(f->tiers, PUT, "a/x");
     uint64_t revision = change_apply(f->tiers, REPLACE, "a/x");
+    assert_int_equal(deleted(f, "a/", "a0"), revision);
+    revision = change_apply(f->tiers, BACKDATE, "a/y");
     assert_int_equal(deleted(f, "a/", "a0"), revision);
     revision = change_apply(f->tiers, SKIP, "");
     assert_int_equal(deleted(f, "a/", "a0"), revision);
