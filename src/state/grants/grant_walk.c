@@ -17,7 +17,11 @@ static bool is_before_end(const void *name, size_t n, const void *end, size_t en
  * after scope->from. Returns NULL if there is no such grant. */
 static const struct grant *grant_next(struct grant_walk *walk, const struct grants_scope *scope)
 {
-    const struct grant *first = NULL;
+    const struct grant *first = walk->first;
+    if (first != NULL && is_before_end(scope->from, scope->from_len, first->to, first->to_len)) {
+        return first;
+    }
+    first = NULL;
     for (size_t r = 0; r < walk->held->n; r++) {
         const struct grants_role *role = walk->held->roles[r];
         for (; walk->passed[r] < role->n_grants; walk->passed[r]++) {
@@ -33,6 +37,7 @@ static const struct grant *grant_next(struct grant_walk *walk, const struct gran
             break; /* A role's grants are sorted, so the remaining ones start later */
         }
     }
+    walk->first = first;
     return first;
 }
 

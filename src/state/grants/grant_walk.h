@@ -11,6 +11,7 @@ struct grant_walk {
     unsigned rights;                       /* One of them is enough */
     /* For each role: the number of its first grants that no longer matter */
     unsigned passed[2 * GRANTS_USER_ROLES_MAX];
+    const struct grant *first; /* The grant that was last found to have the lowest start */
 };
 
 /* Like authorize_part(). In each further call, `scope` must have the same space, and must not start
