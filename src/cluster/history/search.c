@@ -136,7 +136,7 @@ uint64_t volume_series_revision_before(struct volume_series *series, const void 
  *
  * A caller takes the changes in portions, and nothing is kept between them. So each portion must
  * find its beginning cheaply. For a narrow key range, the search takes the range's few rows from a
- * volume's tree, and sorts them by revision. For a wide range, it reads the entries in file order.
+ * volume's index, and sorts them by revision. For a wide range, it reads the entries in file order.
  */
 
 /* A key range is wide if it has more rows than this in a volume, and otherwise narrow. */
@@ -196,6 +196,37 @@ static int rows_visit(struct walk *walk, const struct rows *rows)
         }
     }
     return error;
+}
+
+/* Visits the range's changes in the volume that is being written. If it has many later rows, those
+ * of a narrow key range are found by key instead. */
+static int visit_newest_volume(struct walk *walk)
+{
+    struct rows *rows = &walk->series->writer.rows;
+    const struct history_span *span = &walk->span;
+    const bool has_all_keys = span->from_len == 0 && span->to_len == 0;
+    size_t n;
+    if (has_all_keys || rows->n - rows_before(rows, walk->after + 1) <= NARROW_ROWS_MAX) {
+        return rows_visit(walk, rows);
+    }
+    const uint32_t *order = rows_sorted(rows, &n);
+    if (order == NULL) {
+        return -ENOMEM;
+    }
+    const size_t first = rows_seek(rows, order, n, span->from, span->from_len, UINT64_MAX);
+    const size_t end =
+        span->to_len == 0 ? n : rows_seek(rows, order, n, span->to, span->to_len, UINT64_MAX);
+    if (end > first + NARROW_ROWS_MAX) {
+        return rows_visit(walk, rows);
+    }
+    for (size_t i = first; i < end; i++) {
+        struct tree_row row;
+        rows_get(rows, order[i], &row);
+        if (row.revision > walk->after && row_list_add(&walk->found, &row) != 0) {
+            return -ENOMEM;
+        }
+    }
+    return visit_listed_rows(walk);
 }
 
 /* Visits the range's changes by the volume's tree. Returns -E2BIG, and visits none, if the range
@@ -302,7 +333,7 @@ int volume_series_changes_in(struct volume_series *series, size_t i,
     }
     int error;
     if (i == series->n_volumes) {
-        error = rows_visit(&walk, &series->writer.rows);
+        error = visit_newest_volume(&walk);
     } else {
         error = volume_doubt(walk.volume, volume_series_file_open(series, i));
         if (error == 0) {

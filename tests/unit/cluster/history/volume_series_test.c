@@ -850,3 +850,23 @@ IN_FOLDER(a_range_that_has_become_quiet_does_not_read_the_entries_of_others)
     assert_in_range(portion_bytes(key, key_len, key, key_len + 1, after), 0, 2u << 20);
     end();
 }
+
+IN_FOLDER(a_narrow_range_is_found_among_many_rows_in_memory)
+{
+    char key[41] = "";
+    const size_t key_len = story_key(0, key);
+    begin_with_large_volumes();
+    puts_tell(1, 0, 1, 1);
+    const size_t first = story.n_changes - 40;
+    puts_tell(50, 1, 1, 1);
+    puts_tell(1, 0, 1, 1);
+    assert_int_equal(period.journal.n_volumes, 0);
+    check.enough = SIZE_MAX;
+    for (check.n = 0; check.n < 140; check.n++) {
+        check.changes[check.n] =
+            &story.changes[check.n < 40 ? first + check.n : story.n_changes - 140 + check.n];
+    }
+    (void)portion_bytes(key, key_len, key, key_len + 1, check.changes[0]->revision - 1);
+    assert_int_equal(period.journal.writer.rows.n_seen, period.journal.writer.rows.n);
+    end();
+}
