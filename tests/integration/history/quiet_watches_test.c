@@ -23,6 +23,17 @@ static uint64_t change(const char *request)
     return answered_number("revision");
 }
 
+/* Joins an item for each of so many keys that a search reads their values as one page. */
+static const char *many_of(const char *before_name, const char *after_name)
+{
+    static char text[1024];
+    size_t n = 0;
+    for (int name = 'a'; name <= 't'; name++) {
+        n += (size_t)sprintf(text + n, "%s%c%s", before_name, name, after_name);
+    }
+    return text;
+}
+
 /* More than the summary of deletes can name. */
 static void waiters_come_and_go(void)
 {
@@ -48,9 +59,8 @@ static int start(void **state)
            "POST /key {'a/1':'','b/1':'','c/1':'','e/1':'','e/2':'','f/1':'','lock/1x':''}", 200,
            "");
     expect(NODE(cluster, 0),
-           "POST /txn {'then':[{'delete':'e/1'},{'put':'e/2','value':'last'},{'delete':'f/1'},"
-           "{'put':'h/1','value':'last'},{'put':'h/2','value':'last'}]}",
-           200, "");
+           "POST /txn {'then':[{'delete':'e/1'},{'put':'e/2','value':'last'},{'delete':'f/1'}%s]}",
+           200, "", many_of(",{\"put\":\"h/", "\",\"value\":\"1\"}"));
     began = answered_number("revision");
     expect(NODE(cluster, 0), "POST /key {'other':''}", 200, "");
     expect(NODE(cluster, 0),
@@ -71,7 +81,7 @@ static int start(void **state)
            "");
     change("DELETE /key/lock/1x");
     change("DELETE /key?prefix=h/");
-    change("PUT /key/h/2 again");
+    change("PUT /key/h/b again");
     cluster_node_stop(cluster, 0);
     cluster_node_run(cluster, 0);
     return 0;
@@ -107,7 +117,7 @@ TEST(a_watch_gets_the_changes_of_its_first_revision)
 
 TEST(a_put_of_the_first_revision_stays_a_put_if_its_key_was_deleted_later)
 {
-    expect_first("h/", "h0", began, "0: h/1=last h/2=last");
+    expect_first("h/", "h0", began, textf("0:%s", many_of(" h/", "=1")));
 }
 
 TEST(a_watch_that_has_missed_a_change_is_canceled)
