@@ -78,7 +78,7 @@ static const struct unit *unit_take(enum config_type type, const char **at)
     const struct units units = units_of(type);
     for (size_t i = 0; i < units.n; i++) {
         if (unit_is(&units.list[i], word)) {
-            return &units.list[i];
+            return units.list + i;
         }
     }
     return NULL;
