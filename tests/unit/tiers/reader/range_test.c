@@ -185,6 +185,29 @@ TEST_WITH(a_page_obeys_its_options, set_up, tear_down)
     complete_until(story, &is_done);
 }
 
+static void all_done(struct tiers_range *range, int status)
+{
+    assert_int_equal(status, 0);
+    assert_int_equal(range->n, 100);
+    *(bool *)range->owner = true;
+}
+
+TEST_WITH(more_last_keys_than_any_range_has_give_the_whole_range, set_up, tear_down)
+{
+    struct story *story = *test_state;
+    model_put_range(story->f->tiers, story->model, 0, 100, 10);
+    for (size_t below_max = 0; below_max < 64; below_max++) {
+        bool is_done = false;
+        struct tiers_range range = {.keys_max = 200,
+                                    .bytes_max = SIZE_MAX,
+                                    .done = all_done,
+                                    .owner = &is_done,
+                                    .options.last = SIZE_MAX - below_max};
+        assert_int_equal(tiers_reader_range(story->reader, &range), 0);
+        complete_until(story, &is_done);
+    }
+}
+
 /* The store has the keys 0 to 9. Those from 2 to 7 are too new. */
 static void omitted_done(struct tiers_range *range, int status)
 {
