@@ -2,6 +2,8 @@
 #include "sim/sim_failover.h"
 
 #include "base/cluster_version_table.h"
+#include "base/number.h"
+#include "cluster/replica/replica_private.h"
 #include "sim/sim_erasure.h"
 #include "sim/sim_link.h"
 #include "sim/sim_members.h"
@@ -280,6 +282,24 @@ static uint64_t election_ms_max(const struct sim_failover *trial)
     return trial->is_far ? FAR_ELECTION_MS : trial->world->election_ms / 2;
 }
 
+/* No election may begin before the voters' promises for the read lease are over. They may take a quarter of the
+ * election timeout. */
+static uint64_t promised_ms(const struct sim_failover *trial)
+{
+    const struct sim_world *world = trial->world;
+    uint64_t ms = 0;
+
+    for (size_t i = 0; i < world->n; i++) {
+        const struct sim_node *node = world->nodes[i];
+        const uint64_t now_ms = world->now_ms + node->clock_ahead_ms;
+        if (node != trial->leader && node->running &&
+            node->replica->driver.promise_until_ms > now_ms) {
+            ms = number_most(ms, node->replica->driver.promise_until_ms - now_ms);
+        }
+    }
+    return number_least(ms, world->election_ms / 4);
+}
+
 static void successor_await(struct sim_failover *trial, uint64_t ms_min, uint64_t ms_max)
 {
     while (trial->replaced_ms == 0) {
@@ -314,7 +334,7 @@ static void leader_lose(struct sim_failover *trial)
         sim_links_reject_all(world->links, trial->leader, SETTLE_MS_MAX,
                              trial->fault == FAULT_FIREWALL);
     }
-    successor_await(trial, 0, election_ms_max(trial));
+    successor_await(trial, 0, promised_ms(trial) + election_ms_max(trial));
 }
 
 /* ---- Faults that call for none ---- */

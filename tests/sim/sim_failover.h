@@ -7,6 +7,8 @@
  *   a proxy restarts                                           somebody leads afterwards
  *   links are reset again and again; one follower is rejected  the term does not change
  *
+ * After a kill, that time begins when the voters' promises for the read lease end.
+ *
  * Meanwhile a client holds a lock, and keeps asking the old leader for renewals and consistent reads. Another one asks
  * the other nodes for the lock. No read may be stale. The lock must stay with its holder for the lease's time after each
  * renewal, to the millisecond, and must go to the other once the renewals end. The clients of sim_client.h go on, and so
