@@ -332,6 +332,19 @@ static int older_trim(struct period *period, uint64_t now_ms, uint64_t until_ms)
     return 0;
 }
 
+/* A period whose journal has expired keeps its quiet keys, and so takes room from the newer ones,
+ * which were trimmed before it. They are then trimmed again. */
+static int older_settle(struct period *period, uint64_t now_ms, uint64_t until_ms)
+{
+    uint64_t other_bytes;
+    int result;
+    do {
+        other_bytes = period->other_bytes;
+        result = older_trim(period, now_ms, until_ms);
+    } while (result == 0 && period->other_bytes > other_bytes);
+    return result;
+}
+
 int period_list_trim(struct period *period, uint64_t now_ms, uint64_t report_limit,
                      uint64_t until_ms, uint64_t *ret_wanted)
 {
@@ -348,7 +361,7 @@ int period_list_trim(struct period *period, uint64_t now_ms, uint64_t report_lim
         return space_make(period);
     }
     if (!is_short && !period->is_trimming) {
-        const int result = older_trim(period, now_ms, until_ms);
+        const int result = older_settle(period, now_ms, until_ms);
         if (result != 0) {
             return result;
         }
