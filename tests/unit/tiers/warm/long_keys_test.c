@@ -197,7 +197,8 @@ static void ranges_expect(struct tiers *tiers, const struct model *model)
 
 static void changes_make(struct fixture *f, size_t n, unsigned deletes_of_4)
 {
-    static const size_t limits[] = {20, 1200, 9000};
+    /* With any seed, the values exceed the warm tier. */
+    static const size_t limits[] = {20, 1200, 24000};
     for (size_t i = 0; i < n; i++) {
         const size_t number = random_below(&dice, n_keys);
         if (random_below(&dice, 4) < deletes_of_4) {
