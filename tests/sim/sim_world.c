@@ -344,11 +344,12 @@ static void recover(struct sim_world *world)
     sim_watches_rest(world->watches);
     for (end_ms = world->now_ms + END_MS_MAX; world->now_ms < end_ms;) {
         sim_world_step(world);
+        /* The damage is checked last, because that reads each value that was ever hit. */
         if (sim_clients_idle(world->clients) && sim_leases_idle(world->leases) &&
             sim_txns_idle(world->txns) && sim_kvs_idle(world->kvs) &&
             sim_watches_idle(world->watches) && sim_erasures_idle(world->erasures) &&
             agree(world) && sim_quotas_idle(world->quotas) &&
-            sim_damage_left(world->damage) == NULL && sim_erasures_left(world->erasures) == NULL) {
+            sim_erasures_left(world->erasures) == NULL && sim_damage_left(world->damage) == NULL) {
             return;
         }
     }
