@@ -3,6 +3,7 @@ set(system ${CMAKE_CURRENT_SOURCE_DIR})
 set(server $<TARGET_FILE:tierkvd>)
 tierkv_test(system/deployment install 1 ${system}/deployment/run ${server})
 if(NOT TIERKV_SANITIZE)
+  tierkv_test(system/up install 1 ${system}/up/run) # deploy/up builds and starts the preset release
   tierkv_test(system/deployment/systems install 1 ${system}/deployment/systems)
   tierkv_test(system/tarball/optimise install 2 ${PROJECT_SOURCE_DIR}/deploy/packaging/optimise ${PROJECT_BINARY_DIR})
   tierkv_test(system/tarball install 2 ${system}/tarball/run ${PROJECT_BINARY_DIR}/optimised/programs/tierkvd
