@@ -141,9 +141,11 @@ TEST(only_reviewed_and_chosen_keys_are_rolled_back)
 
 TEST(transient_keys_are_left_out_unless_they_are_named_or_included)
 {
-    WRITE(ROOT, "PUT /key/d/ended?ttl=1ms 0");
-    WRITE(ROOT, "PUT /key/d/running?ttl=1h 0");
-    const uint64_t good = WRITE(ROOT, "PUT /key/d/permanent 0");
+    /* One revision has all three keys, however soon the first expires. */
+    const uint64_t good =
+        WRITE(ROOT, "POST /txn {'then':[{'put':'d/ended','value':'0','ttl':'1ms'},"
+                    "{'put':'d/running','value':'0','ttl':'1h'},"
+                    "{'put':'d/permanent','value':'0'}]}");
     WRITE(ROOT, "DELETE /key/d/running");
     WRITE(ROOT, "PUT /key/d/permanent?ttl=1h 0");
     WRITE(ROOT, "PUT /key/d/new?ttl=1h 0");
@@ -155,8 +157,8 @@ TEST(transient_keys_are_left_out_unless_they_are_named_or_included)
     expect(ROOT, "GET /key/d/permanent?meta", 200, "");
     assert_null(answered_json("expires_ms"));
     expect(ROOT, "POST /undo?key=d/new&to=" REVISION, 404, "", good);
-    expect(ROOT, "POST /undo?key=d/ended&to=" REVISION, 409, "~ended", good - 2);
-    expect(ROOT, "POST /undo?key=d/ended&force&to=" REVISION, 200, "{'changed':1}", good - 2);
+    expect(ROOT, "POST /undo?key=d/ended&to=" REVISION, 409, "~ended", good);
+    expect(ROOT, "POST /undo?key=d/ended&force&to=" REVISION, 200, "{'changed':1}", good);
     expect(ROOT, "POST /undo?prefix=d/n&include_transient&to=" REVISION, 200, "{'changed':1}",
            good);
 }
