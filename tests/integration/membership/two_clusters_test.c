@@ -10,9 +10,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LOGGED "two clusters of one origin run"
+#define LOGGED      "two clusters of one origin run"
+#define UNAVAILABLE 14 /* The status of gRPC after which a client tries another node */
 
 static const char *const flags[] = {"--election-timeout=300ms", "--heartbeat=50ms", NULL};
+static const char *const needs_leader[] = {"hasleader", "true", NULL};
 
 static bool reports(const struct cluster *cluster, size_t node)
 {
@@ -84,6 +86,19 @@ TEST_WITH(a_standby_has_taken_over_and_the_old_site_returns, NULL, cluster_teard
     cluster_stop(cluster);
 }
 
+/* Begins a watch of etcd's API with these header fields, and waits until it is created. */
+static struct grpc_client_call *watch_create(struct grpc_client *client, const char *const *fields)
+{
+    static const char watch_of_a[] = "\x0a\x03\x0a\x01\x61";
+    struct grpc_client_call *watch = grpc_client_begin(client, "/etcdserverpb.Watch/Watch", fields);
+    const char *created;
+    size_t created_bytes;
+
+    grpc_client_send(watch, watch_of_a, strlen(watch_of_a), false);
+    assert_true(grpc_client_next(watch, &created, &created_bytes));
+    return watch;
+}
+
 /* Node 0 and its observer, node 1, run all the time. Only the leader misses node 2. */
 TEST_WITH(a_replaced_cluster_serves_nobody_until_it_removes_the_forced_member, NULL,
           cluster_teardown)
@@ -103,18 +118,15 @@ TEST_WITH(a_replaced_cluster_serves_nobody_until_it_removes_the_forced_member, N
     cluster_node_flag(cluster, 0, textf("--etcd-listen=%s", etcd_address));
     cluster_node_run(cluster, 0);
     cluster_node_run(cluster, 1);
-    static const char watch_of_a[] = "\x0a\x03\x0a\x01\x61";
-    const char *created;
-    size_t created_bytes;
     struct grpc_client *client = grpc_client_open(etcd_address);
-    struct grpc_client_call *watch = grpc_client_begin(client, "/etcdserverpb.Watch/Watch", NULL);
-    grpc_client_send(watch, watch_of_a, strlen(watch_of_a), false);
-    assert_true(grpc_client_next(watch, &created, &created_bytes));
+    struct grpc_client_call *plain_watch = watch_create(client, NULL);
+    struct grpc_client_call *watch_that_needs_leader = watch_create(client, needs_leader);
 
     /* The watches end when the successor appears, which keeps `join` and is not stopped by it. */
     cluster_node_start(cluster, 2);
     expect(NODE(cluster, 1, .timeout_ms = WAIT_MS_MAX), "GET /watch?prefix=&wait=5m", 503, "");
-    assert_non_null(strstr(grpc_client_wait(watch).message, "no leader"));
+    assert_int_equal(grpc_client_wait(plain_watch).code, UNAVAILABLE);
+    assert_string_equal(grpc_client_wait(watch_that_needs_leader).message, "etcdserver: no leader");
     grpc_client_close(client);
     expect_replaced(cluster, 0);
     expect_replaced(cluster, 1);
