@@ -8,10 +8,12 @@
  */
 #include "node/rival_search.h"
 
+#include "base/clock.h"
 #include "base/thread.h"
 #include "node/remote_status.h"
 #include "node/standing.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +23,9 @@
 /* A member or the leader counts as missing only after this time, so that a normal election causes
  * no requests. */
 #define MISSED_MS 1500
+/* A node that cannot replay its log, as on a failing disk, must still start and report that. */
+#define REPLAY_MS_MAX  10000
+#define REPLAY_POLL_MS 5
 
 struct rival_search {
     struct rival_search_options options;
@@ -259,6 +264,30 @@ static void rival_search_run(void *argument)
     }
 }
 
+static bool is_voter(const struct rival_search *rival_search)
+{
+    const struct replica_status *status = &rival_search->status;
+    for (size_t i = 0; i < status->n_members; i++) {
+        if (status->members[i].raft_id == replica_raft_id(rival_search->options.replica)) {
+            return status->members[i].role == REPLICA_MEMBER_VOTER;
+        }
+    }
+    return false;
+}
+
+/* Waits until a sole voter has applied its log. After a crash, the address of another member may be
+ * only there. */
+static void replay_await(struct rival_search *rival_search)
+{
+    struct replica_status *status = &rival_search->status;
+    const uint64_t last_index = status->last_log_index;
+    const uint64_t deadline_ms = clock_now_ms() + REPLAY_MS_MAX;
+    while (status->applied_index < last_index && clock_now_ms() < deadline_ms) {
+        poll(NULL, 0, REPLAY_POLL_MS);
+        replica_status(rival_search->options.replica, status);
+    }
+}
+
 /* Reads the node's standing, runs a sole voter's first round, and starts the thread. */
 static int search_begin(struct rival_search *rival_search, char *error_text, size_t error_text_size)
 {
@@ -269,6 +298,9 @@ static int search_begin(struct rival_search *rival_search, char *error_text, siz
     }
     replica_status(options->replica, &rival_search->status);
     if (rival_search->status.n_voters == 1 && !is_forced(rival_search)) {
+        if (rival_search->status.n_members > 1 && is_voter(rival_search)) {
+            replay_await(rival_search);
+        }
         round_run(rival_search);
     }
     if (thread_start(&rival_search->thread, "rival search", rival_search_run, rival_search) != 0) {

@@ -33,8 +33,9 @@ struct rival_search_options {
 };
 
 /* Restores the node's standing, and starts the thread. Call it before clients are served. A sole
- * voter leads at once, so for it the first round runs within this call. That takes up to a second
- * for each silent address. Returns 0, or -1 with error_text. */
+ * voter leads at once, so for it the first round runs within this call. If it has other members,
+ * that takes the replay of its log, and up to a second for each silent address. Returns 0, or -1
+ * with error_text. */
 int rival_search_start(const struct rival_search_options *options,
                        struct rival_search **ret_rival_search, char *error_text,
                        size_t error_text_size);

@@ -11,6 +11,8 @@
 #include <string.h>
 
 #define LOGGED      "two clusters of one origin run"
+#define BATCHES     20
+#define BATCH_KEYS  2000
 #define UNAVAILABLE 14 /* The status of gRPC after which a client tries another node */
 
 static const char *const flags[] = {"--election-timeout=300ms", "--heartbeat=50ms", NULL};
@@ -57,11 +59,28 @@ static void expect_replaced(const struct cluster *cluster, size_t node)
     eventually(NODE(cluster, node), "GET /backup?level=stale", 200, "");
 }
 
+/* Writes so much to node 0 that replaying its log takes longer than the rest of a start. */
+static void log_fill(const struct cluster *cluster)
+{
+    static char body[BATCH_KEYS * 32];
+
+    for (int batch = 0; batch < BATCHES; batch++) {
+        char *at = body;
+        for (int key = 0; key < BATCH_KEYS; key++) {
+            at += sprintf(at, "%c\"%d/%d\":\"\"", key == 0 ? '{' : ',', batch, key);
+        }
+        expect(NODE(cluster, 0), "POST /key %s}", 200, "", body);
+    }
+}
+
+/* After its crash, the old site has the standby's address only at the end of a long log. */
 TEST_WITH(a_standby_has_taken_over_and_the_old_site_returns, NULL, cluster_teardown)
 {
     struct cluster *cluster = cluster_new(2, flags);
+    cluster_node_flag(cluster, 0, "--flush-interval=10m");
     cluster_node_flag(cluster, 1, "--observer");
     cluster_node_run(cluster, 0);
+    log_fill(cluster);
     cluster_node_run(cluster, 1);
     cluster_expect_agreement(cluster);
     cluster_node_kill(cluster, 0);
