@@ -23,9 +23,10 @@
 /* A member or the leader counts as missing only after this time, so that a normal election causes
  * no requests. */
 #define MISSED_MS 1500
-/* A node that cannot replay its log, as on a failing disk, must still start and report that. */
-#define REPLAY_MS_MAX  10000
-#define REPLAY_POLL_MS 5
+/* A replay that applies nothing for this long has stalled, as on a failing disk. The node must
+ * still start and report that. */
+#define REPLAY_STALL_MS 10000
+#define REPLAY_POLL_MS  5
 
 struct rival_search {
     struct rival_search_options options;
@@ -275,16 +276,20 @@ static bool is_voter(const struct rival_search *rival_search)
     return false;
 }
 
-/* Waits until a sole voter has applied its log. After a crash, the address of another member may be
- * only there. */
+/* Waits until a sole voter has applied its log, or the replay stalls. After a crash, the address of
+ * another member may be only there. */
 static void replay_await(struct rival_search *rival_search)
 {
     struct replica_status *status = &rival_search->status;
     const uint64_t last_index = status->last_log_index;
-    const uint64_t deadline_ms = clock_now_ms() + REPLAY_MS_MAX;
-    while (status->applied_index < last_index && clock_now_ms() < deadline_ms) {
+    uint64_t progress_ms = clock_now_ms();
+    while (status->applied_index < last_index && clock_now_ms() - progress_ms < REPLAY_STALL_MS) {
+        const uint64_t applied_before = status->applied_index;
         poll(NULL, 0, REPLAY_POLL_MS);
         replica_status(rival_search->options.replica, status);
+        if (status->applied_index > applied_before) {
+            progress_ms = clock_now_ms();
+        }
     }
 }
 
