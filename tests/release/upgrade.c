@@ -171,14 +171,25 @@ static void expect_refusal(const struct story *story, size_t node, int status, s
 
 /* ---- Node by node ---- */
 
+static bool logged_since(struct story *story, size_t node, size_t log_offset, const char *text)
+{
+    char *log = cluster_log(story->cluster, node);
+    const bool has = strstr(log + log_offset, text) != NULL;
+
+    free(log);
+    return has;
+}
+
 /* Starts the previous release on data that the present program has had. Returns false if it refuses them. Then it must
  * say that it does not know their format.
  *
  * The last node may have been killed between its join and the entry that raises the cluster version. The previous
- * release then becomes ready, and ends at that entry. */
+ * release then ends at that entry. If the entry has not reached it, its peers refuse it instead. */
 static bool former_goes_on(struct story *story, size_t node)
 {
     const size_t log_offset = log_length(story, node);
+    const size_t peer = (node + 1) % NODES;
+    const size_t peer_log_offset = log_length(story, peer);
     const uint64_t deadline_ms = clock_now_ms() + WAIT_MS_MAX;
     int status;
 
@@ -188,11 +199,25 @@ static bool former_goes_on(struct story *story, size_t node)
             members_with(story->cluster, "\"" TIERKV_VERSION "\"") < NODES) {
             return true;
         }
+        if (logged_since(story, peer, peer_log_offset, PEER_REFUSAL)) {
+            printf("node %zu: its peers refuse the former release\n", node);
+            cluster_node_kill(story->cluster, node);
+            return false;
+        }
         assert_true(clock_now_ms() < deadline_ms);
         test_sleep_ms(10);
     }
     expect_refusal(story, node, status, log_offset, "format");
     return false;
+}
+
+static void former_refuses_the_format(struct story *story, size_t node)
+{
+    const size_t log_offset = log_length(story, node);
+
+    start(story, node, FORMER);
+    const int status = cluster_node_wait_exit(story->cluster, node, WAIT_MS_MAX);
+    expect_refusal(story, node, status, log_offset, "format");
 }
 
 /* Kills the first start of the present program again and again, later each time, until it is ready
@@ -284,7 +309,7 @@ static void an_upgrade_node_by_node_loses_no_acknowledged_write(void **state)
     expect_all_writes(&story);
     for (size_t i = 0; i < NODES; i++) {
         cluster_node_stop(story.cluster, i);
-        assert_false(former_goes_on(&story, i));
+        former_refuses_the_format(&story, i);
         run(&story, i, PRESENT);
     }
     story_end(&story);
