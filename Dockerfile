@@ -1,4 +1,4 @@
-# The image of deploy/package, built from this checkout: docker build -t localhost/tierkv:0.9.0 .
+# The image of deploy/package, built from this checkout: docker build -t localhost/tierkv:0.10.0 .
 FROM gcc:16 AS build
 # Debian's CMake is too old.
 COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
@@ -19,7 +19,7 @@ COPY --from=build --chown=999:999 /out/empty /data
 COPY --from=build --chown=999:999 /out/empty /cold
 LABEL org.opencontainers.image.title="TierKV"
 LABEL org.opencontainers.image.description="A replicated key-value server with tiered storage"
-LABEL org.opencontainers.image.version="0.9.0"
+LABEL org.opencontainers.image.version="0.10.0"
 ENV PATH=/usr/bin
 ENV STATE_DIRECTORY=/data
 EXPOSE 8089/tcp

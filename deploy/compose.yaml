@@ -1,10 +1,10 @@
 # Three nodes on one machine, for development: docker compose -f deploy/compose.yaml up --wait
-# Load the image first, or build it: docker build -t localhost/tierkv:0.9.0 .
+# Load the image first, or build it: docker build -t localhost/tierkv:0.10.0 .
 # They have no TLS and no users, so their ports are published on loopback only. See docs/operating/kubernetes.md.
 name: tierkv
 
 x-node: &node
-  image: ${TIERKV_IMAGE:-localhost/tierkv:0.9.0}
+  image: ${TIERKV_IMAGE:-localhost/tierkv:0.10.0}
   environment:
     TIERKV_DATA_DIR: /data
     TIERKV_COLD_DIR: /cold

@@ -4,7 +4,7 @@
 #define TIERKV_VERSION_H
 
 #define TIERKV_VERSION_MAJOR 0
-#define TIERKV_VERSION_MINOR 9
+#define TIERKV_VERSION_MINOR 10
 #define TIERKV_VERSION_PATCH 0
 
 /* The version as a text, "0.1.0", and as one number that grows with each release, for #if. */

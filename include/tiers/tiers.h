@@ -284,10 +284,6 @@ struct tiers_options {
     /* A placement policy of your own (tiers/placement.h), instead of `placement`. It must stay
      * valid and unchanged until tiers_close. */
     const struct tiers_rule *placement_rule;
-
-    /* Until tiers_formats_raise, write only files and checkpoints that the previous release can
-     * read. This has no effect on a store that has the present formats already. */
-    bool keeps_previous_formats;
 };
 
 struct tiers;
@@ -431,10 +427,6 @@ void tiers_flush_limit(struct tiers *tiers, uint64_t index);
  * tiers_flush that the limit blocks returns TIERS_STOPPED instead of waiting. Any thread may call
  * this. */
 void tiers_flush_limit_abandon(struct tiers *tiers);
-
-/* Ends tiers_options.keeps_previous_formats for good. Stored data takes the present formats as it is
- * rewritten, and the rest at tiers_defragment. Any thread may call this. */
-void tiers_formats_raise(struct tiers *tiers);
 
 /* ---- Reading keys ---- */
 

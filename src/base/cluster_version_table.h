@@ -46,14 +46,14 @@
     VERSION(6, 0, 8)                                                                               \
                                                                                                    \
     VERSION(7, 0, 9)                                                                               \
-    FEATURE(CLUSTER_VERSION_OF_READ_LEASE)     /* Voters promise not to vote for a while */        \
     FEATURE(CLUSTER_VERSION_OF_NEW_BEGINNING)  /* A reset ends leases and session tokens */        \
     FEATURE(CLUSTER_VERSION_OF_NO_LOCKOUT)     /* An administrator keeps a way to sign in */       \
-    FEATURE(CLUSTER_VERSION_OF_TIME_QUERIES)   /* Members ask each other for a time's revision */  \
     FEATURE(CLUSTER_VERSION_OF_FINAL_ENDS)     /* No expired key or ending lease is revived */     \
-    FEATURE(CLUSTER_VERSION_OF_FORMAT_FLAGS)   /* A put without flags keeps format flags */    \
+    FEATURE(CLUSTER_VERSION_OF_FORMAT_FLAGS)   /* A put without flags keeps format flags */        \
     FEATURE(CLUSTER_VERSION_OF_DNS_LIMIT)      /* The catalog's index for DNS has a limit */       \
-    FEATURE(CLUSTER_VERSION_OF_DENSE_FILES)    /* Column blocks, packs, and their checkpoints */
+                                                                                                   \
+    VERSION(8, 0, 10)                                                                              \
+    FEATURE(CLUSTER_VERSION_OF_PRIORITIES)     /* Members tell their leader-priority */
 /* clang-format on */
 
 /* Expands to nothing, for a use of the table that needs only one kind of row. */

@@ -709,9 +709,9 @@ bool datadir_is_old(const struct datadir *datadir)
     return datadir->version < CURRENT_VERSION_NEW;
 }
 
-bool datadir_is_dense(const struct datadir *datadir)
+bool datadir_fits_previous_release(const struct datadir *datadir)
 {
-    return datadir->version > CLUSTER_VERSION_OF_DENSE_FILES;
+    return datadir->version == CURRENT_VERSION_NEW;
 }
 
 int datadir_upgrade(struct datadir *datadir, unsigned cluster_version, char *error_text,

@@ -115,8 +115,8 @@ void datadir_next_free(struct datadir_next *next);
 int datadir_next_commit(const struct datadir *datadir, char *error_text, size_t error_text_size);
 /* Whether the directory was last used in a cluster below CLUSTER_VERSION_OLDEST. */
 bool datadir_is_old(const struct datadir *datadir);
-/* Whether releases that cannot read the engine's present formats refuse the directory. */
-bool datadir_is_dense(const struct datadir *datadir);
+/* Whether the directory is neither old, nor marked for this release alone. */
+bool datadir_fits_previous_release(const struct datadir *datadir);
 /* Raises the directory's format version, so that releases older than `cluster_version` refuse to
  * open it. They would otherwise report its index as damaged. Must not be called during or after
  * datadir_next_commit(). Returns 0, or -1 with error_text. */

@@ -108,10 +108,6 @@ static void on_upgraded(void *context, unsigned cluster_version)
     char error_text[ERROR_TEXT_BYTES] = "";
     if (datadir_upgrade(&node->datadir, cluster_version, error_text, sizeof(error_text)) != 0) {
         log_warning("data directory not marked as upgraded", LOG_TEXT("reason", error_text));
-        return;
-    }
-    if (datadir_is_dense(&node->datadir) && node->storage.tiers != NULL) {
-        tiers_formats_raise(node->storage.tiers);
     }
 }
 
@@ -251,7 +247,7 @@ struct replica_options node_replica_options(struct node *node)
         .raft_listen = node->addresses.raft.listen,
         .http_address = node->addresses.http_told,
         .version = TIERKV_VERSION,
-        .has_old_directory = datadir_is_old(&node->datadir),
+        .excludes_previous_release = !datadir_fits_previous_release(&node->datadir),
         .bootstrap = joining_bootstraps(&node->joining),
         .founder = node->joining.founder,
         .initial_voters = node->joining.initial_voters,
@@ -320,15 +316,15 @@ int node_protection_open(struct node *node)
 
 /* Takes over a directory from a cluster of an old release, which must be upgraded as a whole. While
  * a member still runs such a release, fails and leaves the data as it is. Otherwise marks the
- * directory, so that no release opens it that would take the new files for damage. */
+ * directory as this release's, before the engine writes to it. No earlier release opens it then, and
+ * after a restart this node still talks to none. */
 static int old_directory_take(struct node *node, const struct replica_options *options)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
     if (old_members_find(options, error_text, sizeof(error_text))) {
         return node_fail("cluster not upgraded", error_text);
     }
-    if (datadir_upgrade(&node->datadir, CLUSTER_VERSION_OF_FILE_FORMATS, error_text,
-                        sizeof(error_text)) != 0) {
+    if (datadir_upgrade(&node->datadir, CLUSTER_VERSION_NOW, error_text, sizeof(error_text)) != 0) {
         return node_fail("data directory not opened", error_text);
     }
     return 0;
@@ -366,7 +362,7 @@ static int directory_open(struct node *node)
             options.identity_path);
         return node_fail("data directory not opened", error_text);
     }
-    if (options.has_old_directory && old_directory_take(node, &options) != 0) {
+    if (datadir_is_old(&node->datadir) && old_directory_take(node, &options) != 0) {
         return -1;
     }
     return 0;
@@ -441,7 +437,6 @@ enum damage_finding node_tiers_open(struct node *node, char *ret_reason, size_t 
                                         .warm_bytes = warm_bytes_fit(node),
                                         .dirty_bytes_max = dirty_bytes_max(node),
                                         .placement = node->placement,
-                                        .keeps_previous_formats = !datadir_is_dense(&node->datadir),
                                         .cold_chore = directory_sign_later,
                                         .on_stopped = on_tiers_stopped,
                                         .context = node};

@@ -36,7 +36,7 @@ static MDB_val example_make(void)
         {.meta = meta, .cold = true, .value_len = 130, .location = {3, 8192, 1800, 8000}},
         {.meta = meta, .value = value, .value_len = 4}};
     const size_t n_items = sizeof(items) / sizeof(*items);
-    warm_builder_begin(&builder, 0, true);
+    warm_builder_begin(&builder, 0);
     for (size_t i = 0; i < n_items + 3; i++) {
         const unsigned char key[] = {TIERS_SPACE_USER, 'k', (unsigned char)i};
         struct warm_entry entry;
@@ -76,7 +76,7 @@ static MDB_val item_encode(const struct warm_entry *entry)
 
 static void round_trip_check(const struct warm_entry *entry)
 {
-    warm_builder_begin(&builder, 0, true);
+    warm_builder_begin(&builder, 0);
     const bool is_added = warm_builder_add(&builder, entry);
     assert(is_added);
     const struct warm_name name = builder.name;

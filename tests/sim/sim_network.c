@@ -149,7 +149,8 @@ static void message_send(struct sim_network *network, const struct sim_endpoint 
     sent->preamble = (struct preamble){.kind = PREAMBLE_RAFT,
                                        .source = from->id,
                                        .destination = message->server_id,
-                                       .cluster_version = from->is_old ? 0 : CLUSTER_VERSION_NOW};
+                                       .cluster_version = from->is_old ? CLUSTER_VERSION_OLDEST
+                                                                       : CLUSTER_VERSION_NOW};
     memcpy(sent->preamble.address, from->address, sizeof(from->address));
     if (from->introduce != NULL) {
         from->introduce(from->context, message->server_id, &sent->preamble);
@@ -238,7 +239,7 @@ static void message_deliver(struct sim_network *network, struct sim_message *mes
         sim_count(SIM_COUNT_MESSAGES_CUT);
     }
     if (!to->up || network->cut[message->from][message->to] ||
-        (to->is_old && message->preamble.excludes_previous) ||
+        (to->is_old && message->preamble.version_needed > CLUSTER_VERSION_OLDEST) ||
         (to->admit != NULL && !to->admit(to->context, &message->preamble))) {
         message_free(&message->message);
         return;

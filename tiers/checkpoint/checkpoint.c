@@ -145,8 +145,7 @@ static int begin_write(struct tiers_checkpoint *checkpoint)
 {
     unsigned char payload[CHECKPOINT_BEGIN_BYTES] = CHECKPOINT_MAGIC;
     const struct tiers_position position = checkpoint->position;
-    const bool is_dense = warm_copy_is_dense(checkpoint->copy);
-    bytes_little_endian_put(payload + 8, CHECKPOINT_VERSION_DENSE - !is_dense, 8);
+    bytes_little_endian_put(payload + 8, CHECKPOINT_VERSION, 8);
     bytes_little_endian_put(payload + 16, position.index, 8);
     bytes_little_endian_put(payload + 24, position.revision, 8);
     bytes_little_endian_put(payload + 32, position.state_hash, 8);

@@ -29,10 +29,9 @@ enum checkpoint_frame_type {
 };
 
 #define CHECKPOINT_MAGIC "TKVSTAT" /* 8 bytes, with the terminating zero */
-/* A dense index (warm_is_dense) is written in CHECKPOINT_VERSION_DENSE, and any other in the version
- * before. All versions have the same frames and rows. Below CHECKPOINT_VERSION_DICTIONARIES_FIRST,
+/* All versions have the same frames and rows. Below CHECKPOINT_VERSION_DICTIONARIES_FIRST,
  * the compression dictionaries follow the values that need them. */
-#define CHECKPOINT_VERSION_DENSE              7
+#define CHECKPOINT_VERSION                    7
 #define CHECKPOINT_VERSION_DICTIONARIES_FIRST 5
 #define CHECKPOINT_VERSION_OLDEST             1
 

@@ -84,9 +84,9 @@ static int index_result(const struct checkpoint_receiver *receiver, int error)
 static int index_open(struct install *install, struct warm_dictionaries *dictionaries)
 {
     const struct checkpoint_receiver *receiver = &install->receiver;
-    const int error = warm_fill_open(install->warm_dir, install->choices->warm_map_bytes,
-                                     install->version >= CHECKPOINT_VERSION_DENSE, &install->fill,
-                                     receiver->error_text, receiver->error_text_size);
+    const int error =
+        warm_fill_open(install->warm_dir, install->choices->warm_map_bytes, &install->fill,
+                       receiver->error_text, receiver->error_text_size);
     if (error != 0 || !install->is_resumable) {
         return error;
     }

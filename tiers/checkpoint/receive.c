@@ -52,7 +52,7 @@ static int begin_read(struct checkpoint_receiver *receiver)
         return checkpoint_fail(receiver, TIERS_CORRUPT, "the received data is not a checkpoint");
     }
     const uint64_t version = bytes_little_endian_get(in + 8, 8);
-    if (version < CHECKPOINT_VERSION_OLDEST || version > CHECKPOINT_VERSION_DENSE) {
+    if (version < CHECKPOINT_VERSION_OLDEST || version > CHECKPOINT_VERSION) {
         return checkpoint_fail(receiver, TIERS_VERSION,
                                "the checkpoint has the unknown version %llu",
                                (unsigned long long)version);

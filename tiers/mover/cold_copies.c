@@ -36,18 +36,7 @@ uint64_t mover_copies_wait_ms(struct mover *mover, uint64_t now_ms)
     return rate_wait_ms(&mover->copies.rate, now_ms);
 }
 
-/* ---- Appending, syncing and accounting for the copies ---- */
-
-int cold_copies_append(struct tiers *tiers, const struct cold_item *record,
-                       struct cold_location *ret_location)
-{
-    if (warm_is_dense(tiers->warm)) {
-        return cold_append_packing(tiers->cold, record, ret_location);
-    }
-    return cold_append_frame(tiers->cold, record->space, record->key, record->key_len,
-                             &record->meta, record->value, record->value_len, &record->frame,
-                             ret_location);
-}
+/* ---- Syncing and accounting for the copies ---- */
 
 void cold_copies_sync(struct cold_copies *copies, struct cold *cold, bool any)
 {

@@ -51,11 +51,6 @@ struct cold_copies {
     enum cold_copies_step step;
 };
 
-/* Appends a copy to the cold tier, in a pack if the engine may write the newest formats.
- * *ret_location is set by cold_copies_sync at the latest. Returns the codes of cold_append. */
-int cold_copies_append(struct tiers *tiers, const struct cold_item *record,
-                       struct cold_location *ret_location);
-
 /* Finishes preparing a batch. Syncs its copies, unless there are none (`any` is false) or an
  * earlier step has failed. */
 void cold_copies_sync(struct cold_copies *copies, struct cold *cold, bool any);

@@ -94,7 +94,7 @@ static int item_append(struct compact_batch *batch, const struct cold_item *item
                                     .space = (uint8_t)item->space,
                                     .mod_revision = item->meta.mod_revision,
                                     .from = item->location};
-    int error = cold_copies_append(batch->mover->tiers, item, &moved->to);
+    int error = cold_append_packing(batch->mover->tiers->cold, item, &moved->to);
     if (error) {
         return error;
     }

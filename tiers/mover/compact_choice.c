@@ -152,9 +152,8 @@ static size_t unpacked_choose(struct mover *mover, const struct warm_segment *se
 {
     struct compact_thorough *thorough = &mover->compaction.thorough;
     struct cold *cold = mover->tiers->cold;
-    const uint64_t id_end = warm_is_dense(mover->tiers->warm) ? thorough->id_end : 0;
     unsigned n_headers = 0;
-    for (size_t i = 0; i < n && segments[i].id < id_end; i++) {
+    for (size_t i = 0; i < n && segments[i].id < thorough->id_end; i++) {
         const uint64_t id = segments[i].id;
         if (id <= thorough->id_converted) {
             continue;

@@ -285,7 +285,7 @@ static int candidate_append(struct demote_batch *batch, struct demote_candidate 
                                      .value = value,
                                      .value_len = item->value_len,
                                      .frame = warm_cold_frame(tiers->warm, item, &room)};
-    return cold_copies_append(tiers, &record, &candidate->location);
+    return cold_append_packing(tiers->cold, &record, &candidate->location);
 }
 
 /* Ends the batch after its first `n` candidates, of which there is at least one. */

@@ -66,12 +66,6 @@ void tiers_flush_limit(struct tiers *tiers, uint64_t index)
     thread_unlock(&mover->thread);
 }
 
-void tiers_formats_raise(struct tiers *tiers)
-{
-    warm_dense_begin(tiers->warm);
-    mover_wake(tiers->mover);
-}
-
 void tiers_flush_limit_abandon(struct tiers *tiers)
 {
     struct mover *mover = tiers->mover;

@@ -107,8 +107,7 @@ static int replace_index(struct salvage *salvage, char *error_text, size_t error
         goto done;
     }
     recover_draft_remove_damaged(&draft);
-    error = warm_fill_open(draft.path, 0, warm_is_dense(salvage->warm), &salvage->fill, error_text,
-                           error_text_size);
+    error = warm_fill_open(draft.path, 0, &salvage->fill, error_text, error_text_size);
     if (error != 0) {
         goto done;
     }

@@ -32,11 +32,10 @@ int warm_row_delete(struct warm_write *write, enum warm_tree tree, const MDB_val
     return warm_write_error(write, rc);
 }
 
-void warm_appender_begin(const struct warm *warm, struct warm_appender *appender,
-                         struct warm_run *run)
+void warm_appender_begin(struct warm_appender *appender, struct warm_run *run)
 {
     appender->run = run;
-    warm_builder_begin(&appender->builder, run->id, warm_is_dense(warm));
+    warm_builder_begin(&appender->builder, run->id);
 }
 
 int warm_append_end(struct warm_write *write, struct warm_appender *appender)

@@ -21,8 +21,7 @@ struct warm_appender {
     struct warm_builder builder;
 };
 
-void warm_appender_begin(const struct warm *warm, struct warm_appender *appender,
-                         struct warm_run *run);
+void warm_appender_begin(struct warm_appender *appender, struct warm_run *run);
 /* Adds an entry to the current block, and first writes that block if it is full. The item must fit
  * into a block. */
 int warm_append(struct warm_write *write, struct warm_appender *appender,

@@ -294,23 +294,17 @@ int warm_block_seek(struct warm_block *block, const MDB_val *key, struct warm_na
 
 /* ---- Building a block from entries in key order ---- */
 
-void warm_builder_begin(struct warm_builder *builder, uint8_t run, bool has_columns)
+void warm_builder_begin(struct warm_builder *builder, uint8_t run)
 {
     builder->name.bytes[0] = run;
     builder->name.len = 1;
-    builder->has_columns = has_columns;
     builder->has_large = false;
-    if (has_columns) {
-        warm_column_builder_begin(&builder->columns);
-    } else {
-        warm_item_builder_begin(&builder->items);
-    }
+    warm_column_builder_begin(&builder->columns);
 }
 
 size_t warm_builder_size(const struct warm_builder *builder)
 {
-    const struct warm_block_fill fill =
-        builder->has_columns ? warm_column_builder_fill(&builder->columns) : builder->items.fill;
+    const struct warm_block_fill fill = warm_column_builder_fill(&builder->columns);
     return WARM_BLOCK_HEADER_BYTES + fill.directory_bytes + fill.body_bytes;
 }
 
@@ -323,13 +317,7 @@ bool warm_builder_add(struct warm_builder *builder, const struct warm_entry *ent
     const struct warm_block_key key = {
         .shared = shared, .rest = bytes + shared, .rest_len = len - shared};
     const bool is_wide = builder->has_large || entry->item.mv_size > WARM_BLOCK_ITEM_BYTES_MAX;
-    bool is_added;
-    if (builder->has_columns) {
-        is_added = warm_column_builder_add(&builder->columns, entry, &key, is_wide);
-    } else {
-        is_added = warm_item_builder_add(&builder->items, entry, &key, is_wide);
-    }
-    if (!is_added) {
+    if (!warm_column_builder_add(&builder->columns, entry, &key, is_wide)) {
         return false;
     }
     builder->has_large = is_wide;
@@ -348,15 +336,11 @@ uint64_t warm_block_check_set(const MDB_val *name, const MDB_val *data)
 uint64_t warm_builder_end(struct warm_builder *builder, const MDB_val *ret_data)
 {
     assert(ret_data->mv_size >= warm_builder_size(builder));
-    unsigned char *out = ret_data->mv_data, *end;
-    if (builder->has_columns) {
-        end = warm_column_builder_write(&builder->columns, out);
-    } else {
-        end = warm_item_builder_write(&builder->items, out);
-    }
+    unsigned char *out = ret_data->mv_data;
+    unsigned char *end = warm_column_builder_write(&builder->columns, out);
     memset(end, 0, ret_data->mv_size - (size_t)(end - out));
     const MDB_val name = warm_val(builder->name.bytes, builder->name.len);
     const uint64_t check = warm_block_check_set(&name, ret_data);
-    warm_builder_begin(builder, builder->name.bytes[0], builder->has_columns);
+    warm_builder_begin(builder, builder->name.bytes[0]);
     return check;
 }

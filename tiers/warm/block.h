@@ -1,9 +1,9 @@
 /* Reads, searches and builds the blocks of which runs consist (warm/runs.h). Does no I/O.
  *
  * A block has entries in key order. Here a key begins with the byte of its space. The *name* of a
- * block is the id of its run, followed by its last key. A dense index (warm_is_dense) writes column
- * blocks (warm/column_block.h), and any other item blocks (warm/item_block.h). A run may have both,
- * and callers see no difference.
+ * block is the id of its run, followed by its last key. New blocks are column blocks
+ * (warm/column_block.h). A run of an older index may also have item blocks (warm/item_block.h), and
+ * callers see no difference.
  *
  * A block takes one page, unless it has a *large* item, which alone would leave much of its pages
  * empty. Such a *wide* block grows until its last page is nearly full. Its directory still ends
@@ -84,15 +84,11 @@ bool warm_block_advance(struct warm_block *block, const MDB_val *last, const MDB
 /* A block that is being built. */
 struct warm_builder {
     struct warm_name name;
-    bool has_columns;
     bool has_large;
-    union {
-        struct warm_item_builder items;
-        struct warm_column_builder columns;
-    };
+    struct warm_column_builder columns;
 };
 
-void warm_builder_begin(struct warm_builder *builder, uint8_t run, bool has_columns);
+void warm_builder_begin(struct warm_builder *builder, uint8_t run);
 
 static inline bool warm_builder_is_empty(const struct warm_builder *builder)
 {

@@ -49,7 +49,7 @@ int warm_run_trees_open(struct warm *warm, MDB_txn *txn, unsigned flags)
     return mdb_dbi_open(txn, WARM_VALUES_TREE, flags, &warm->trees[WARM_TREE_VALUES]);
 }
 
-/* Gives a new index the trees and the rows of "meta" that WARM_FORMAT_WIDE requires. Its only run
+/* Gives a new index the trees and the rows of "meta" that WARM_FORMAT_DENSE requires. Its only run
  * is the empty base. Returns an error of LMDB. */
 static int format_create(struct warm *warm, MDB_txn *txn)
 {
@@ -69,7 +69,7 @@ static int format_create(struct warm *warm, MDB_txn *txn)
     if (rc != 0) {
         return rc;
     }
-    return warm_format_put(warm, txn, WARM_FORMAT_WIDE);
+    return warm_format_put(warm, txn, WARM_FORMAT_DENSE);
 }
 
 static uint64_t rows_count(MDB_txn *txn, MDB_dbi tree)
@@ -227,7 +227,6 @@ static int trees_load(struct warm *warm, MDB_txn *txn, bool *ret_made)
     if (error) {
         return error;
     }
-    warm->is_dense = warm->format >= WARM_FORMAT_DENSE;
     warm->is_converted = warm_converted_get(warm, txn);
     error = runs_load(warm, txn);
     if (error) {

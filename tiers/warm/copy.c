@@ -147,11 +147,6 @@ void warm_copy_close(struct warm_copy *copy)
     free(copy);
 }
 
-bool warm_copy_is_dense(const struct warm_copy *copy)
-{
-    return copy->format >= WARM_FORMAT_DENSE;
-}
-
 void warm_copy_position(const struct warm_copy *copy, struct tiers_position *ret_position)
 {
     *ret_position = copy->position;
@@ -323,8 +318,8 @@ struct warm_fill {
     struct warm_finger finger;
 };
 
-int warm_fill_open(const char *directory, uint64_t map_bytes, bool is_dense,
-                   struct warm_fill **ret_fill, char *error_text, size_t error_text_size)
+int warm_fill_open(const char *directory, uint64_t map_bytes, struct warm_fill **ret_fill,
+                   char *error_text, size_t error_text_size)
 {
     struct warm_fill *fill = calloc(1, sizeof(*fill));
     if (fill == NULL) {
@@ -334,9 +329,6 @@ int warm_fill_open(const char *directory, uint64_t map_bytes, bool is_dense,
     if (error) {
         free(fill);
         return error;
-    }
-    if (is_dense) {
-        warm_dense_begin(fill->warm);
     }
     warm_sync_skip(fill->warm);
     warm_name_set(&fill->last, TIERS_SPACE_USER, NULL, 0);
@@ -384,7 +376,7 @@ static int fill_begin(struct warm_fill *fill)
     const int error = warm_transaction_begin(fill->warm, &fill->write);
     if (error == 0) {
         fill->write->last = fill->last;
-        warm_appender_begin(fill->warm, &fill->write->appender, &fill->write->view.runs->runs[0]);
+        warm_appender_begin(&fill->write->appender, &fill->write->view.runs->runs[0]);
     }
     return error;
 }

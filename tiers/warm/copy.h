@@ -36,8 +36,6 @@ struct warm_copy; /* Reads the rows of one snapshot, which stays open until warm
 
 int warm_copy_open(struct warm *warm, struct warm_copy **ret_copy);
 void warm_copy_close(struct warm_copy *copy);
-/* Whether the rows may use the formats of a dense index (warm_is_dense). */
-bool warm_copy_is_dense(const struct warm_copy *copy);
 void warm_copy_position(const struct warm_copy *copy, struct tiers_position *ret_position);
 /* Moves to the first row of a table. */
 int warm_copy_table(struct warm_copy *copy, enum warm_copy_table table);
@@ -54,10 +52,9 @@ const char *warm_copy_directory(struct warm_copy *copy);
 struct warm_fill;
 
 /* Creates the index in `directory`, which must exist. The directory is empty, or holds an
- * interrupted fill that warm_fill_resume has made durable. `map_bytes` is as for warm_open.
- * `is_dense` says that the rows come from a dense index (warm_is_dense). */
-int warm_fill_open(const char *directory, uint64_t map_bytes, bool is_dense,
-                   struct warm_fill **ret_fill, char *error_text, size_t error_text_size);
+ * interrupted fill that warm_fill_resume has made durable. `map_bytes` is as for warm_open. */
+int warm_fill_open(const char *directory, uint64_t map_bytes, struct warm_fill **ret_fill,
+                   char *error_text, size_t error_text_size);
 /* Makes each later commit durable, so that an interrupted fill can be resumed with the same rows.
  * Call it before the first row.
  *

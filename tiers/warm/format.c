@@ -12,16 +12,6 @@
 #define FORMAT_ROW_BYTES 16
 #define CONVERTED_KEY    "columns"
 
-bool warm_is_dense(const struct warm *warm)
-{
-    return atomic_load(&warm->is_dense);
-}
-
-void warm_dense_begin(struct warm *warm)
-{
-    atomic_store(&warm->is_dense, true);
-}
-
 int warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format)
 {
     unsigned char row[FORMAT_ROW_BYTES] = FORMAT_MAGIC;

@@ -2,8 +2,8 @@
  * thread.
  *
  * Such a frame has one block. Its *head*, the headers of frame and block (RFC 8878), takes about 13
- * bytes, and says only what the item knows already: the two lengths and the dictionary. A dense
- * index (warm_is_dense) stores the rest.
+ * bytes, and says only what the item knows already: the two lengths and the dictionary. The
+ * index stores the rest.
  */
 #ifndef TIERS_WARM_FRAME_H
 #define TIERS_WARM_FRAME_H

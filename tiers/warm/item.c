@@ -20,7 +20,7 @@ enum { FORMAT_2 = 0x20, ITEM_COLD = 1, ITEM_CLAIMED = 2, ITEM_KEPT = 0x40 };
 /* The first byte of a compressed item, without and with a lease or lock. */
 enum { FRAME = 0x10, FRAME_CLAIMED = 0x11 };
 /* Added to the first byte of a cold item that points to a pack, and of a compressed item whose frame
- * lacks its head. Only a dense index (warm_is_dense) has such items. */
+ * lacks its head. */
 enum { ITEM_DENSE = 4 };
 
 #define CHECK_BYTES  4

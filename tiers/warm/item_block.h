@@ -1,5 +1,5 @@
 /* An *item block* stores whole encoded items (warm/item.h). It is the format of blocks up to release
- * 0.8.0, and is written only while the index is not dense (warm_is_dense). Does no I/O.
+ * 0.8.0, and is only read. Does no I/O.
  *
  * In the frame of warm/block_layout.h, it has:
  *
@@ -94,19 +94,5 @@ static inline void warm_item_line_entry(const struct warm_item_line *line,
     ret_entry->is_elsewhere = (line->flags & WARM_ITEM_IS_ELSEWHERE) != 0;
     ret_entry->is_first = (line->flags & WARM_ITEM_IS_FIRST) != 0;
 }
-
-/* An item block that is being built. The functions work as those of struct warm_builder. */
-struct warm_item_builder {
-    struct warm_block_fill fill;
-    uint32_t item_checks;
-    unsigned char directory[WARM_BLOCK_BYTES_MAX];
-    unsigned char items[WARM_WIDE_BYTES_MAX];
-};
-
-void warm_item_builder_begin(struct warm_item_builder *builder);
-bool warm_item_builder_add(struct warm_item_builder *builder, const struct warm_entry *entry,
-                           const struct warm_block_key *key, bool is_wide);
-/* Writes all of the block but its check, and returns its end. */
-unsigned char *warm_item_builder_write(const struct warm_item_builder *builder, unsigned char *out);
 
 #endif

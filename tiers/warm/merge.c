@@ -295,7 +295,7 @@ uint64_t warm_lists_take(struct warm *warm)
 
 bool warm_convert_due(const struct warm *warm)
 {
-    return warm_is_dense(warm) && !warm->is_converted;
+    return !warm->is_converted;
 }
 
 int warm_convert_step(struct warm *warm, uint64_t bytes)

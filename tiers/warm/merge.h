@@ -36,11 +36,10 @@ int warm_major_step(struct warm *warm, uint64_t bytes, bool *ret_is_last);
 int warm_major_step_to(struct warm *warm, const void *key, size_t key_len, uint64_t bytes,
                        bool *ret_is_last);
 
-/* Whether the base of a dense index (warm_is_dense) may still have item blocks. Merges convert only
- * the blocks that they change. */
+/* Whether the base may still have item blocks. Merges convert only the blocks that they change. */
 bool warm_convert_due(const struct warm *warm);
 /* Converts the next item blocks of the base. Call it only while the other runs have none, as after
- * a round of the major merge that has begun in the dense index. The last step stores that fact. */
+ * a round of the major merge that has begun since warm_open. The last step stores that fact. */
 int warm_convert_step(struct warm *warm, uint64_t bytes);
 
 struct record_range;

@@ -357,7 +357,7 @@ static int keys_move(struct merge *merge, struct warm_range *range)
 /* Prepares the source and the appender of run `i`. */
 static void side_begin(struct merge *merge, size_t i, struct warm_run *run)
 {
-    warm_appender_begin(merge->write->view.warm, &merge->sides[i].appender, run);
+    warm_appender_begin(&merge->sides[i].appender, run);
     warm_source_begin(&merge->sources[i], run->id);
     merge->sources[i].copy = merge->sides[i].block;
 }

@@ -30,8 +30,7 @@
  *   WIDE       wide blocks (warm/block.h)
  *   DENSE      column blocks, frames without heads (warm/frame.h), and pointers to packs
  *
- * All are read. Each commit gives the index the format DENSE if warm_is_dense says so, and otherwise
- * WIDE.
+ * All are read. Each commit gives the index the format DENSE.
  */
 #define WARM_FORMAT_PLAIN     2
 #define WARM_FORMAT_CLAIMS    3
@@ -83,7 +82,6 @@ struct warm {
     /* The stored sum of all items' hashes (the state hash) may be wrong. That happens, for example,
      * when an unreadable item is overwritten, because its hash cannot be subtracted. */
     atomic_bool is_inexact;
-    atomic_bool is_dense; /* See warm_is_dense */
     /* The file seems to be in the page cache, so scans need not read ahead. */
     atomic_bool is_cached;
     /* For each tree: it may have keys above LMDB's length limit (warm/long_keys.h). Set before the
@@ -172,7 +170,6 @@ struct warm_write {
      * the commit. */
     uint64_t spilled_bytes;
     enum warm_cause cause;
-    uint64_t format; /* The format that the commit stores. Unset before the commit */
     /* The disk was nearly full when the transaction began. By the time of a failure, space may be
      * free again. */
     bool disk_short;
@@ -241,8 +238,6 @@ void warm_unmap(struct warm_view *view, const void *value, size_t value_len);
 int warm_write_error_at(const struct warm_write *write, int lmdb_error, const char *file, int line);
 /* Begins a write transaction like warm_write_begin, for a caller that puts and deletes no items. */
 int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write);
-/* Takes the head off the item's frame, if a put into this index would. Returns whether it has. */
-bool warm_put_strips(const struct warm *warm, struct warm_item *item);
 /* Completes the new run, and adds it to the list. Call it before the commit. */
 int warm_run_end(struct warm_write *write);
 /* Updates two totals when an entry becomes (`sign` 1) or ceases to be (-1) the newest of its key:

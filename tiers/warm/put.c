@@ -78,7 +78,7 @@ uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct w
     }
     struct warm_entry entry;
     warm_entry_set(&entry, warm_val(NULL, 1 + key_len),
-                   warm_val(NULL, warm_is_dense(warm) ? warm_column_item_size(item) : size));
+                   warm_val(NULL, warm_column_item_size(item)));
     return entry_bytes(&entry);
 }
 
@@ -227,9 +227,7 @@ static int entry_fill(struct warm_write *write, struct warm_entry *entry,
     if (!goes_elsewhere(write->view.warm, key.mv_size, entry->item.mv_size)) {
         entry->is_decoded = true;
         entry->decoded = *item;
-        if (write->appender.builder.has_columns) {
-            entry->item.mv_size = warm_column_item_size(item);
-        }
+        entry->item.mv_size = warm_column_item_size(item);
         return 0;
     }
     void *place = NULL;
@@ -349,16 +347,11 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
     return warm_spill_if_due(write);
 }
 
-bool warm_put_strips(const struct warm *warm, struct warm_item *item)
-{
-    return warm_is_dense(warm) && warm_frame_strip(&warm->dictionaries, item);
-}
-
 int warm_put(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len,
              const struct warm_item *item)
 {
     struct warm_item stored = *item;
-    (void)warm_put_strips(write->view.warm, &stored);
+    (void)warm_frame_strip(&write->view.warm->dictionaries, &stored);
     return key_change(write, space, key, key_len, &stored, NULL);
 }
 
@@ -381,7 +374,7 @@ static int record_change(struct warm_write *write, const struct tiers_record *re
     if (record->space == TIERS_SPACE_USER) {
         const MDB_val key = warm_val(tiers_record_key(record), record->key_len);
         (void)warm_encode(&warm->encoder, &warm->dictionaries, &key, item.value, &item);
-        (void)warm_put_strips(warm, &item);
+        (void)warm_frame_strip(&warm->dictionaries, &item);
     }
     return key_change(write, record->space, tiers_record_key(record), record->key_len, &item,
                       flushed);

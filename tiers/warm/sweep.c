@@ -14,6 +14,7 @@
  */
 #include "warm/sweep.h"
 
+#include "warm/frame.h"
 #include "warm/item.h"
 #include "warm/private.h"
 #include "warm/purge.h"
@@ -154,7 +155,7 @@ static int item_sweep(struct sweep *sweep, const MDB_val *key, struct warm_item 
     if (must_change || may_shrink(write, item)) {
         error = value_recompress(sweep, key, must_change, item);
     }
-    if (error == 0 || (error == TIERS_NOT_FOUND && warm_put_strips(warm, item))) {
+    if (error == 0 || (error == TIERS_NOT_FOUND && warm_frame_strip(&warm->dictionaries, item))) {
         return warm_put(write, TIERS_SPACE_USER, key->mv_data, key->mv_size, item);
     }
     return error == TIERS_NOT_FOUND ? 0 : error;

@@ -151,11 +151,6 @@ bool warm_overwrites(struct warm *warm, enum tiers_space space, int error);
  * overwritten and could not be subtracted, or tiers_reindex could not read all keys. This flag is
  * stored. Only a salvage, which rewrites the index (tiers/salvage.h), clears it. */
 bool warm_is_inexact(const struct warm *warm);
-/* Whether the *dense* formats may be written, which release 0.8.0 cannot read: column blocks,
- * frames without heads, and packs in the cold tier. That holds after warm_dense_begin, and after
- * opening an index that has had a commit since. Any thread may call both. */
-bool warm_is_dense(const struct warm *warm);
-void warm_dense_begin(struct warm *warm);
 /* Whether warm_open has checked the whole file, or has just created it. */
 bool warm_checked(const struct warm *warm);
 

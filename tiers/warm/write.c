@@ -107,7 +107,7 @@ static int write_open(struct warm *warm, struct warm_write **ret_write)
     write->sweep_state = warm->sweep_state;
     warm_name_set(&write->last, TIERS_SPACE_USER, NULL, 0);
     write->run.id = warm_runs_id_free(runs);
-    warm_appender_begin(warm, &write->appender, &write->run);
+    warm_appender_begin(&write->appender, &write->run);
     *ret_write = write;
     return 0;
 }
@@ -149,7 +149,7 @@ int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write)
     if (warm->runs->n == 0) {
         warm_runs_insert((*ret_write)->view.runs, 0, &(struct warm_run){0});
         (*ret_write)->run.id = 1;
-        warm_appender_begin(warm, &(*ret_write)->appender, &(*ret_write)->run);
+        warm_appender_begin(&(*ret_write)->appender, &(*ret_write)->run);
     }
     return 0;
 }
@@ -192,15 +192,15 @@ static int meta_rows_put(struct warm_write *write)
 {
     const struct warm *warm = write->view.warm;
     MDB_txn *txn = write->view.txn;
-    const bool is_upgrade = warm->format != write->format;
+    const bool is_upgrade = warm->format != WARM_FORMAT_DENSE;
     int rc;
     if (is_upgrade) {
-        rc = warm_format_put(warm, txn, write->format);
+        rc = warm_format_put(warm, txn, WARM_FORMAT_DENSE);
         if (rc != 0) {
             return rc;
         }
     }
-    if (is_upgrade && write->format == WARM_FORMAT_DENSE && warm->usage.keys > 0) {
+    if (is_upgrade && warm->usage.keys > 0) {
         warm_sweep_state_pass_add(&write->sweep_state); /* It takes the heads off the frames */
     }
     if (is_upgrade || warm->dictionaries_due) {
@@ -243,7 +243,6 @@ static int commit_prepare(struct warm_write *write)
         return error;
     }
     warm_moves_end(write);
-    write->format = warm_is_dense(write->view.warm) ? WARM_FORMAT_DENSE : WARM_FORMAT_WIDE;
     error = warm_segment_changes_put(write);
     if (error) {
         return error;
@@ -287,7 +286,7 @@ int warm_write_commit(struct warm_write *write)
         warm->usage = write->usage;
         warm->kept = write->kept;
         warm->next_segment = write->next_segment;
-        warm->format = write->format;
+        warm->format = WARM_FORMAT_DENSE;
     }
     pthread_mutex_unlock(&warm->mutex);
     if (error == 0) {

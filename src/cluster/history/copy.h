@@ -15,7 +15,7 @@
 #define HISTORY_CURSOR_WORDS 6
 /* If history_copy.cursor[0] has this value, the receiver asks for patches: intact copies of
  * changes, which replace damaged entries. The source sends all readable changes after the revision
- * in cursor[1]. It sets cursor[2] if it has skipped some changes. Requires cluster version 4. */
+ * in cursor[1]. It sets cursor[2] if it has skipped some changes. */
 #define HISTORY_CURSOR_PATCHES UINT64_MAX
 
 struct history_copy {

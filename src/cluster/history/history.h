@@ -150,7 +150,7 @@ bool history_replaced(struct history *history, uint64_t index, const struct tier
                       uint64_t revision, const struct tiers_record *record, bool is_durable);
 /* Like history_replaced, for a version whose value is still compressed (tiers/packed.h). The
  * history stores its dictionary too. So do not call this while the engine has yet to finish an
- * erasure: the dictionary may contain pieces of erased values. Needs cluster version 5. */
+ * erasure: the dictionary may contain pieces of erased values. */
 bool history_replaced_packed(struct history *history, uint64_t index, const struct tiers_record *by,
                              const struct tiers_packed *version);
 /* Returns a counter that grows while the history reads replaced versions from the engine. A flush

@@ -4,13 +4,16 @@
 
 #include "base/bytes.h"
 #include "base/cluster_version_table.h"
+#include "base/number.h"
 
 #include <string.h>
 #include <xxhash.h>
 
-#define MAGIC             0x50564b54u /* "TKVP" */
-#define VERSION           1
-#define VERSION_EXCLUSIVE 2
+#define MAGIC 0x50564b54u /* "TKVP" */
+/* The preamble's version is the needed cluster version, less this. */
+#define VERSION_OFFSET 5u
+#define VERSION_MIN    1
+#define VERSION_MAX    (CLUSTER_VERSION_NOW - VERSION_OFFSET)
 
 #define SEAL_MAGIC 0x4b43u /* "CK" */
 #define SEAL_AT    42
@@ -42,9 +45,10 @@ void preamble_encode(const struct preamble *preamble, unsigned char ret_bytes[PR
 {
     struct bytes_writer out = bytes_writer_of(ret_bytes, PREAMBLE_BYTES);
     size_t length = strnlen(preamble->address, PREAMBLE_ADDRESS_BYTES - 1);
+    const unsigned needed = number_most(preamble->version_needed, VERSION_OFFSET + VERSION_MIN);
     memset(ret_bytes, 0, PREAMBLE_BYTES);
     bytes_put(&out, MAGIC, 4);
-    bytes_put(&out, preamble->excludes_previous ? VERSION_EXCLUSIVE : VERSION, 2);
+    bytes_put(&out, needed - VERSION_OFFSET, 2);
     bytes_put(&out, (uint64_t)preamble->kind, 2);
     bytes_put(&out, preamble->cluster_id, 8);
     bytes_put(&out, preamble->source, 8);
@@ -79,8 +83,8 @@ bool preamble_decode(const unsigned char bytes[PREAMBLE_BYTES], struct preamble 
     preamble.incarnation = bytes_get(&in, 8);
     uint64_t length = bytes_get(&in, 2);
     preamble.is_probe = bytes_get(&in, SEAL_BYTES) == 0;
-    preamble.excludes_previous = version == VERSION_EXCLUSIVE;
-    if (magic != MAGIC || (version != VERSION && version != VERSION_EXCLUSIVE) ||
+    preamble.version_needed = (unsigned)version + VERSION_OFFSET;
+    if (magic != MAGIC || version < VERSION_MIN || version > VERSION_MAX ||
         (kind != PREAMBLE_RAFT && kind != PREAMBLE_STATE) || preamble.source == 0 || length == 0 ||
         length >= PREAMBLE_ADDRESS_BYTES || memchr(in.at, 0, length) != NULL ||
         preamble_is_damaged(bytes)) {

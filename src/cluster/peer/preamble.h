@@ -4,7 +4,7 @@
  * It has 304 bytes; integers are little-endian:
  *
  *   u32         magic "TKVP"
- *   u16         version: 1, or 2 to be refused by releases up to 0.8
+ *   u16         version: `version_needed` less 5, and at least 1. Releases up to 0.8 read only 1
  *   u16         kind of connection
  *   u64         cluster id
  *   u64         source
@@ -54,8 +54,9 @@ struct preamble {
     bool can_resume;
     /* The source only tests whether it is admitted, and gets no receipt (slices.h). */
     bool is_probe;
-    /* Makes the preamble unreadable for the previous release and all older ones. */
-    bool excludes_previous;
+    /* Only a destination that knows this cluster version can read the preamble. Releases up to 0.8
+     * cannot be told apart, so a value up to 6 excludes none. */
+    unsigned version_needed;
     /* The newest cluster version that the source knows, or 0 if it does not say. preamble_encode
      * always writes this program's. */
     unsigned cluster_version;

@@ -1,5 +1,5 @@
 /* Looks for running members of an earlier release, by two probes of each member's peer address.
- * Such a member accepts an ordinary preamble, and refuses one that excludes the previous release.
+ * Such a member accepts a preamble for any release, and refuses one that needs this release.
  * The probes need neither the state, which must stay closed, nor credentials for the client API. */
 #include "cluster/replica/old_members.h"
 
@@ -41,7 +41,7 @@ static bool runs_earlier_release(const struct replica_options *options, const st
     if (!accepts(server->address, options->tls, &preamble)) {
         return false;
     }
-    preamble.excludes_previous = true;
+    preamble.version_needed = CLUSTER_VERSION_NOW;
     return !accepts(server->address, options->tls, &preamble);
 }
 

@@ -46,9 +46,9 @@ struct replica_options {
     const char *http_address; /* The address that clients use */
     char etcd_address[256];   /* The address of this node's etcd API; empty: none */
     const char *version;      /* The program's release, for the member table */
-    /* The data directory was last used in a cluster below CLUSTER_VERSION_OLDEST. Some members may
-     * then run an old release: see members/cluster_version.h. */
-    bool has_old_directory;
+    /* The previous release cannot open the data directory. If the state's version is below
+     * CLUSTER_VERSION_OLDEST, some members may run an old release: see members/cluster_version.h. */
+    bool excludes_previous_release;
     /* Client address of the node that founds the cluster, shown in the status; may be NULL */
     const char *founder;
     /* For a new data directory. True: found a cluster of one node. False: wait to join a cluster.

@@ -48,7 +48,6 @@ void read_lease_turn(struct replica *replica)
     struct read_lease *lease = &replica->read_lease;
     struct driver *driver = &replica->driver;
     const unsigned version = state_cluster_version(replica->state);
-    driver_read_lease_enable(driver, version >= CLUSTER_VERSION_OF_READ_LEASE);
     const bool is_wanted = atomic_load(&lease->is_wanted);
     if (is_wanted && !lease->is_renewing) {
         lease->is_renewing = true;

@@ -82,8 +82,7 @@ void kv_operate(struct kv_call *call, struct replica_operation *operation);
  * them if the reads are still valid. Otherwise it retries until the request times out. The results
  * are call->revision and whatever the plan stores.
  *
- * With a request id, a plan that reads keys needs cluster version 3. May fail with
- * KV_ANSWER_TOO_LARGE, KV_TOO_MANY_OPS, KV_LEASE_DENIED, KV_REFUSED or KV_UNCERTAIN.
+ * May fail with KV_ANSWER_TOO_LARGE, KV_TOO_MANY_OPS, KV_LEASE_DENIED, KV_REFUSED or KV_UNCERTAIN.
  */
 void kv_txn(struct kv_call *call, const struct kv_plan *plan, const struct kv_txn_options *options);
 

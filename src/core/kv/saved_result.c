@@ -53,8 +53,7 @@ enum kv_step kv_saved_result_missed(struct kv_call *call)
 
 /* ---- After a failure that retries must meet too ---- */
 
-/* The position at which kv_saved_result_settle() is refused. It lies behind the guards of any write.
- * Nodes of 0.8.0 save the position 3 instead, and understand this one. */
+/* The position at which kv_saved_result_settle() is refused: behind the guards of any write. */
 #define GIVEN_UP_AT KV_WRITE_GUARDS_MAX
 
 static enum kv_step settle_replied(struct kv_call *call)

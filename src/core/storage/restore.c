@@ -22,7 +22,6 @@ static int engine_open(const char *warm_path, const char *cold_path, uint64_t ma
     options.warm_bytes = WARM_BYTES;
     options.warm_map_bytes = map_bytes;
     options.curve_off = true;
-    options.keeps_previous_formats = true; /* The cluster version decides, once the node runs */
     return tiers_open(&options, ret_tiers, NULL, 0);
 }
 

@@ -160,7 +160,6 @@ static struct tiers_options options_make(struct storage *storage, const struct c
     tiers_options_init(&options);
     options.warm_dir = place->warm_path;
     options.cold_dir = place->cold_path;
-    options.keeps_previous_formats = place->keeps_previous_formats;
     options.hot_bytes = place->hot_bytes;
     options.warm_bytes = place->warm_bytes;
     options.warm_map_bytes = storage_map_bytes(config);

@@ -14,7 +14,6 @@ struct storage_place {
     const char *warm_path, *cold_path; /* Must stay valid until storage_close() */
     uint64_t hot_bytes, warm_bytes, dirty_bytes_max;
     const struct tiers_rule *placement; /* The placement policy; NULL for the default */
-    bool keeps_previous_formats;        /* As in struct tiers_options */
     /* Optional task that needs the cold disk. It is retried in the background until it returns
      * true. */
     bool (*cold_chore)(void *context);

@@ -70,8 +70,8 @@ bool overdue_rows_await(struct request *request, const struct tiers_row *rows, s
     if (first == n) {
         return false;
     }
-    /* If the leader has kept the key, this node's clock is ahead, or the cluster's version is below
-     * CLUSTER_VERSION_OF_FINAL_ENDS. Asking again would change nothing. */
+    /* If the leader has kept the key, this node's clock is ahead. Asking again would change
+     * nothing. */
     const struct tiers_row *row = &rows[first];
     const uint64_t hash = XXH3_64bits_withSeed(row->key, row->key_len, row->meta.mod_revision);
     if (hash == request->overdue_hash) {

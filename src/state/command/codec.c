@@ -476,21 +476,6 @@ void command_time_set(void *command, uint64_t time_ms, uint64_t start_ms)
     }
 }
 
-void command_put_option_drop(void *command, enum command_option option)
-{
-    unsigned char *bytes = command;
-    size_t n_ops = bytes[0] == COMMAND_TXN ? bytes_little_endian_get(bytes + 2, 2) : 0;
-    struct command_view view = {.next_op = bytes + HEAD_BYTES};
-    for (size_t i = 0; i < n_ops; i++) {
-        unsigned char *at = bytes + (view.next_op - bytes);
-        struct command_op op;
-        command_view_next(&view, &op);
-        if (command_op_puts(&op)) {
-            at[1] &= (unsigned char)~option;
-        }
-    }
-}
-
 void command_op_erase(unsigned char *op)
 {
     struct command_op put;

@@ -30,8 +30,6 @@ void command_view_next(struct command_view *view, struct command_op *ret_op);
 /* Replaces the time_ms of a valid encoded command. In a transaction it also shifts the expiry
  * times, so that the TTLs of the keys count from `start_ms`. */
 void command_time_set(void *command, uint64_t time_ms, uint64_t start_ms);
-/* Removes an option from the puts, locks and unlocks of a valid encoded command. */
-void command_put_option_drop(void *command, enum command_option option);
 /* This expires_ms marks a put whose value was erased on request from the history, the archive of
  * earlier versions of keys. It never occurs in the Raft log. */
 #define COMMAND_ERASED UINT64_MAX

@@ -323,7 +323,7 @@ int grants_differences(const struct grants *before, const struct grants *after,
     if (error != 0 || (before->version == after->version && before->enabled == after->enabled)) {
         return error;
     }
-    /* Without a salt, the row must have the bytes that members of release 0.8 write. */
+    /* Without a salt, the row has no such field: a replayed log must give the same state hash. */
     char row[128], salt[48] = "";
     if (after->session_salt != 0) {
         snprintf(salt, sizeof(salt), ",\"session_salt\":%" PRId64, (int64_t)after->session_salt);

@@ -260,8 +260,8 @@ static int step_apply(struct catalog_rows *rows, struct catalog_txn *txn,
     enum naming_refusal refusal = NAMING_INVALID;
     const enum naming_verb verb = *(const unsigned char *)op->key;
     /* NAMING_PROBE and the later values of enum naming_verb need cluster version 2, at which
-     * has_limits is set. Refuse them before that: a member running release 0.2 would refuse them,
-     * and all members must compute the same result. */
+     * has_limits is set. Refuse them before that: a stored log must be replayed as it was
+     * applied. */
     const bool is_known = verb < NAMING_PROBE || rows->store->has_limits;
     if (op->value_len <= NAMING_ITEM_BYTES_MAX &&
         naming_item_decode(op->value, op->value_len, &item)) {

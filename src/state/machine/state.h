@@ -17,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define STATE_MEMBERS_MAX 32 /* The limit is 16 while nodes of release 0.1 may be members */
+#define STATE_MEMBERS_MAX 32 /* 16 in a log from before CLUSTER_VERSION_OF_MANY_MEMBERS */
 
 struct command_view;
 struct grants_registry;

@@ -257,6 +257,8 @@ TEST_WITH(each_cluster_version_locks_out_the_releases_before_it, set_up, temp_fo
         datadir_close(&datadir);
         datadir = open_datadir("");
         assert_int_equal(datadir.version, cluster_version + 1);
+        assert_int_equal(datadir_fits_previous_release(&datadir),
+                         cluster_version == CLUSTER_VERSION_OLDEST);
         datadir_close(&datadir);
     }
 }

@@ -6,6 +6,7 @@
 #include "lib/whole_file.h"
 #include "tiers/repair.h"
 #include "tiers/warm/warm.h"
+#include "unit/tiers/old_formats.h"
 
 #include <unistd.h>
 
@@ -96,8 +97,9 @@ TEST(a_replica_with_the_same_values_is_another_store)
 TEST(a_damaged_item_of_a_cold_key_makes_no_folder_foreign)
 {
     struct fixture *f = fixture_new();
-    f->options.keeps_previous_formats = true;
+    writes_old_formats = true;
     store_fill(f, 0, KEYS_COLD);
+    writes_old_formats = false;
     struct warm *warm = NULL;
     struct warm_read *read = NULL;
     struct warm_item item, newest = {0};

@@ -26,6 +26,7 @@
 #include "tiers/defragment.h"
 #include "tiers/kept.h"
 #include "tiers/purge.h"
+#include "unit/tiers/old_formats.h"
 #include "unit/tiers/warm/census.h"
 #include "unit/tiers/warm/rows_index.h"
 #include "uring/uring.h"
@@ -633,7 +634,6 @@ static inline void scenario_base_convert(struct scenario *scenario)
 static inline void scenario_convert(struct scenario *scenario)
 {
     struct tiers *tiers = scenario->f->tiers;
-    tiers_formats_raise(tiers);
     scenario_base_convert(scenario);
     scenario_work(scenario); /* The sweep takes the heads off the frames */
     const uint64_t ticket = tiers_defragment(tiers);
@@ -1080,11 +1080,11 @@ static inline void scenario_packing_set(struct scenario *scenario, bool is_packe
 }
 
 /* Makes and chooses a prepared state in runs whose values are short. scenario_short_end ends it. */
-static inline void scenario_short_use(struct scenario *scenario, bool keeps_previous_formats)
+static inline void scenario_short_use(struct scenario *scenario, bool is_old)
 {
     scenario_packing_set(scenario, true);
-    scenario->f->options.keeps_previous_formats = keeps_previous_formats;
-    if (keeps_previous_formats) {
+    writes_old_formats = is_old;
+    if (is_old) {
         scenario_text_revision = scenario->prepared->revision - 40;
     }
     snprintf(scenario->base, sizeof(scenario->base), "%s/short", scenario->f->folder);
@@ -1095,12 +1095,11 @@ static inline void scenario_short_use(struct scenario *scenario, bool keeps_prev
     const struct tiers_stats stats = fixture_stats(scenario->f);
     assert_true(stats.cold_keys > 20 && stats.cold_segments > 1);
     struct cold *cold = scenario->f->tiers->cold;
-    assert_int_equal(cold_segment_predates_packs(cold, cold_segment_after(cold, 0)),
-                     keeps_previous_formats);
+    assert_int_equal(cold_segment_predates_packs(cold, cold_segment_after(cold, 0)), is_old);
     const struct census census = scenario_census(scenario);
-    assert_true(!keeps_previous_formats ||
-                (census.base_item_blocks > 2 && census.whole_frames > 5));
+    assert_true(!is_old || (census.base_item_blocks > 2 && census.whole_frames > 5));
     fixture_close(scenario->f);
+    writes_old_formats = false;
     scenario_place(scenario, scenario->work);
 }
 
@@ -1120,7 +1119,6 @@ static inline int scenario_short_end(void **state)
 {
     struct scenario *scenario = *state;
     temp_folder_remove(scenario->base);
-    scenario->f->options.keeps_previous_formats = false;
     scenario_text_revision = UINT64_MAX;
     scenario_packing_set(scenario, false);
     scenario_prepare(scenario, SCENARIO_RUNS);

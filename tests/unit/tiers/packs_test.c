@@ -6,6 +6,7 @@
 #include "mover/compact_batch.h"
 #include "tiers/kept.h"
 #include "tiers/range.h"
+#include "unit/tiers/old_formats.h"
 
 #include <unistd.h>
 #include <zstd.h>
@@ -291,32 +292,20 @@ static unsigned segments_format(struct fixture *f)
     return format;
 }
 
-PACKS_TEST(no_pack_is_written_before_the_formats_are_raised)
+static void old_segments_fill(struct fixture *f)
 {
-    struct fixture *f = *test_state;
-    f->options.keeps_previous_formats = true;
-    packs_fill(f, 6);
-    assert_int_equal(segments_format(f), 2);
-    model_delete_most(f->tiers, f->model);
-    packs_defragment(f);
-    assert_true(fixture_stats(f).compacted_segments > 0);
-    assert_int_equal(segments_format(f), 2);
-
-    /* The segment that takes appends is an old one, too. */
-    tiers_formats_raise(f->tiers);
-    packs_defragment(f);
-    assert_int_equal(segments_format(f), 3);
-    model_expect_all(f->model, f->tiers);
+    writes_old_formats = true;
+    packs_fill(f, 1);
+    writes_old_formats = false;
+    fixture_reopen(f, false);
 }
 
 PACKS_TEST(defragment_converts_each_old_segment_once)
 {
     struct fixture *f = *test_state;
-    f->options.keeps_previous_formats = true;
     f->options.cold_segment_bytes = 64u << 10;
-    packs_fill(f, 1);
+    old_segments_fill(f);
     const uint64_t old_bytes = fixture_stats(f).cold_bytes;
-    tiers_formats_raise(f->tiers);
     packs_work(f);
     assert_int_equal(segments_format(f), 2);
 
@@ -332,9 +321,7 @@ PACKS_TEST(defragment_converts_each_old_segment_once)
 PACKS_TEST(an_old_segment_converts_when_it_is_compacted)
 {
     struct fixture *f = *test_state;
-    f->options.keeps_previous_formats = true;
-    packs_fill(f, 1);
-    tiers_formats_raise(f->tiers);
+    old_segments_fill(f);
     model_delete_most(f->tiers, f->model);
     packs_work(f);
     assert_int_equal(segments_format(f), 3);

@@ -151,10 +151,6 @@ static int rights_check(struct cli *cli, const struct snapshot_prefixes *prefixe
     json_t *self = NULL;
     int status =
         call_write(cli->client, &(struct call){.method = "GET", .target = "/whoami"}, &self);
-    if (status == TIERKV_REFUSED && cli->client->credentials.authorization == NULL &&
-        cli->client->session == NULL) {
-        status = 0; /* Release 0.8.0 refuses /whoami even if anonymous may read keys */
-    }
     for (size_t i = 0; i < prefixes->n && status == 0; i++) {
         status = own_rights_demand_read(cli, self, prefixes->texts[i]);
         snapshot->unreadable = status != 0 ? prefixes->texts[i] : NULL;

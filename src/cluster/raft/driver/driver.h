@@ -256,7 +256,6 @@ struct driver_failover {
 
 /* The leader's side of the read lease. Only read_lease.c changes it. */
 struct driver_read_lease {
-    bool is_enabled;        /* Read rounds ask for promises */
     uint64_t until_ms;      /* Until when a majority of the voters is bound */
     uint64_t renew_ms;      /* When a renewal must begin so that the lease has no gap */
     uint64_t round_trip_ms; /* The estimated time for a majority's answer; 0: unknown */
@@ -422,8 +421,6 @@ bool driver_round_is_confirmed(struct driver *driver, uint64_t nonce);
  * majority. */
 void driver_round_ask_all(struct driver *driver);
 
-/* Sets whether read rounds ask the voters for promises. All voters must know how to keep them. */
-void driver_read_lease_enable(struct driver *driver, bool is_enabled);
 /* Returns the time until which a read of the local state is linearizable without a read round. 0
  * means that there is no lease, and UINT64_MAX that no other node can lead. Do not call it from a
  * callback. */

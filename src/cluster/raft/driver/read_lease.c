@@ -65,19 +65,11 @@ bool driver_promise_binds(const struct driver *driver)
 
 /* ---- The leader ---- */
 
-void driver_read_lease_enable(struct driver *driver, bool is_enabled)
-{
-    driver->read_lease.is_enabled = is_enabled;
-}
-
 uint64_t driver_read_lease_ask(struct driver *driver)
 {
     struct driver_read_lease *lease = &driver->read_lease;
     const uint64_t ms = PROMISE_MS_MIN + ROUND_TRIPS * lease->round_trip_ms;
     lease->sent_ms[driver->nonce % DRIVER_ROUNDS_KEPT] = driver->nonce_ms;
-    if (!lease->is_enabled) {
-        return 0;
-    }
     return ms < DRIVER_PROMISE_MS_MAX ? ms : DRIVER_PROMISE_MS_MAX;
 }
 

@@ -39,7 +39,7 @@
 
 /* The flags of pulses and echoes. FLAG_DIFFERS: the member's state differs from that of most
  * members. FLAG_UNLIKE: it differs from the leader's. FLAG_WRONG_CLUSTER: the leader has found the
- * cluster's successor. A member of release 0.8 ignores that flag. */
+ * cluster's successor. */
 enum {
     FLAG_HAS_CLOCK = 1,
     FLAG_SKEWED = 2,

@@ -550,18 +550,15 @@ unsigned char *history_answer_encode(struct replica_operation *operation, size_t
 {
     struct coder coder = {0};
     answer(&coder, operation, 0);
-    return written(&coder, ret_bytes);
-}
-
-unsigned char *history_answer_seal(unsigned char *answer, size_t *bytes)
-{
-    if (!array_resize(&answer, *bytes + SEAL_BYTES)) {
-        free(answer);
+    size_t n = 0;
+    unsigned char *bytes = written(&coder, &n);
+    if (bytes == NULL || !array_resize(&bytes, n + SEAL_BYTES)) {
+        free(bytes);
         return NULL;
     }
-    bytes_little_endian_put(answer + *bytes, XXH3_64bits(answer, *bytes), SEAL_BYTES);
-    *bytes += SEAL_BYTES;
-    return answer;
+    bytes_little_endian_put(bytes + n, XXH3_64bits(bytes, n), SEAL_BYTES);
+    *ret_bytes = n + SEAL_BYTES;
+    return bytes;
 }
 
 bool history_answer_decode(const void *bytes, size_t n, struct history_moment moment,
@@ -569,8 +566,6 @@ bool history_answer_decode(const void *bytes, size_t n, struct history_moment mo
 {
     struct coder coder = {.reads = true, .reader = bytes_reader_of(bytes, n)};
     answer(&coder, operation, moment.revision);
-    if (is_sound(&coder) && bytes_left(&coder.reader) == SEAL_BYTES) {
-        return bytes_get(&coder.reader, SEAL_BYTES) == XXH3_64bits(bytes, n - SEAL_BYTES);
-    }
-    return is_sound(&coder) && bytes_left(&coder.reader) == 0;
+    return is_sound(&coder) && bytes_left(&coder.reader) == SEAL_BYTES &&
+           bytes_get(&coder.reader, SEAL_BYTES) == XXH3_64bits(bytes, n - SEAL_BYTES);
 }

@@ -17,7 +17,8 @@ struct history_moment {
 
 /* These two encode the question or the answer of an operation: a REPLICA_HISTORY, a
  * REPLICA_CHANGES, or a REPLICA_HISTORY_COPY that requests the next piece of a member's history.
- * They do not change the operation. The caller frees the result, which is NULL if out of memory. */
+ * They do not change the operation. The caller frees the result, which is NULL if out of memory. An
+ * answer ends with its checksum. */
 unsigned char *history_question_encode(struct replica_operation *operation,
                                        struct history_moment moment, size_t *ret_bytes);
 unsigned char *history_answer_encode(struct replica_operation *operation, size_t *ret_bytes);
@@ -31,9 +32,5 @@ struct replica_operation *history_question_decode(const void *bytes, size_t n,
  * then only be freed. */
 bool history_answer_decode(const void *bytes, size_t n, struct history_moment moment,
                            struct replica_operation *operation);
-
-/* Appends a checksum, which history_answer_decode then verifies, and returns the reallocated
- * answer. If out of memory, it frees the answer and returns NULL. */
-unsigned char *history_answer_seal(unsigned char *answer, size_t *bytes);
 
 #endif

@@ -8,7 +8,6 @@
  * Failure: a version counts as gone if no member that answers has it. But if a member is alive,
  * reaches back far enough, and has not answered in time, the operation returns as REPLICA_BUSY.
  */
-#include "base/cluster_version_table.h"
 #include "base/number.h"
 #include "cluster/replica/history/answers.h"
 #include "cluster/replica/history/sharing.h"
@@ -250,10 +249,6 @@ static bool asks_instant(const struct replica_operation *operation)
 static bool members_can_answer(const struct replica *replica,
                                const struct replica_operation *operation)
 {
-    if (asks_instant(operation) &&
-        state_cluster_version(replica->state) < CLUSTER_VERSION_OF_TIME_QUERIES) {
-        return false;
-    }
     if (operation->type == REPLICA_CHANGES && history_changes_have_choice(operation->changes)) {
         return false;
     }

@@ -57,15 +57,12 @@ static void part_send(struct replica *replica, struct history_errand *errand, si
     errand->state = n == left ? ERRAND_OVER : ERRAND_ANSWERS;
 }
 
-/* Encodes the answer, and appends a checksum. Runs on the history's thread. */
+/* Encodes the answer. Runs on the history's thread. */
 static bool encode_answer(struct history_lookup *lookup)
 {
     struct history_errand *errand = (struct history_errand *)lookup;
     if (lookup->operation->status == 0) {
         errand->answer = history_answer_encode(lookup->operation, &errand->answer_bytes);
-    }
-    if (errand->answer != NULL) {
-        errand->answer = history_answer_seal(errand->answer, &errand->answer_bytes);
     }
     return false;
 }

@@ -1,8 +1,8 @@
 /* Shares the history between the members of a cluster. Members answer each other's queries, and
  * copy the parts that they lack.
  *
- * Nothing is sent while this node's own history answers completely. All messages need cluster
- * version 3. Each message is one frame (forward/transport.h) of little-endian u64 fields:
+ * Nothing is sent while this node's own history answers completely. Each message is one frame
+ * (forward/transport.h) of little-endian u64 fields:
  *
  *   FORWARD_REACH_WANTED   zero
  *   FORWARD_REACH          oldest, wanted, is_in_trouble (see struct history_reach)
@@ -13,8 +13,8 @@
  *                          the bytes of the part follow
  *
  * The requester fetches an answer part by part, as its flow-control window allows. So log entries
- * never wait behind a large answer. From cluster version 4 on, an answer ends with its XXH3
- * checksum. A lost frame is requested again.
+ * never wait behind a large answer. An answer ends with its XXH3 checksum. A lost frame is requested
+ * again.
  *
  * Everything runs on the Raft loop, unless marked otherwise.
  */

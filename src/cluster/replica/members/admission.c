@@ -206,7 +206,7 @@ bool admission_admit(void *context, const struct preamble *preamble)
         stop_if_wrong_data(replica, preamble);
     }
     const char *refusal = admission_refusal(&replica->identity, &replica->driver, preamble);
-    if (refusal == NULL && !cluster_version_admits(replica, preamble->cluster_version)) {
+    if (refusal == NULL && preamble->cluster_version < cluster_version_needed_of_peers(replica)) {
         refusal = "it runs an earlier release: stop it, and start it with " TIERKV_VERSION;
     }
     if (refusal == NULL) {
@@ -280,7 +280,7 @@ void admission_introduce(void *context, raft_id destination, struct preamble *pr
 {
     struct replica *replica = context;
     preamble->cluster_id = replica->identity.cluster_id;
-    preamble->excludes_previous = !cluster_version_admits(replica, 0);
+    preamble->version_needed = cluster_version_needed_of_peers(replica);
     raft_id leader = 0;
     const char *leader_address;
     /* When connecting to the current leader, demand no particular incarnation (id of its data

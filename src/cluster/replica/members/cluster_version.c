@@ -172,7 +172,7 @@ void cluster_version_raise_alone(struct replica *replica)
 /* Raises a version below CLUSTER_VERSION_OLDEST, without asking the members. */
 static void raise_at_once(struct replica *replica)
 {
-    if (has_other_members(replica) && cluster_version_admits(replica, 0)) {
+    if (has_other_members(replica) && !replica->options.excludes_previous_release) {
         /* An operator has added this node, with an empty directory, to a cluster of an old
          * release. The raise would stop the other members. */
         driver_fail(&replica->driver,
@@ -210,11 +210,12 @@ bool cluster_version_refuses(const struct replica *replica, const char *release)
            cluster_version_of_release(release) < leadership_cluster_version(replica);
 }
 
-bool cluster_version_admits(const struct replica *replica, unsigned peer_version)
+unsigned cluster_version_needed_of_peers(const struct replica *replica)
 {
-    unsigned needed = state_cluster_version(replica->state);
-    if (needed < CLUSTER_VERSION_OLDEST && replica->options.has_old_directory) {
-        needed = CLUSTER_VERSION_NOW;
+    const unsigned version = state_cluster_version(replica->state);
+    if (version >= CLUSTER_VERSION_OLDEST) {
+        return version;
     }
-    return number_most(peer_version, CLUSTER_VERSION_OLDEST) >= needed;
+    return replica->options.excludes_previous_release ? CLUSTER_VERSION_NOW
+                                                      : CLUSTER_VERSION_OLDEST;
 }

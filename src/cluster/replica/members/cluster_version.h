@@ -30,9 +30,8 @@ bool cluster_version_refuses(const struct replica *replica, const char *release)
 /* Returns the oldest release that may join the cluster. */
 const char *cluster_version_release_needed(const struct replica *replica);
 
-/* Whether this node talks to a peer that knows the versions up to `peer_version`. 0 stands for the
- * previous release and all older ones, which do not tell their version when they connect. */
-bool cluster_version_admits(const struct replica *replica, unsigned peer_version);
+/* Returns the cluster version that a peer must know for this node to talk to it. */
+unsigned cluster_version_needed_of_peers(const struct replica *replica);
 
 /* Progress of raising the cluster version. Only cluster_version.c writes it. */
 struct cluster_version {

@@ -103,8 +103,7 @@ static struct tiers_options options_of(const char *warm, const char *cold)
                                   .warm_bytes = WARM_BYTES,
                                   .curve_off = true,
                                   .warm_check_bytes_max = 1,
-                                  .repairs = true,
-                                  .keeps_previous_formats = true};
+                                  .repairs = true};
 }
 
 static void side_close(const struct side *side)

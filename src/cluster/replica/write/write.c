@@ -38,12 +38,8 @@ static int repetition_stage(struct replica *replica, const struct replica_operat
     return atomic_load(&replica->catch_up->current_ms) != 0 ? REPLICA_DAMAGED : REPLICA_BUSY;
 }
 
-static int version_stage(const struct replica *replica, struct replica_operation *write)
+static int version_stage(const struct replica *replica)
 {
-    /* Before this version every put replaces the flags, and some members lack the option. */
-    if (state_cluster_version(replica->state) < CLUSTER_VERSION_OF_FORMAT_FLAGS) {
-        command_put_option_drop(write->command, COMMAND_CLEAR_FLAGS);
-    }
     /* This node is about to form a new cluster from its existing data (members/recovery.h). Refuse
      * writes until it has proposed that, because they would get revisions of the old cluster. */
     if (replica->recovery->due) {
@@ -89,7 +85,7 @@ static int stage_run(struct replica *replica, struct replica_operation *write,
         }
         return STAGE_PASS;
     case WRITE_VERSION:
-        return version_stage(replica, write);
+        return version_stage(replica);
     case WRITE_LEADER:
         return leader_stage(replica);
     case WRITE_LOCK:

@@ -61,9 +61,12 @@ TEST(the_bytes_are_the_documented_ones)
     assert_memory_equal(bytes, "TKVP\1\0\1\0\xef\xcd\xab\x89\x67\x45\x23\x01\x11", 17);
     assert_memory_equal(bytes + 40, "\12\0\0\0\0\0\0\0[::1]:8089", 18);
     assert_int_equal(bytes[58], CLUSTER_VERSION_NOW);
-    said.excludes_previous = true;
+    said.version_needed = 7; /* Release 0.8 reads only version 1, and 0.9 also version 2 */
     preamble_encode(&said, bytes);
     assert_memory_equal(bytes, "TKVP\2\0", 6);
+    said.version_needed = 8;
+    preamble_encode(&said, bytes);
+    assert_memory_equal(bytes, "TKVP\3\0", 6);
 }
 
 static void assert_refused_with(size_t at, unsigned char value)
@@ -81,6 +84,19 @@ TEST(another_protocol_version_or_kind_is_refused)
     assert_refused_with(0, 'G');
     assert_refused_with(4, 2);
     assert_refused_with(6, 3);
+}
+
+TEST(a_preamble_that_needs_a_later_release_is_refused)
+{
+    struct preamble said = example(), heard;
+    unsigned char bytes[PREAMBLE_BYTES];
+    said.version_needed = CLUSTER_VERSION_NOW;
+    preamble_encode(&said, bytes);
+    assert_true(preamble_decode(bytes, &heard));
+    assert_int_equal(heard.version_needed, CLUSTER_VERSION_NOW);
+    said.version_needed++;
+    preamble_encode(&said, bytes);
+    assert_false(preamble_decode(bytes, &heard));
 }
 
 TEST(an_address_must_be_a_text_of_its_length)

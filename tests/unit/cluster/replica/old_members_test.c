@@ -1,6 +1,7 @@
 /* The search for running members of an earlier release, before a node with old data starts. */
 #include "unit/cluster/replica/nodes_fixture.h"
 
+#include "base/cluster_version_table.h"
 #include "cluster/peer/preamble.h"
 #include "cluster/replica/old_members.h"
 
@@ -41,7 +42,8 @@ static void *serve_as_earlier_release(void *listener)
         unsigned char bytes[PREAMBLE_BYTES];
         struct preamble preamble;
         if (recv(fd, bytes, sizeof(bytes), MSG_WAITALL) == sizeof(bytes) &&
-            preamble_decode(bytes, &preamble) && !preamble.excludes_previous) {
+            preamble_decode(bytes, &preamble) &&
+            preamble.version_needed <= CLUSTER_VERSION_OLDEST) {
             (void)recv(fd, bytes, 1, 0);
         }
     }

@@ -288,7 +288,7 @@ TEST_WITH(a_target_that_is_in_use_is_not_touched, set_up, tear_down)
 
 /* ---- Layouts ---- */
 
-/* Installs the tape. The copy has runs, whatever the sender has, and is dense if the sender is. */
+/* Installs the tape. The copy has the newest format, whatever the sender has. */
 static void tape_expect(struct copy *copy, uint64_t version)
 {
     struct tiers_position position;
@@ -297,8 +297,7 @@ static void tape_expect(struct copy *copy, uint64_t version)
     assert_int_equal(install(copy, &position), 0);
     fixture_open(copy->to, false);
     const struct tiers_stats stats = fixture_stats(copy->to);
-    assert_int_equal(copy->to->tiers->warm->format,
-                     version < 7 ? WARM_FORMAT_WIDE : WARM_FORMAT_DENSE);
+    assert_int_equal(copy->to->tiers->warm->format, WARM_FORMAT_DENSE);
     assert_int_equal(stats.warm_runs, 1);
     assert_int_equal(stats.warm_unmigrated_keys, 0);
     assert_int_equal(stats.warm_garbage_bytes, 0);
@@ -307,17 +306,11 @@ static void tape_expect(struct copy *copy, uint64_t version)
     empty_target(copy);
 }
 
-/* An index is dense from its first commit on. */
-static uint64_t version_of(const struct copy *copy)
-{
-    return copy->from->tiers->warm->format == WARM_FORMAT_DENSE ? 7 : 6;
-}
-
 static void copy_expect(struct copy *copy)
 {
     assert_int_equal(tiers_flush(copy->from->tiers), 0);
     write_tape(copy);
-    tape_expect(copy, version_of(copy));
+    tape_expect(copy, CHECKPOINT_VERSION);
 }
 
 /* Key 9 is long. */
@@ -459,7 +452,6 @@ IN_BOTH(merges_do_not_change_a_copy_that_is_open)
     assert_int_equal(warm_minor_step(from->tiers->warm, 0, 1), 0);
     assert_int_equal(fixture_stats(from).warm_runs == 0, has_rows);
     assert_int_equal(tiers_checkpoint_open(from->tiers, &checkpoint), 0);
-    const uint64_t version = version_of(copy);
     *later = *copy->model;
     later->keys = memcpy(keys, copy->model->keys, KEYS * sizeof(*keys));
     assert_int_equal(warm_major_step(from->tiers->warm, UINT64_MAX, &is_last), 0);
@@ -470,7 +462,7 @@ IN_BOTH(merges_do_not_change_a_copy_that_is_open)
     }
     assert_int_equal(tiers_checkpoint_write(checkpoint, tape_write, &copy->tape), 0);
     tiers_checkpoint_close(checkpoint);
-    tape_expect(copy, version);
+    tape_expect(copy, CHECKPOINT_VERSION);
     fixture_settle(from);
     assert_int_equal(mover_merge_all_status(from->tiers->mover), 0);
     model_expect_all(later, from->tiers);

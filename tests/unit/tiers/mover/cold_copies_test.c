@@ -1,5 +1,6 @@
 /* Copies in the cold tier: limits on bandwidth hold, and similar small values get a dictionary. */
 #include "unit/tiers/cold/story.h"
+#include "unit/tiers/old_formats.h"
 #include "warm/private.h"
 
 /* ---- Limits ---- */
@@ -109,7 +110,7 @@ TEST_WITH(similar_small_values_get_a_dictionary, set_up, tear_down)
     struct story *story = *test_state;
     struct fixture *f = story->f;
     f->options.cold_segment_bytes = 1u << 20;
-    f->options.keeps_previous_formats = true; /* In a pack, such values hardly need one */
+    writes_old_formats = true; /* In a pack, such values hardly need one */
     fixture_open(f, false);
     /* Else the warm tier trains one before any demotion. */
     f->tiers->warm->encoder.failed_trainings = 10;
@@ -129,6 +130,7 @@ TEST_WITH(similar_small_values_get_a_dictionary, set_up, tear_down)
                     (double)(after.cold_keys - before.cold_keys);
     assert_true(packed < plain * 0.85);
 
+    writes_old_formats = false;
     fixture_reopen(f, false);
     struct tiers_reader *reader = NULL;
     assert_int_equal(tiers_reader_open(f->tiers, &reader), 0);

@@ -7,6 +7,7 @@
 #include "unit/tiers/warm/rows_index.h"
 
 #include "checkpoint/frame.h"
+#include "unit/tiers/old_formats.h"
 #include "warm/copy.h"
 #include "warm/item.h"
 #include "warm/private.h"
@@ -351,7 +352,7 @@ TEST_WITH(scans_and_pages_show_plain_values, set_up, fixture_tear_down)
 TEST_WITH(the_first_segment_has_the_dictionary_and_takes_the_frames, set_up, fixture_tear_down)
 {
     struct fixture *f = *test_state;
-    f->options.keeps_previous_formats = true; /* Even these short values get records of their own */
+    writes_old_formats = true; /* Even these short values get records of their own */
     open_filled(f);
     fill(f, KEYS, VALUE_BYTES);
     uint64_t stored_bytes = fixture_stats(f).warm_stored_bytes;
@@ -365,6 +366,7 @@ TEST_WITH(the_first_segment_has_the_dictionary_and_takes_the_frames, set_up, fix
     uint64_t frame_bytes = stored_bytes - stats.warm_stored_bytes;
     assert_in_range(stats.cold_live_bytes - frame_bytes, stats.cold_keys * 86,
                     stats.cold_keys * 87);
+    writes_old_formats = false;
     fixture_reopen(f, false);
     model_expect_all(f->model, f->tiers);
 }

@@ -10,6 +10,7 @@
 #include "tiers/warm/item.h"
 #include "tiers/warm/merge.h"
 #include "tiers/warm/private.h"
+#include "unit/tiers/old_formats.h"
 #include "unit/tiers/warm/fixture.h"
 
 #include <fcntl.h>
@@ -118,8 +119,9 @@ static int story_set_up(void **state)
 static int item_blocks_set_up(void **state)
 {
     struct fixture *f = *state = fixture_make(false);
-    f->warm->is_dense = false;
+    writes_old_formats = true;
     story_write(f);
+    writes_old_formats = false;
     return 0;
 }
 

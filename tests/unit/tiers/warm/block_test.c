@@ -3,6 +3,7 @@
 
 #include "lib/random.h"
 #include "tiers/warm/block.h"
+#include "unit/tiers/old_formats.h"
 
 #include <stdlib.h>
 
@@ -23,7 +24,6 @@ struct made {
 };
 
 static struct key keys[KEYS];
-static bool has_columns;
 
 static int keys_compare(const void *a, const void *b)
 {
@@ -47,13 +47,13 @@ static int keys_make(void **state)
 
 static int items_set_up(void **state)
 {
-    has_columns = false;
+    writes_old_formats = true;
     return keys_make(state);
 }
 
 static int columns_set_up(void **state)
 {
-    has_columns = true;
+    writes_old_formats = false;
     return keys_make(state);
 }
 
@@ -70,7 +70,7 @@ static void block_make(struct random *random, struct made *made)
 {
     static struct warm_builder builder;
     const uint64_t one_in = 1 + random_below(random, 20), sure = random_below(random, KEYS);
-    warm_builder_begin(&builder, 3, has_columns);
+    warm_builder_begin(&builder, 3);
     for (size_t i = 0; i < KEYS; i++) {
         const struct warm_entry entry = entry_of(i);
         made->has[i] = i == sure || random_below(random, one_in) == 0;
@@ -157,9 +157,10 @@ TEST(the_largest_entry_fits_alone)
     static unsigned char bytes[WARM_NAME_BYTES_MAX];
     const struct warm_entry entry = {.key = warm_val(bytes, WARM_NAME_BYTES_MAX - 1),
                                      .item = warm_val(bytes, WARM_BLOCK_ITEM_BYTES_MAX)};
-    warm_builder_begin(&builder, 0, has_columns);
+    warm_builder_begin(&builder, 0);
     assert_true(warm_builder_add(&builder, &entry));
-    assert_in_range(warm_builder_size(&builder), 4000, WARM_BLOCK_BYTES_MAX + 128 * has_columns);
+    assert_in_range(warm_builder_size(&builder), 4000,
+                    WARM_BLOCK_BYTES_MAX + 128 * !writes_old_formats);
     bytes[WARM_NAME_BYTES_MAX - 2] = 1;
     assert_false(warm_builder_add(&builder, &entry));
 }
@@ -170,7 +171,7 @@ TEST(an_item_of_any_size_reads_back)
     static unsigned char item[WARM_WIDE_ITEM_BYTES_MAX], bytes[WARM_WIDE_BYTES_MAX];
     for (size_t size = 0; size <= sizeof(item); size++) {
         const struct warm_entry entry = {.key = warm_val("\0k", 2), .item = warm_val(item, size)};
-        warm_builder_begin(&builder, 0, has_columns);
+        warm_builder_begin(&builder, 0);
         assert_true(warm_builder_add(&builder, &entry));
         const MDB_val name = warm_val("\0\0k", 3);
         const MDB_val data = warm_val(bytes, warm_builder_size(&builder));

@@ -61,7 +61,7 @@ static void block_make(struct random *random, size_t n_max,
                        struct given *(*make)(struct random *random))
 {
     made_free(NULL);
-    warm_builder_begin(&made.builder, 3, true);
+    warm_builder_begin(&made.builder, 3);
     made.n = 0;
     while (made.n < n_max && warm_builder_add(&made.builder, &make(random)->entry)) {
         made.n++;

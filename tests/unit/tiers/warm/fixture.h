@@ -33,7 +33,6 @@ static inline void reopen(struct fixture *f)
 {
     index_close(f);
     assert_int_equal(warm_open(f->folder, MAP_BYTES, 0, &f->warm, f->text, sizeof(f->text)), 0);
-    warm_dense_begin(f->warm);
 }
 
 static inline int tear_down(void **state)

@@ -1,8 +1,9 @@
-/* The dense formats: when an index takes them, and how an older one converts. */
+/* How an index of the old formats converts to the dense ones. */
 #include "lib/test.h"
 
 #include "tiers/defragment.h"
 #include "unit/tiers/engine_fixture.h"
+#include "unit/tiers/old_formats.h"
 #include "unit/tiers/warm/census.h"
 #include "warm/frame.h"
 #include "warm/merge.h"
@@ -29,53 +30,44 @@ static void defragment(struct fixture *f)
     assert_int_equal(tiers_defragment_status(f->tiers, ticket), 0);
 }
 
-/* Makes a store in the previous formats, whose keys are all warm and in the base. */
-static struct fixture *previous_make(uint64_t text_revision)
+/* Makes a store in the old formats, whose keys are all warm and in the base. */
+static struct fixture *old_make(uint64_t text_revision)
 {
     struct fixture *f = fixture_new();
     f->options.warm_bytes = 64u << 20;
-    f->options.keeps_previous_formats = true;
+    writes_old_formats = true;
     model_text_revision = text_revision;
     fixture_open(f, false);
     fixture_fill(f, fixture_model(f, KEYS), 0, KEYS, VALUE_BYTES);
     fixture_settle(f);
     defragment(f);
+    writes_old_formats = false;
+    fixture_reopen(f, false);
     return f;
 }
 
 static int text_set_up(void **state)
 {
-    *state = previous_make(0);
+    *state = old_make(0);
     return 0;
 }
 
 static int random_set_up(void **state)
 {
-    *state = previous_make(UINT64_MAX);
+    *state = old_make(UINT64_MAX);
     return 0;
 }
 
-TEST_WITH(nothing_is_dense_before_the_formats_are_raised, text_set_up, fixture_tear_down)
-{
-    struct fixture *f = *test_state;
-    fixture_reopen(f, false);
-    model_put_group(f->tiers, f->model, 7, VALUE_BYTES);
-    defragment(f);
-    const struct census census = census_take(f);
-    assert_int_equal(f->tiers->warm->format, WARM_FORMAT_WIDE);
-    assert_int_equal(census.column_blocks + census.headless_frames, 0);
-    assert_int_equal(census.whole_frames, KEYS);
-}
-
-TEST_WITH(a_raise_lasts_and_takes_the_heads_off_all_frames, text_set_up, fixture_tear_down)
+TEST_WITH(the_first_commit_begins_to_take_the_heads_off_all_frames, text_set_up, fixture_tear_down)
 {
     struct fixture *f = *test_state;
     const uint64_t used_bytes = fixture_stats(f).warm_used_bytes;
-    tiers_formats_raise(f->tiers);
+    assert_int_equal(f->tiers->warm->format, WARM_FORMAT_WIDE);
+    assert_int_equal(census_take(f).whole_frames, KEYS);
     model_put_group(f->tiers, f->model, 7, VALUE_BYTES);
     assert_int_equal(tiers_flush(f->tiers), 0);
     fixture_reopen(f, false);
-    assert_true(warm_is_dense(f->tiers->warm));
+    assert_int_equal(f->tiers->warm->format, WARM_FORMAT_DENSE);
     fixture_settle(f);
     assert_int_equal(census_take(f).headless_frames, KEYS);
     defragment(f);
@@ -91,7 +83,6 @@ TEST_WITH(merges_convert_what_they_change_and_defragment_the_rest, random_set_up
     struct warm *warm = f->tiers->warm;
     const size_t n_blocks = census_take(f).item_blocks;
     bool is_last = false;
-    tiers_formats_raise(f->tiers);
     model_put_group(f->tiers, f->model, KEYS / 2, VALUE_BYTES);
     assert_int_equal(tiers_flush(f->tiers), 0);
     assert_int_equal(warm_major_step(warm, UINT64_MAX, &is_last), 0);

@@ -43,7 +43,6 @@ static void index_open(struct fixture *f)
     index_close(f);
     assert_int_equal(warm_open(f->folder, 1u << 30, 1u << 30, &f->warm, f->text, sizeof(f->text)),
                      0);
-    warm_dense_begin(f->warm);
     warm_sync_skip(f->warm);
 }
 

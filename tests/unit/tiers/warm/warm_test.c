@@ -51,7 +51,7 @@ IN_RUNS(a_new_index_has_the_newest_format_before_its_first_commit)
     temp_folder_make(f->folder);
     for (int i = 0; i < 2; i++) {
         reopen(f);
-        assert_int_equal(f->warm->format, WARM_FORMAT_WIDE);
+        assert_int_equal(f->warm->format, WARM_FORMAT_DENSE);
         assert_int_equal(usage(f).runs, 1);
         assert_false(warm_runs_due(f->warm));
     }

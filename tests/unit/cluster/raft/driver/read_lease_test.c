@@ -27,7 +27,6 @@ static void cluster_open(void **state, size_t n, size_t n_voters, uint64_t delay
     leader = sim_wait_for_leader(sim);
     sim_write_many(leader, 1, 8, SIM_ELECTION_MS);
     sim->network.delay_ms_min = delay_ms - 1;
-    driver_read_lease_enable(&leader->driver, true);
 }
 
 static void round_run(void)
@@ -142,15 +141,6 @@ SIM_TEST(over_slow_links_a_lease_outlasts_its_renewal)
         round_run();
         assert_true(sim->now_ms < until_ms && has_lease());
     }
-}
-
-SIM_TEST(without_promises_there_is_no_lease)
-{
-    cluster_open(test_state, 3, 3, 1);
-    driver_read_lease_enable(&leader->driver, false);
-    round_run();
-    assert_false(has_lease());
-    assert_false(driver_promise_binds(&sim_other_than(sim, leader)->driver));
 }
 
 SIM_TEST(a_probe_of_another_kind_is_no_read_round)

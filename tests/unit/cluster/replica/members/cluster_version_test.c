@@ -56,8 +56,8 @@ static uint64_t durable_index(const struct node *node)
     return position.index;
 }
 
-/* Connects to `node` in the name of `caller`, as the previous release does: without telling a version. */
-static bool admits_previous_release(const struct node *node, const struct node *caller)
+/* Connects to `node` in the name of `caller`, as a release that tells `version`. Up to 0.8, that is 0. */
+static bool admits(const struct node *node, const struct node *caller, unsigned char version)
 {
     struct preamble preamble = {.kind = PREAMBLE_RAFT,
                                 .cluster_id = status_of(node).cluster_id,
@@ -69,7 +69,7 @@ static bool admits_previous_release(const struct node *node, const struct node *
     char receipt[SLICE_RECEIPT_BYTES];
     memcpy(preamble.address, caller->raft_address, sizeof(caller->raft_address));
     preamble_encode(&preamble, bytes);
-    bytes[PREAMBLE_BYTES - PREAMBLE_ADDRESS_BYTES + strlen(preamble.address)] = 0;
+    bytes[PREAMBLE_BYTES - PREAMBLE_ADDRESS_BYTES + strlen(preamble.address)] = version;
     slice_prefix_write(0, bytes + PREAMBLE_BYTES);
     const int fd = wire_connect(node->raft_address);
     (void)wire_write(fd, bytes, sizeof(bytes));
@@ -112,7 +112,8 @@ NODES_TEST(only_a_member_that_runs_the_release_counts_as_upgraded)
     }
     WAIT_UNTIL(is_listed_with(fixture, back, TIERKV_VERSION));
     expect_cluster_version(fixture, CLUSTER_VERSION_OLDEST);
-    assert_true(admits_previous_release(&nodes[0], back));
+    assert_true(admits(&nodes[0], back, CLUSTER_VERSION_OLDEST));
+    assert_false(admits(&nodes[0], back, 0));
 
     node_restart_with(back, PREVIOUS);
     WAIT_UNTIL(is_listed_with(fixture, back, PREVIOUS));
@@ -125,7 +126,7 @@ NODES_TEST(only_a_member_that_runs_the_release_counts_as_upgraded)
     WAIT_UNTIL(status_of(back).cluster_version == CLUSTER_VERSION_NOW);
     /* From now on, an earlier release must refuse its data. */
     WAIT_UNTIL(durable_index(back) > before);
-    assert_false(admits_previous_release(back, &nodes[0]));
+    assert_false(admits(back, &nodes[0], CLUSTER_VERSION_OLDEST));
 }
 
 NODES_TEST(an_earlier_release_gets_no_vote_if_the_request_names_none)
@@ -164,7 +165,7 @@ NODES_TEST(an_earlier_release_does_not_clear_a_members_place)
 
 static void directory_is_old(struct replica_options *options)
 {
-    options->has_old_directory = true;
+    options->excludes_previous_release = true;
 }
 
 /* Leaves three stopped voters, whose cluster version is too low for clients. */
@@ -195,10 +196,10 @@ HASTY_TEST(a_majority_of_an_old_cluster_serves_without_the_dead_member)
     struct node *nodes = fixture->nodes;
     old_cluster_make(fixture);
     node_restart_with(&nodes[1], TIERKV_VERSION);
-    assert_false(admits_previous_release(&nodes[1], &nodes[0]));
+    assert_false(admits(&nodes[1], &nodes[0], CLUSTER_VERSION_OLDEST));
     node_restart_with(&nodes[2], TIERKV_VERSION);
     expect_cluster_version(fixture, CLUSTER_VERSION_NOW);
-    assert_false(admits_previous_release(&nodes[1], &nodes[0]));
+    assert_false(admits(&nodes[1], &nodes[0], CLUSTER_VERSION_OLDEST));
 
     node_restart_with(&nodes[0], TIERKV_VERSION);
     WAIT_UNTIL(status_of(&nodes[0]).caught_up);
