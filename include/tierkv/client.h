@@ -9,8 +9,10 @@
  *         tierkv_client_close(client);
  *     }
  *
- * Each call blocks until it has a result or its time is up. The client finds the leader by itself,
- * and tries other nodes when one does not answer.
+ * Each call blocks until it has a result or its time is up. The client finds the leader by itself.
+ * It leaves a node that has fallen silent within a fraction of a second, if another endpoint can
+ * serve the call. It waits for a slow node that shows signs of life. To tell the two apart, a late
+ * call starts short-lived threads, which block all signals.
  *
  * Functions return 0 or a negative TIERKV_ code. On failure they leave their results untouched.
  *
@@ -165,8 +167,9 @@ long tierkv_client_status(const struct tierkv_client *client);
  * A key has 1 to TIERKV_LONG_KEY_BYTES_MAX bytes. `ret_revision` and `ret_mod_revision` may be
  * NULL.
  *
- * The client retries a write if the server did not execute it, or if the connection broke. All
- * attempts carry the same Idempotency-Key header, so the cluster executes the write once.
+ * The client retries a write if the server did not execute it, if the connection broke, or if the
+ * node fell silent. All attempts carry the same Idempotency-Key header, so the cluster executes the
+ * write once.
  *
  * TIERKV_OUTCOME_UNKNOWN means that one attempt may have been executed, and that no later attempt
  * succeeded in time. Read the key with TIERKV_LEVEL_CONSISTENT before you write again.
@@ -455,8 +458,8 @@ struct tierkv_watch_options {
     size_t key_len;
     int is_prefix;  /* 1: all keys that begin with `key`, which may be empty */
     uint64_t after; /* Only changes after this revision; 0: from now on */
-    /* The watch's callback is called after this time even if there is no change; 0: 30 s. With
-     * `id_token_file` it may be called earlier. */
+    /* The watch's callback is called after this time even if there is no change; 0: 30 s. It may
+     * be called earlier. */
     uint32_t quiet_ms;
 };
 

@@ -16,4 +16,10 @@
  * and at least one has refused the connection. */
 int dial(const struct addrinfo *addresses, uint64_t timeout_ms, const atomic_bool *stopping);
 
+/* A callback that returns false to cancel the attempts. */
+typedef bool dial_patience(void *context);
+/* Like dial(), but calls `goes_on` every few milliseconds instead of reading a flag. */
+int dial_while(const struct addrinfo *addresses, uint64_t timeout_ms, dial_patience *goes_on,
+               void *context);
+
 #endif

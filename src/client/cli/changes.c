@@ -191,7 +191,6 @@ int changes_put_alone(struct tierkv_client *client, const struct tierkv_operatio
                        .body_len = operation->value_len,
                        .content_type = "application/octet-stream",
                        .header = present != NULL ? cli_key_condition(*present, condition) : NULL,
-                       .checks_values = true,
                        .write = !is_dry,
                        .once = !is_dry},
         &root);

@@ -248,7 +248,7 @@ int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t 
         (*ret_client)->wait_tell = wait_tell;
         if (cli->client != NULL) {
             /* Only the user's own endpoints can allow plain HTTP. */
-            (*ret_client)->needs_remote_tls = cli->client->needs_remote_tls;
+            (*ret_client)->credentials.needs_remote_tls = cli->client->credentials.needs_remote_tls;
         }
         session_join(cli, *ret_client);
         identity_remarks_set(*ret_client, cli_item(cli, "by"), cli_item(cli, "note"));

@@ -86,8 +86,7 @@ static int page_fetch(struct pages *pages)
     if (target == NULL) {
         return cli_no_memory();
     }
-    const struct call call = {
-        .method = "POST", .target = target, .write = !cli->dry_run, .checks_values = true};
+    const struct call call = {.method = "POST", .target = target, .write = !cli->dry_run};
     int status;
     bool is_first = true;
     while ((status = call_write(cli->client, &call, &pages->last)) != 0 &&

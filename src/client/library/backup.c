@@ -79,6 +79,7 @@ int tierkv_backup(struct tierkv_client *client, const struct tierkv_backup_optio
                           &(struct call){.method = "GET",
                                          .target = target,
                                          .anywhere = stale,
+                                         .stays = backup->id != 0,
                                          .search = backup->id != 0,
                                          .sink = download_take,
                                          .context = &download,
@@ -99,7 +100,7 @@ int tierkv_backup_history(struct tierkv_client *client, uint64_t revision,
 {
     char target[CURSOR_BYTES_MAX + 64], node[CURSOR_NODE_BYTES + 1] = "";
     const int n = snprintf(target, sizeof(target), "/backup/history?revision=%" PRIu64, revision);
-    const struct call call = {.method = "GET", .target = target, .anywhere = true};
+    const struct call call = {.method = "GET", .target = target, .anywhere = true, .stays = true};
     int status = 0, n_strays = 0;
     for (size_t cursor_len = 1; status == 0 && cursor_len > 0;) {
         struct exchange_answer answer;

@@ -18,8 +18,10 @@
  * exceptions: a later attempt succeeds, or a server refuses the request because of its content. In
  * the second case, the earlier attempts were refused too.
  *
- * The client does not resend a write only because the response is late: the first copy may still
- * wait in the socket of a paused server. So each attempt of a write gets all the remaining time.
+ * Each attempt gets all the remaining time, but lookout.c ends it if its node falls silent. The
+ * request may then still wait in the socket of a paused node, and be read much later. So a write is
+ * sent again only if its id keeps that first copy from being applied too. Any other write ends with
+ * TIERKV_OUTCOME_UNKNOWN.
  *
  * The last attempt often meets the deadline, or a node that is down. The call then reports a node's
  * recent "unavailable" instead, because that response names the cause.
@@ -100,11 +102,13 @@ struct progress {
     uint64_t pause_ms;
     /* Longest Retry-After received in the current pass through the endpoints. */
     uint64_t retry_after_ms;
-    uint64_t took_ms;     /* Duration of the last attempt */
-    uint64_t term;        /* Raft term in the last redirect */
-    size_t n_failures;    /* Endpoints that have failed since the last pause */
-    unsigned n_redirects; /* Redirects since the last pause */
-    unsigned n_broken;    /* Broken connections during this call */
+    uint64_t took_ms;            /* Duration of the last attempt */
+    uint64_t term;               /* Raft term in the last redirect */
+    size_t n_failures;           /* Endpoints that have failed since the last pause */
+    unsigned n_redirects;        /* Redirects since the last pause */
+    unsigned n_broken;           /* Broken connections during this call */
+    unsigned n_left;             /* Attempts that the lookout has ended */
+    struct lookout_outcome left; /* Of the last attempt */
     /* Number of responses from nodes that could not serve the call, although another node might:
      * they lack the requested data or the cluster's user accounts, or their copy of the data is
      * damaged. */
@@ -116,7 +120,7 @@ struct progress {
     bool has_id;         /* The attempts carry the idempotency key in client->once */
     bool unknown;        /* An attempt of a write may have been applied */
     /* A write may have been applied although the response does not say so: libcurl or a proxy may
-     * have sent it twice, or a node had begun it before redirecting. */
+     * have sent it twice, a node had begun it before redirecting, or a silent node has a copy. */
     bool doubted;
     int error; /* TIERKV_ code of the last attempt */
     struct cause cause;
@@ -310,7 +314,7 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         return VERDICT_STOP;
     }
     if (progress->has_id && (call->fragile || !call->once) && !progress->unknown &&
-        strcmp(client->code, "too_many_ids") == 0) {
+        !(progress->doubted && progress->n_left > 0) && strcmp(client->code, "too_many_ids") == 0) {
         progress->has_id = false;
         progress->error = TIERKV_UNAVAILABLE;
         return VERDICT_AGAIN;
@@ -426,6 +430,22 @@ static void doubt_update(const struct call *call, const struct exchange_answer *
     }
 }
 
+/* Whether a retry is unsafe, because the request could be applied twice with different results. The
+ * idempotency key protects only calls with `once` set; some server releases ignore the key for
+ * other calls. */
+static bool is_unguarded(const struct call *call, const struct progress *progress)
+{
+    return call->fragile && !(call->once && progress->has_id);
+}
+
+/* Whether the request may be sent again while a silent node still has a copy. A wait for a lock may,
+ * because each copy has a lease of its own. */
+static bool may_overtake(const struct call *call, const struct progress *progress)
+{
+    return !call->write || call->queued_ms != 0 ||
+           (progress->has_id && !is_unguarded(call, progress));
+}
+
 static enum verdict judge_tls(const struct tierkv_client *client, struct progress *progress)
 {
     static_assert(ENDPOINTS_MAX <= 64, "each endpoint has a bit");
@@ -462,7 +482,11 @@ static enum verdict call_judge(struct tierkv_client *client, const struct call *
     if (answer->failure == EXCHANGE_FOREIGN) {
         return judge_foreign(client, call, endpoint, answer, progress);
     }
-    progress->unknown |= call->write && answer->sent;
+    if (progress->left.has_left && progress->has_id && may_overtake(call, progress)) {
+        progress->doubted |= call->write && answer->sent; /* The next result tells the outcome */
+    } else {
+        progress->unknown |= call->write && answer->sent;
+    }
     /* Do not overwrite the text of a TLS error with "unreachable", which tells the user less. */
     if (answer->failure != EXCHANGE_UNREACHABLE || progress->tls_failed == 0) {
         snprintf(client->error_text, sizeof(client->error_text), "%s: %s", endpoint, answer->cause);
@@ -566,25 +590,35 @@ static bool pause_between_rounds(struct tierkv_client *client, struct progress *
     return true;
 }
 
-/* Whether a retry is unsafe, because the request could be applied twice with different results. The
- * idempotency key protects only calls with `once` set; some server releases ignore the key for
- * other calls. */
-static bool is_unguarded(const struct call *call, const struct progress *progress)
+/* Precedes a write that cannot be sent again with a harmless request, so that a frozen node does not
+ * get the write. Returns false if the node is silent, and then fills *ret_answer. */
+static bool node_responds(struct tierkv_client *client, const struct lookout_attempt *attempt,
+                          struct exchange_request *write, struct progress *progress,
+                          struct exchange_answer *ret_answer)
 {
-    return call->fragile && !(call->once && progress->has_id);
+    if (client->endpoints.n == 1 || exchange_is_connected(client->exchange, write->endpoint)) {
+        return true;
+    }
+    const uint64_t began_ms = exchange_now_ms();
+    const struct exchange_request request = {.method = "GET",
+                                             .endpoint = write->endpoint,
+                                             .target = "/livez",
+                                             .timeout_ms = write->timeout_ms,
+                                             .connect_timeout_ms = write->connect_timeout_ms,
+                                             .is_anonymous = true};
+    progress->left = lookout_run(&client->lookout, client->exchange, attempt, &request, ret_answer);
+    exchange_answer_free(ret_answer);
+    ret_answer->sent = ret_answer->resent = false;
+    write->timeout_ms -= number_least(exchange_now_ms() - began_ms, write->timeout_ms - 1);
+    return ret_answer->failure != EXCHANGE_TIMEOUT;
 }
 
 /* Sends the request once. */
 static void call_attempt(struct tierkv_client *client, const struct call *call,
-                         const char *endpoint, uint64_t left_ms, const struct progress *progress,
+                         const char *endpoint, uint64_t left_ms, struct progress *progress,
                          struct exchange_answer *ret_answer)
 {
     bool cautious = progress->n_broken >= BROKEN_MAX;
-    /* If there are other nodes to ask, limit this attempt to a third of the remaining time, in case
-     * the node hangs. */
-    bool alone = client->endpoints.n == 1 && client->leader[0] == '\0' && !client->forwards;
-    uint64_t share_ms = alone || left_ms < 100 ? left_ms : (left_ms + 2) / 3;
-    const uint64_t answer_ms = call->write || call->checks_values ? left_ms : share_ms;
     struct exchange_request request = {
         .method = call->method,
         .endpoint = endpoint,
@@ -597,8 +631,8 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
         .by = call->write && client->by[0] != '\0' ? client->by : NULL,
         .note = call->write && client->note[0] != '\0' ? client->note : NULL,
         .values = call->write && client->writes_files ? "tierkv-values: files" : NULL,
-        .timeout_ms = call->sink != NULL ? call->silence_ms : call->wait_ms + answer_ms,
-        .connect_timeout_ms = share_ms,
+        .timeout_ms = call->sink != NULL ? call->silence_ms : call->wait_ms + left_ms,
+        .connect_timeout_ms = left_ms,
         .forwards = client->forwards,
         .fragile = call->write && is_unguarded(call, progress),
         .cautious = cautious || call->is_bulk || call->sink != NULL,
@@ -606,7 +640,7 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
         .context = call->context};
     if (progress->at_leader && progress->redirected && client->may_forward && !client->forwards) {
         request.connect_timeout_ms =
-            number_least(share_ms, LEADER_CONNECT_MS + 3 * progress->took_ms);
+            number_least(left_ms / 3 + 1, LEADER_CONNECT_MS + 3 * progress->took_ms);
     }
     if (call->until_ms != 0) {
         const uint64_t now_ms = exchange_now_ms();
@@ -618,20 +652,18 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
         snprintf(waited, sizeof(waited), "tierkv-waited: %" PRIu64 "ms",
                  exchange_now_ms() - call->queued_ms);
         request.header = waited;
-        request.pulse = "/leader";
     }
-    const bool needs_tls = client->needs_remote_tls && !endpoint_is_loopback(endpoint);
-    if ((needs_tls || client->prefers_tls) && !endpoint_is_tls(endpoint)) {
-        char with_tls[ENDPOINT_BYTES_MAX];
-        endpoint_with(endpoint, true, with_tls);
-        request.endpoint = with_tls;
-        exchange_run(client->exchange, &request, ret_answer);
-        request.endpoint = endpoint;
-        if (needs_tls || ret_answer->failure != EXCHANGE_NOT_TLS || ret_answer->sent) {
-            return;
-        }
+    struct lookout_attempt attempt = {.endpoints = &client->endpoints,
+                                      .wait_ms = call->wait_ms,
+                                      .is_anywhere = call->anywhere,
+                                      .n_left = progress->n_left};
+    if (!may_overtake(call, progress) &&
+        !node_responds(client, &attempt, &request, progress, ret_answer)) {
+        return;
     }
-    exchange_run(client->exchange, &request, ret_answer);
+    attempt.is_bound = !may_overtake(call, progress) || call->stays || call->sink != NULL;
+    progress->left =
+        lookout_run(&client->lookout, client->exchange, &attempt, &request, ret_answer);
 }
 
 /* Decides after an attempt whether the endpoints shall forward requests to the leader, instead of
@@ -677,11 +709,14 @@ static bool move_on(struct tierkv_client *client, const char *endpoint, enum ver
     }
     if (verdict == VERDICT_FOLLOW) {
         /* Never downgrade from TLS to plain HTTP, whatever the redirect says. */
-        const bool is_tls =
-            endpoint_is_tls(endpoint) || (endpoint_is_tls(redirect) && !client->prefers_tls);
+        const bool is_tls = endpoint_is_tls(endpoint) ||
+                            (endpoint_is_tls(redirect) && !client->credentials.prefers_tls);
         endpoint_with(redirect, is_tls, client->leader);
         progress->redirected = true;
         return ++progress->n_redirects <= REDIRECTS_MAX || pause_between_rounds(client, progress);
+    }
+    if (progress->left.witness != SIZE_MAX) {
+        return true;
     }
     /* A single endpoint may be a load balancer that picks a node for each connection, so reconnect
      * to reach another node. Skip that under overload, which new connections would worsen. Also
@@ -699,6 +734,41 @@ static bool move_on(struct tierkv_client *client, const char *endpoint, enum ver
     }
     client->cursor = (client->cursor + 1) % client->endpoints.n;
     return ++progress->n_failures < client->endpoints.n || pause_between_rounds(client, progress);
+}
+
+/* Points the client away from a node that the lookout has left, or that has answered a poll without
+ * knowing a leader. Such a node sees no changes. */
+static void node_leave(struct tierkv_client *client, const struct call *call,
+                       const struct exchange_answer *answer, struct progress *progress)
+{
+    const bool is_poll = call->wait_ms > 0 && call->queued_ms == 0;
+    if (is_poll && answer->status == 200 && answer->term != 0 && answer->leader[0] == '\0') {
+        client->leader[0] = '\0';
+        client->cursor = (client->cursor + 1) % client->endpoints.n;
+    }
+    if (progress->left.witness != SIZE_MAX) {
+        client->leader[0] = '\0';
+        client->cursor = progress->left.witness;
+    }
+    if (is_poll && progress->left.has_left && progress->n_left == 0) {
+        /* The wait is not part of the timeout. */
+        progress->deadline_ms += number_least(progress->took_ms, call->wait_ms);
+    }
+    progress->n_left += progress->left.has_left;
+}
+
+/* Whether the call may make another attempt after this verdict. */
+static bool may_retry(const struct call *call, enum verdict verdict,
+                      const struct exchange_answer *answer, const struct progress *progress)
+{
+    if (verdict == VERDICT_STOP || (is_unguarded(call, progress) && progress->unknown)) {
+        return false;
+    }
+    if (progress->left.has_left && answer->sent && !may_overtake(call, progress)) {
+        return false;
+    }
+    return !(call->fragile && !progress->has_id && progress->doubted &&
+             verdict == VERDICT_ELSEWHERE);
 }
 
 uint64_t call_deadline_ms(const struct tierkv_client *client, const struct call *call)
@@ -734,6 +804,7 @@ int call_send(struct tierkv_client *client, const struct call *call, uint64_t un
         progress.took_ms = exchange_now_ms() - now;
         enum verdict verdict = call_judge(client, call, endpoint, &answer, &progress);
         verdict = forwarding_choose(client, &answer, verdict, &progress);
+        node_leave(client, call, &answer, &progress);
         if (verdict == VERDICT_DONE) {
             client->met = true;
             *ret_answer = answer;
@@ -743,9 +814,7 @@ int call_send(struct tierkv_client *client, const struct call *call, uint64_t un
         exchange_answer_free(&answer);
         /* Stop if a retry is useless or unsafe. Also stop if a proxy has cut off a request that
          * waits in a lock's queue: the caller then sends a new request for the rest of its wait. */
-        if (verdict == VERDICT_STOP || (is_unguarded(call, &progress) && progress.unknown) ||
-            (call->fragile && !progress.has_id && progress.doubted &&
-             verdict == VERDICT_ELSEWHERE) ||
+        if (!may_retry(call, verdict, &answer, &progress) ||
             !move_on(client, endpoint, verdict, answer.redirect, &progress) ||
             (call->queued_ms != 0 && client->was_cut)) {
             break;
@@ -781,6 +850,10 @@ int call_run(struct tierkv_client *client, const struct call *call,
 {
     const bool repeats = client->repeat;
     client->repeat = false;
+    if (!call->stays) {
+        client->cursor =
+            lookout_prefer(&client->lookout, client->exchange, &client->endpoints, client->cursor);
+    }
     rotation_refresh(client);
     int status = tries_run(client, call, repeats, ret_answer);
     const uint64_t until_ms = call_deadline_ms(client, call);

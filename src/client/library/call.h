@@ -4,6 +4,7 @@
 #define TIERKV_CLIENT_LIBRARY_CALL_H
 
 #include "client/library/exchange.h"
+#include "client/library/lookout.h"
 #include "client/library/rotation.h"
 #include "client/library/session.h"
 #include "tierkv/client.h"
@@ -23,9 +24,7 @@ struct tierkv_client {
     struct rotation rotation;
     struct session *session; /* NULL unless the client signs in with an ID token */
     uint64_t session_serial; /* Which of the session's tokens the client has used last */
-    /* Try TLS first, even on plain endpoints. Nodes use this while their cluster migrates to TLS.
-     */
-    bool prefers_tls;
+    struct lookout lookout;
     enum exchange_failure tls_failure; /* The most recent TLS-related failure */
     size_t cursor;                     /* Index of the endpoint to try next */
     /* The leader's endpoint from the last redirect; empty if unknown. */
@@ -36,9 +35,6 @@ struct tierkv_client {
     /* The client may ask followers to forward its requests to the leader. False if this client
      * belongs to a node, which must reach the leader directly. */
     bool may_forward;
-    /* The client has a secret, and no endpoint says http://. So it uses TLS beyond loopback, also
-     * for addresses that it learns from a node. */
-    bool needs_remote_tls;
     bool forwards;    /* Ask the endpoints to forward requests to the leader */
     bool was_cut;     /* An attempt of the last call seems to have hit a proxy's idle timeout */
     bool has_written; /* A write of this client was applied, or may have been */
@@ -96,19 +92,16 @@ struct call {
     uint64_t wait_ms; /* Extra time beyond the client's timeout, as for a long poll */
     uint64_t until_ms; /* Deadline by exchange_now_ms(), which also limits `wait_ms`; 0 for none */
     /* For a request that waits in a queue on the leader: when the wait began, by exchange_now_ms().
-     * Otherwise 0. The waiting time is sent in a header that replaces `header`. An attempt ends if
-     * its node hangs or is no longer the leader. */
+     * Otherwise 0. The waiting time is sent in a header that replaces `header`. */
     uint64_t queued_ms;
     bool signs_in; /* A sign-in without a password, which may wait out a rate limit */
+    bool stays;    /* The call continues an earlier one, whose node can serve it best */
     bool search;   /* Only one node has the data, so try another node after a 410 */
     /* Optional callback that receives the response body as it arrives, over a separate connection.
      * It returns 0 to continue. The call is not retried once the callback has received data. */
     int (*sink)(void *context, const void *bytes, size_t n);
     void *context;
     uint64_t silence_ms; /* Idle timeout while the body is streamed to `sink` */
-    /* The server checks values against its rules, which may take seconds. So an attempt gets all the
-     * remaining time, even in a dry run: a further attempt would only begin the checks anew. */
-    bool checks_values;
     /* One of many large requests: prefer HTTP/1.1. Over HTTP/2, libcurl 7.88 spins while it waits
      * for room to send. */
     bool is_bulk;

@@ -43,7 +43,7 @@ int tierkv_client_open_secure(const struct tierkv_client_options *options,
 
 static int trust_take(struct tierkv_client *client, const struct client_trust *trust)
 {
-    client->prefers_tls = trust->tls == CLIENT_TLS_PREFERRED;
+    client->credentials.prefers_tls = trust->tls == CLIENT_TLS_PREFERRED;
     for (size_t i = 0; trust->tls == CLIENT_TLS_REQUIRED && i < client->endpoints.n; i++) {
         char endpoint[ENDPOINT_BYTES_MAX];
         endpoint_with(client->endpoints.texts[i], true, endpoint);
@@ -90,8 +90,8 @@ int client_open_trusting(const struct tierkv_client_options *options,
     }
     const enum endpoint_default scheme =
         trust == NULL ? scheme_implied(credentials) : ENDPOINT_DEFAULT_PLAIN;
-    client->needs_remote_tls = trust == NULL && has_secret(credentials) &&
-                               strcasestr(options->endpoints, "http://") == NULL;
+    client->credentials.needs_remote_tls = trust == NULL && has_secret(credentials) &&
+                                           strcasestr(options->endpoints, "http://") == NULL;
     status = endpoints_parse(options->endpoints, scheme, &client->endpoints);
     if (status != 0) {
         goto done;
@@ -125,6 +125,7 @@ void tierkv_client_close(struct tierkv_client *client)
     if (client == NULL) {
         return;
     }
+    lookout_close(&client->lookout);
     exchange_close(client->exchange);
     session_close(client->session);
     endpoints_free(&client->endpoints);

@@ -59,10 +59,10 @@ void connector_begin(struct connector *connector, CURL *curl, const char *addres
     curl_easy_setopt(curl, CURLOPT_HAPPY_EYEBALLS_TIMEOUT_MS, 0L);
 }
 
-CURLcode connector_dial(struct connector *connector, uint64_t timeout_ms,
-                        const atomic_bool *cancelled)
+CURLcode connector_dial(struct connector *connector, uint64_t timeout_ms, dial_patience *goes_on,
+                        void *context)
 {
-    connector->fd = dial(connector->addresses, timeout_ms, cancelled);
+    connector->fd = dial_while(connector->addresses, timeout_ms, goes_on, context);
     switch (connector->fd) {
     case -ETIMEDOUT:
         return CURLE_OPERATION_TIMEDOUT;

@@ -28,9 +28,9 @@ struct connector {
 /* Installs the socket callbacks before a transfer to `address`, which is "host:port". If the host
  * is an IP address, libcurl connects by itself. */
 void connector_begin(struct connector *connector, CURL *curl, const char *address);
-/* Connects to one of the recorded addresses. After CURLE_OK, the caller runs the transfer again. */
-CURLcode connector_dial(struct connector *connector, uint64_t timeout_ms,
-                        const atomic_bool *cancelled);
+/* Connects to one of the recorded addresses, like dial_while(). After CURLE_OK, the caller runs the transfer again. */
+CURLcode connector_dial(struct connector *connector, uint64_t timeout_ms, dial_patience *goes_on,
+                        void *context);
 /* Closes a socket that libcurl has not taken. */
 void connector_end(struct connector *connector);
 

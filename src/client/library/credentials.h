@@ -13,6 +13,12 @@ struct credentials {
     char *authorization; /* The complete Authorization header line */
     char *authorities;   /* CA certificates as PEM text; overrides `authority` */
     bool trusts_system;  /* Trust the system's CAs in addition to `authorities` */
+    /* Try TLS first, even on plain endpoints. Nodes use this while their cluster migrates to TLS.
+     */
+    bool prefers_tls;
+    /* The client has a secret, and no endpoint says http://. So it uses TLS beyond loopback, also
+     * for addresses that it learns from a node. */
+    bool needs_remote_tls;
 };
 
 /* Validates and copies `security`, which may be NULL. Returns 0, TIERKV_INVALID or

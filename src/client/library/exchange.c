@@ -41,9 +41,7 @@
  * own timeouts. */
 #define POLL_MS_MAX 1000
 
-#define PULSE_EVERY_MS   1000
-#define PULSE_TIMEOUT_MS 2000
-#define PROBE_MS_MAX     2000
+#define PROBE_MS_MAX 2000
 
 /* Remembers an endpoint without TLS that speaks only HTTP/1.1, or only HTTP/2. */
 struct dialect {
@@ -56,8 +54,7 @@ struct exchange {
     CURLM *multi; /* Owns the connections */
     int bell;     /* An eventfd that exchange_cancel() writes, to interrupt the wait */
     _Atomic bool cancelled;
-    /* A second exchange, for liveness checks and probes while a request runs. NULL until first
-     * needed. */
+    /* A second exchange, for a probe while a request runs. NULL until first needed. */
     struct exchange *_Atomic second;
     bool is_second;
     /* libcurl is older than 8.0, and cannot reuse a connection for HTTP/2 with prior knowledge. See
@@ -65,6 +62,7 @@ struct exchange {
     bool reuse_broken;
     /* The endpoint whose HTTP/2 connection is known to work; empty if there is none */
     char kept[ENDPOINT_BYTES_MAX];
+    uint64_t round_trip_ms;      /* Of the newest connection */
     exchange_resolver *resolver; /* Custom DNS resolver, or NULL to use libcurl's */
     struct connector connector;
     struct dialect dialect;
@@ -79,6 +77,9 @@ struct reception {
     struct exchange *exchange;
     CURL *curl;
     uint64_t end_ms;
+    uint64_t dial_ms; /* How long the connector took to connect, if it did */
+    struct exchange_progress progress;
+    size_t received_before; /* `received` when `progress` was last updated */
     char *body;
     size_t length, capacity;
     size_t received; /* Total body bytes, including those passed to the request's `sink` */
@@ -122,6 +123,17 @@ int exchange_open(const struct credentials *credentials, struct exchange **ret_e
     return 0;
 }
 
+int exchange_open_second(const struct exchange *model, struct exchange **ret_exchange)
+{
+    const int status = exchange_open(model->credentials, ret_exchange);
+    if (status == 0) {
+        (*ret_exchange)->is_second = true;
+        (*ret_exchange)->resolver = model->resolver;
+        (*ret_exchange)->dialect = model->dialect;
+    }
+    return status;
+}
+
 void exchange_close(struct exchange *exchange)
 {
     if (exchange == NULL) {
@@ -139,6 +151,11 @@ void exchange_close(struct exchange *exchange)
 void exchange_resolver_set(struct exchange *exchange, exchange_resolver *resolver)
 {
     exchange->resolver = resolver;
+}
+
+bool exchange_is_connected(const struct exchange *exchange, const char *endpoint)
+{
+    return strcmp(endpoint_address(exchange->kept), endpoint_address(endpoint)) == 0;
 }
 
 bool exchange_disconnect(struct exchange *exchange)
@@ -231,12 +248,9 @@ static struct exchange_answer second_ask(struct exchange *exchange, const char *
 {
     struct exchange *second = exchange->second;
     if (second == NULL) {
-        if (exchange_open(exchange->credentials, &second) != 0) {
+        if (exchange_open_second(exchange, &second) != 0) {
             return (struct exchange_answer){.failure = EXCHANGE_NO_MEMORY};
         }
-        second->is_second = true;
-        second->resolver = exchange->resolver;
-        second->dialect = exchange->dialect;
         exchange->second = second;
     }
     struct exchange_answer answer = {.failure = EXCHANGE_CANCELLED};
@@ -387,6 +401,8 @@ static void read_headers(CURL *curl, struct exchange_answer *answer)
     }
     const char *term = header_value(curl, "tierkv-term");
     answer->term = term != NULL ? strtoull(term, NULL, 10) : 0;
+    const char *leader = header_value(curl, "tierkv-leader");
+    snprintf(answer->leader, sizeof(answer->leader), "%s", leader != NULL ? leader : "");
     answer->offers_forward = header_value(curl, "tierkv-forward") != NULL;
     const char *server = header_value(curl, "Server");
     answer->is_relayed =
@@ -495,6 +511,7 @@ static struct curl_slist *make_headers(const struct exchange_request *request,
         snprintf(type, sizeof(type), "Content-Type: %s", request->content_type);
     }
     const bool asks = is_cautious(request) && request->body_len > 0;
+    const char *authorization = request->is_anonymous ? NULL : credentials->authorization;
     /* A request with credentials needs an explicit "tierkv-forward: false". Otherwise a follower
      * would forward it, and the client would never learn the leader. */
     const char *const lines[] = {asks ? "Expect: 100-continue" : "Expect:",
@@ -504,10 +521,10 @@ static struct curl_slist *make_headers(const struct exchange_request *request,
                                  request->values,
                                  request->once,
                                  request->body != NULL ? type : NULL,
-                                 credentials->authorization,
-                                 request->forwards                    ? "tierkv-forward: true"
-                                 : credentials->authorization != NULL ? "tierkv-forward: false"
-                                                                      : NULL};
+                                 authorization,
+                                 request->forwards       ? "tierkv-forward: true"
+                                 : authorization != NULL ? "tierkv-forward: false"
+                                                         : NULL};
     struct curl_slist *headers = NULL;
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
         if (lines[i] == NULL) {
@@ -523,40 +540,58 @@ static struct curl_slist *make_headers(const struct exchange_request *request,
     return headers;
 }
 
-/* Checks on a second connection whether the server is still alive. Returns false if the running
- * request should be given up. *term keeps the Raft term of the first check.
- *
- * Behind a load balancer, any node may get the check. So success of /readyz is enough, unless the
- * term has changed. Only otherwise is request->pulse requested, because a load balancer may eject
- * followers that answer /leader with 503. A proxy's own response proves nothing, so the request
- * continues.
+/* Returns the duration of TCP's handshake. For a reused connection, that is the last one measured.
  */
-static bool check_liveness(struct exchange *exchange, const struct exchange_request *request,
-                           uint64_t *term)
+static uint64_t round_trip_ms(const struct reception *reception)
 {
-    struct exchange_answer answer =
-        second_ask(exchange, request->endpoint, "/readyz", PULSE_TIMEOUT_MS);
-    *term = *term != 0 ? *term : answer.term;
-    if (answer.failure == EXCHANGE_ANSWERED && (answer.status != 200 || answer.term != *term)) {
-        answer = second_ask(exchange, request->endpoint, request->pulse, PULSE_TIMEOUT_MS);
+    curl_off_t lookup_us = 0, connect_us = 0;
+    curl_easy_getinfo(reception->curl, CURLINFO_NAMELOOKUP_TIME_T, &lookup_us);
+    curl_easy_getinfo(reception->curl, CURLINFO_CONNECT_TIME_T, &connect_us);
+    if (connect_us > lookup_us && !reception->sent_on_kept) {
+        reception->exchange->round_trip_ms =
+            reception->dial_ms + (uint64_t)(connect_us - lookup_us) / 1000;
     }
-    return answer.status == 200 || answer.failure == EXCHANGE_FOREIGN ||
-           answer.failure == EXCHANGE_NO_MEMORY;
+    return reception->exchange->round_trip_ms;
 }
 
-/* Like curl_easy_perform(), but exchange_cancel() or a failed liveness check can end the transfer.
+/* Updates reception->progress, and runs the request's `look`. Returns like that callback. */
+static uint64_t look_run(struct reception *reception)
+{
+    const struct exchange_request *request = reception->request;
+    struct exchange_progress *progress = &reception->progress;
+    if (request->look == NULL) {
+        return POLL_MS_MAX;
+    }
+    curl_off_t connect_us = 0, uploaded = 0;
+    curl_easy_getinfo(reception->curl, CURLINFO_CONNECT_TIME_T, &connect_us);
+    curl_easy_getinfo(reception->curl, CURLINFO_SIZE_UPLOAD_T, &uploaded);
+    const bool is_connected = progress->is_connected || connect_us > 0 || reception->sent;
+    if (is_connected != progress->is_connected || reception->sent != progress->is_sent ||
+        (size_t)uploaded != progress->uploaded_bytes ||
+        reception->received != reception->received_before) {
+        progress->n_moves++;
+        progress->moved_ms = exchange_now_ms();
+    }
+    reception->received_before = reception->received;
+    progress->is_connected = is_connected;
+    progress->is_sent = reception->sent;
+    progress->has_received = reception->received > 0;
+    progress->uploaded_bytes = (size_t)uploaded;
+    progress->round_trip_ms = is_connected ? round_trip_ms(reception) : 0;
+    return request->look(request->look_context, progress);
+}
+
+/* Like curl_easy_perform(), but exchange_cancel() or the request's `look` can end the transfer.
  *
  * Over HTTP/2, libcurl 7.88 may hold back the end of a response that it has already read, and then
  * wait for the socket. So the poll timeout restarts at 1 ms whenever data arrives.
  */
-static CURLcode perform(struct exchange *exchange, const struct reception *reception)
+static CURLcode perform(struct exchange *exchange, struct reception *reception)
 {
     CURLcode code = CURLE_ABORTED_BY_CALLBACK;
     CURLMcode status = curl_multi_add_handle(exchange->multi, exchange->curl);
     int running = 1, wait_ms = 1;
-    uint64_t pulse_ms = exchange_now_ms() + PULSE_EVERY_MS, term = 0;
     struct curl_waitfd bell = {.fd = exchange->bell, .events = CURL_WAIT_POLLIN};
-    bool is_alive = true;
 
     while (status == CURLM_OK && !exchange_cancelled(exchange)) {
         size_t received = reception->received;
@@ -568,23 +603,18 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
         if (exchange->connector.n_addresses > n_addresses) {
             continue; /* Do not poll: libcurl 7.88 sets no timer for trying the next address */
         }
-        if (!is_alive) {
+        const uint64_t look_ms = look_run(reception);
+        if (look_ms == 0) {
             /* Close the connection. Only that reliably tells the server that the client has stopped
              * waiting. */
             curl_easy_setopt(exchange->curl, CURLOPT_FORBID_REUSE, 1L);
             code = CURLE_OPERATION_TIMEDOUT;
             break;
         }
-        /* Run a liveness check when it is due, unless it could outlast the request's timeout. */
-        if (reception->request->pulse != NULL && exchange_now_ms() >= pulse_ms &&
-            pulse_ms + PULSE_TIMEOUT_MS <= reception->end_ms) {
-            is_alive = check_liveness(exchange, reception->request, &term);
-            pulse_ms = exchange_now_ms() + PULSE_EVERY_MS;
-            continue; /* The response may have arrived during the check */
-        }
         wait_ms = reception->received > received ? 1 : 2 * wait_ms;
         wait_ms = wait_ms < POLL_MS_MAX ? wait_ms : POLL_MS_MAX;
-        status = curl_multi_poll(exchange->multi, &bell, 1, wait_ms, NULL);
+        status = curl_multi_poll(exchange->multi, &bell, 1,
+                                 (int)number_least((uint64_t)wait_ms, look_ms), NULL);
     }
     if (status != CURLM_OK) {
         code = CURLE_OUT_OF_MEMORY;
@@ -604,9 +634,15 @@ static uint64_t ms_until(uint64_t end_ms)
     return end_ms > now_ms ? end_ms - now_ms : 1;
 }
 
+static bool dial_goes_on(void *context)
+{
+    struct reception *reception = context;
+    return !exchange_cancelled(reception->exchange) && look_run(reception) != 0;
+}
+
 /* Runs the transfer. If libcurl needs a new connection to a host name, opens that connection and
  * runs the transfer again: see connector.h. */
-static CURLcode connect_and_perform(struct exchange *exchange, const struct reception *reception)
+static CURLcode connect_and_perform(struct exchange *exchange, struct reception *reception)
 {
     const struct exchange_request *request = reception->request;
     struct connector *connector = &exchange->connector;
@@ -616,11 +652,16 @@ static CURLcode connect_and_perform(struct exchange *exchange, const struct rece
     if (code != CURLE_COULDNT_CONNECT || connector->n_addresses == 0) {
         return code;
     }
+    const uint64_t dialed_ms = exchange_now_ms();
     code = connector_dial(connector, number_least(request->connect_timeout_ms, ms_until(end_ms)),
-                          &exchange->cancelled);
+                          dial_goes_on, reception);
+    if (code == CURLE_ABORTED_BY_CALLBACK && !exchange_cancelled(exchange)) {
+        return CURLE_OPERATION_TIMEDOUT;
+    }
     if (code != CURLE_OK) {
         return code;
     }
+    reception->dial_ms = exchange_now_ms() - dialed_ms;
     if (request->sink == NULL) {
         curl_easy_setopt(exchange->curl, CURLOPT_TIMEOUT_MS, (long)ms_until(end_ms));
     }
@@ -630,15 +671,16 @@ static CURLcode connect_and_perform(struct exchange *exchange, const struct rece
     return code;
 }
 
-static CURLcode resolve_and_perform(struct exchange *exchange, const struct reception *reception)
+static CURLcode resolve_and_perform(struct exchange *exchange, struct reception *reception)
 {
     if (exchange->resolver == NULL) {
         return connect_and_perform(exchange, reception);
     }
     const struct exchange_request *request = reception->request;
+    /* `look` cannot run during this lookup, so leave time for other endpoints. */
+    const uint64_t limit_ms = request->connect_timeout_ms / (request->look != NULL ? 3 : 1);
     struct curl_slist found = {.data = exchange->resolver(endpoint_address(request->endpoint),
-                                                          request->connect_timeout_ms,
-                                                          &exchange->cancelled)};
+                                                          limit_ms, &exchange->cancelled)};
     if (found.data == NULL) {
         return exchange_cancelled(exchange) ? CURLE_ABORTED_BY_CALLBACK
                                             : CURLE_COULDNT_RESOLVE_HOST;
@@ -690,7 +732,8 @@ static CURLcode request_send(struct exchange *exchange, const struct exchange_re
     struct reception reception = {.request = request,
                                   .exchange = exchange,
                                   .curl = exchange->curl,
-                                  .end_ms = exchange_now_ms() + request->timeout_ms};
+                                  .end_ms = exchange_now_ms() + request->timeout_ms,
+                                  .progress.moved_ms = exchange_now_ms()};
     struct exchange_answer answer = {.failure = EXCHANGE_NO_MEMORY, .cause = "out of memory"};
     struct curl_slist *headers = make_headers(request, exchange->credentials);
     char *url = NULL;
@@ -765,8 +808,9 @@ static bool lacks_http2(struct exchange *exchange, const struct exchange_request
     return status != 0;
 }
 
-void exchange_run(struct exchange *exchange, const struct exchange_request *request,
-                  struct exchange_answer *ret_answer)
+/* Sends the request, and sends it again if the server lacks the first version of HTTP. */
+static void versions_try(struct exchange *exchange, const struct exchange_request *request,
+                         struct exchange_answer *ret_answer)
 {
     const uint64_t end_ms = exchange_now_ms() + request->timeout_ms;
     struct dialect *dialect = &exchange->dialect;
@@ -803,6 +847,25 @@ void exchange_run(struct exchange *exchange, const struct exchange_request *requ
                                 "for request bodies";
         }
     }
+}
+
+void exchange_run(struct exchange *exchange, const struct exchange_request *request,
+                  struct exchange_answer *ret_answer)
+{
+    const struct credentials *credentials = exchange->credentials;
+    const bool needs_tls =
+        credentials->needs_remote_tls && !endpoint_is_loopback(request->endpoint);
+    if ((needs_tls || credentials->prefers_tls) && !endpoint_is_tls(request->endpoint)) {
+        char endpoint[ENDPOINT_BYTES_MAX];
+        struct exchange_request with_tls = *request;
+        endpoint_with(request->endpoint, true, endpoint);
+        with_tls.endpoint = endpoint;
+        versions_try(exchange, &with_tls, ret_answer);
+        if (needs_tls || ret_answer->failure != EXCHANGE_NOT_TLS || ret_answer->sent) {
+            return;
+        }
+    }
+    versions_try(exchange, request, ret_answer);
 }
 
 void exchange_answer_free(struct exchange_answer *answer)

@@ -12,6 +12,22 @@
 /* The largest response body that the client buffers. No TierKV server sends a larger one. */
 #define EXCHANGE_BODY_BYTES_MAX ((size_t)128 << 20)
 
+/* How far a running request has come. */
+struct exchange_progress {
+    bool is_connected;      /* TCP's handshake is complete */
+    bool is_sent;           /* The request has begun to leave */
+    bool has_received;      /* A part of the response body has come */
+    size_t uploaded_bytes;  /* Of the request body, given to the kernel */
+    uint64_t round_trip_ms; /* The duration of TCP's handshake */
+    /* How often the request has moved by one of those steps or by some bytes, and when it last did
+     * so or began. */
+    uint64_t n_moves, moved_ms;
+};
+
+/* A callback that runs while a request is pending. It returns the time after which it wants to run
+ * again at the latest, or 0 to end the request with EXCHANGE_TIMEOUT. */
+typedef uint64_t exchange_look(void *context, const struct exchange_progress *progress);
+
 struct exchange_request {
     const char *method;
     const char *endpoint;     /* "host:port" or "https://host:port" */
@@ -28,11 +44,9 @@ struct exchange_request {
     const char *once;    /* The Idempotency-Key header line, or NULL */
     uint64_t timeout_ms; /* Timeout for request and response together; at least 1 */
     uint64_t connect_timeout_ms;
-    /* A path that enables liveness checks, or NULL. While the response is pending, a second
-     * connection requests /readyz every second. If the node is not ready or the Raft term has
-     * changed, it also requests this path. A failed check ends the exchange with EXCHANGE_TIMEOUT.
-     */
-    const char *pulse;
+    exchange_look *look; /* Optional */
+    void *look_context;
+    bool is_anonymous; /* Send no token and no password */
     bool forwards; /* A follower shall forward the request to the leader, instead of redirecting */
     bool fragile;  /* libcurl must not resend the request after a broken connection */
     /* Treat the request like one with a large body: use HTTP/1.1 on a new connection, and send the
@@ -76,12 +90,16 @@ struct exchange_answer {
      */
     bool offers_forward;
     char redirect[ENDPOINT_BYTES_MAX]; /* Endpoint in the Location header; empty if none */
+    char leader[ENDPOINT_BYTES_MAX];   /* The tierkv-leader header; empty if none */
 };
 
 struct exchange; /* An HTTP client, which keeps connections open between requests */
 
 /* Creates an exchange. `credentials` must outlive it. Returns 0 or TIERKV_NO_MEMORY. */
 int exchange_open(const struct credentials *credentials, struct exchange **ret_exchange);
+/* Creates an exchange with the settings of `model`, for small requests beside those of `model`. It
+ * takes a response without a node's headers for EXCHANGE_FOREIGN. Returns like exchange_open(). */
+int exchange_open_second(const struct exchange *model, struct exchange **ret_exchange);
 void exchange_close(struct exchange *exchange);
 /* Sends the request, and waits for the response. Fills *ret_answer even on failure; free it with
  * exchange_answer_free(). */
@@ -94,6 +112,8 @@ typedef char *exchange_resolver(const char *address, uint64_t ms, const _Atomic 
 /* Installs a custom DNS resolver. libcurl's own resolver waits beyond any timeout, and then
  * discards the late result. */
 void exchange_resolver_set(struct exchange *exchange, exchange_resolver *resolver);
+/* Whether the next small request to `endpoint` would reuse a connection. */
+bool exchange_is_connected(const struct exchange *exchange, const char *endpoint);
 /* Closes all open connections. Returns false if out of memory; they then stay open. */
 bool exchange_disconnect(struct exchange *exchange);
 /* Makes the running request and all later ones end at once. Any thread may call this. */

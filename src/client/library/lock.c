@@ -77,17 +77,20 @@ static int turn_take(struct tierkv_client *client, const char *target,
         return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
     }
     json_t *root = NULL;
-    const int status = call_write(client,
-                                  &(struct call){.method = "POST",
-                                                 .target = target,
-                                                 .body = body,
-                                                 .body_len = strlen(body),
-                                                 .content_type = "application/json",
-                                                 .write = true,
-                                                 .wait_ms = wait_ms,
-                                                 .until_ms = end_ms(client, turns),
-                                                 .queued_ms = wait_ms > 0 ? turns->began_ms : 0},
-                                  &root);
+    const int status = call_write(
+        client,
+        &(struct call){.method = "POST",
+                       .target = target,
+                       .body = body,
+                       .body_len = strlen(body),
+                       .content_type = "application/json",
+                       .write = true,
+                       /* A waiter with an idempotency key would stay queued after it has left. */
+                       .once = wait_ms == 0,
+                       .wait_ms = wait_ms,
+                       .until_ms = end_ms(client, turns),
+                       .queued_ms = wait_ms > 0 ? turns->began_ms : 0},
+        &root);
     free(body);
     if (status != 0) {
         return status == TIERKV_REFUSED && strcmp(client->code, "locked") == 0 ? TIERKV_LOCKED

@@ -132,7 +132,6 @@ static int body_send(struct tierkv_client *client, const char *body, enum tierkv
                        .body = body,
                        .body_len = strlen(body),
                        .content_type = "application/json",
-                       .checks_values = traits.n_operations > 0,
                        .may_split = (options & CALL_MAY_SPLIT) != 0 && traits.n_operations > 1,
                        .anywhere = level == TIERKV_LEVEL_STALE,
                        .write = writes,

@@ -1,8 +1,11 @@
 /* Implements watches as a series of long polls. Each poll asks for the changes after the revision
  * of the last response. So no change is lost or delivered twice, whichever node responds.
  *
+ * The polls are short, because their responses show that the node lives (lookout.h).
+ *
  * The asynchronous watch has its own thread and client.
  */
+#include "base/number.h"
 #include "base/thread.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
@@ -12,7 +15,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define WAIT_MS 30000u
+#define QUIET_MS_DEFAULT 30000
+#define POLL_MS          2000
+static_assert(POLL_MS <= LOOKOUT_POLL_MS_MAX);
 /* The minimum time from the start of a failed poll to the start of the next. So a poll that fails
  * after a long wait is repeated at once. */
 #define RETRY_MS 200
@@ -27,17 +32,30 @@ struct watch {
     /* A proxy has cut off the last poll, so the next one asks for an immediate response. Otherwise
      * `after` would never advance behind a proxy that cuts off every long poll. */
     bool was_cut;
-    int result; /* The last return value of `changed`; not 0 ends the watch */
+    uint64_t quiet_left_ms; /* How much longer polls may wait before `changed` is called */
+    int result;             /* The last return value of `changed`; not 0 ends the watch */
 };
+
+/* Returns how long the next poll waits. The first one only fetches the current revision. */
+static uint64_t poll_wait_ms(const struct watch *watch)
+{
+    if (!watch->begun || watch->was_cut) {
+        return 0;
+    }
+    return session_limit_wait(watch->client->session, number_least(watch->quiet_left_ms, POLL_MS));
+}
+
+static uint64_t quiet_ms(const struct tierkv_watch_options *options)
+{
+    return options->quiet_ms != 0 ? options->quiet_ms : QUIET_MS_DEFAULT;
+}
 
 static char *poll_target(const struct watch *watch, uint64_t wait_ms)
 {
     char query[64];
+    const int n = snprintf(query, sizeof(query), "&wait=%" PRIu64 "ms", wait_ms);
     if (watch->begun) {
-        snprintf(query, sizeof(query), "&wait=%" PRIu64 "ms&after=%" PRIu64,
-                 watch->was_cut ? 0 : wait_ms, watch->after);
-    } else { /* The first poll does not wait. It only fetches the current revision. */
-        snprintf(query, sizeof(query), "&wait=0ms");
+        snprintf(query + n, sizeof(query) - (size_t)n, "&after=%" PRIu64, watch->after);
     }
     return endpoint_key_target(watch->options->is_prefix ? "/watch?prefix=" : "/watch?key=",
                                watch->options->key, watch->options->key_len, query);
@@ -64,6 +82,7 @@ static int events_tell(struct watch *watch, const json_t *events, uint64_t revis
     }
     watch->after = revision;
     watch->begun = true;
+    watch->quiet_left_ms = quiet_ms(watch->options);
     watch->result = watch->changed(watch->context, rows, n, revision);
 done:
     for (i = 0; i < n; i++) {
@@ -77,9 +96,7 @@ done:
 static int poll_run(struct watch *watch)
 {
     struct exchange_answer answer;
-    const uint32_t quiet_ms = watch->options->quiet_ms;
-    const uint64_t wait_ms =
-        session_limit_wait(watch->client->session, quiet_ms != 0 ? quiet_ms : WAIT_MS);
+    const uint64_t wait_ms = poll_wait_ms(watch);
     char *target = poll_target(watch, wait_ms);
     if (target == NULL) {
         return call_fail(watch->client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
@@ -95,10 +112,13 @@ static int poll_run(struct watch *watch)
     json_t *root = row_json_load(answer.body, answer.body_len);
     const json_t *events = json_object_get(root, "events");
     uint64_t revision = row_number(root, "revision");
-    if (json_is_array(events) && revision != 0) {
+    watch->quiet_left_ms -= wait_ms;
+    if (!json_is_array(events) || revision == 0) {
+        status = TIERKV_PROTOCOL;
+    } else if (json_array_size(events) > 0 || wait_ms == 0 || watch->quiet_left_ms == 0) {
         status = events_tell(watch, events, revision);
     } else {
-        status = TIERKV_PROTOCOL;
+        watch->after = revision;
     }
     json_decref(root);
     exchange_answer_free(&answer);
@@ -124,7 +144,8 @@ int tierkv_watch(struct tierkv_client *client, const struct tierkv_watch_options
                           .changed = changed,
                           .context = context,
                           .after = options->after != TIERKV_AFTER_START ? options->after : 0,
-                          .begun = options->after != 0};
+                          .begun = options->after != 0,
+                          .quiet_left_ms = quiet_ms(options)};
     bool answered = false;
 
     if (!options->is_prefix && call_key_check(client, options->key_len) != 0) {

@@ -2,10 +2,31 @@
  * event loop's thread. */
 #include "front/http/forward.h"
 
+#include "base/number.h"
 #include "front/http/origin.h"
 #include "front/http/parameters.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
+
+/* Well below the time for which the cluster remembers an Idempotency-Key. */
+#define UNREAD_MS_MAX 60000
+
+/* Whether a request with an Idempotency-Key has lain in its socket for longer than a request may
+ * take, as after a pause of this process. Its client may have repeated it at another node so long
+ * ago that the cluster has forgotten the key. */
+static bool is_left_over(const h2o_req_t *req, const struct loop *loop)
+{
+    if (h2o_find_header_by_str(&req->headers, H2O_STRLIT("idempotency-key"), -1) == -1) {
+        return false;
+    }
+    const int fd = h2o_socket_get_fd(req->conn->callbacks->get_socket(req->conn));
+    struct tcp_info info;
+    return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof(info)}) == 0 &&
+           info.tcpi_last_data_recv >
+               number_least(loop->server->options.request_timeout_ms, UNREAD_MS_MAX);
+}
 
 bool forward_wanted(const h2o_req_t *req, const struct loop *loop)
 {
@@ -23,7 +44,7 @@ bool forward_wanted(const h2o_req_t *req, const struct loop *loop)
         snprintf(text, sizeof(text), "%.*s", (int)value.len, value.base);
         parameter_flag_read(text, &wanted);
     }
-    return wanted;
+    return wanted && !is_left_over(req, loop);
 }
 
 bool forward_confirms(const h2o_req_t *req, struct loop *loop)

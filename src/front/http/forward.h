@@ -6,7 +6,8 @@
 
 /* Whether to forward the request to the leader. The header `tierkv-forward` decides. Without it,
  * the request is forwarded if the setting `forward` is on, if it has an Authorization header, or if
- * it is an allowed cross-origin request. */
+ * it is an allowed cross-origin request. A write with an Idempotency-Key that has waited in its
+ * socket for longer than request_timeout is never forwarded. */
 bool forward_wanted(const h2o_req_t *req, const struct loop *loop);
 /* Decides how to serve a read when this node cannot be sure that its data is current. Returns true
  * if the node should get a read index (a commit index that a quorum has confirmed) and then answer,

@@ -1,5 +1,5 @@
 /* Shuffles a client's endpoints, so that hosts with the same endpoint list connect to different
- * nodes. */
+ * nodes. Also keeps a fleet from checking its nodes all at once. */
 #include "client/cli/delivery/spread.h"
 
 #include "client/cli/options.h"
@@ -13,6 +13,7 @@ void spread_apply(const struct cli *cli, struct tierkv_client *client)
     static uint32_t draws[ENDPOINTS_MAX];
     static bool has_drawn;
     struct endpoints *endpoints = &client->endpoints;
+    client->lookout.is_calm = cli->follow;
     if (!cli->follow || endpoints->n == 1 || cli_item(cli, "no-spread") != NULL) {
         return;
     }

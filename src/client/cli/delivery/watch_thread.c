@@ -20,9 +20,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The duration of a long poll. It is short, because a hanging node is noticed only when its
- * response is overdue. */
-#define WAIT_MS 3000
+/* The duration of a long poll. Each poll shows the host that its node lives, and shows a rollout
+ * that the host lives. */
+#define WAIT_MS LOOKOUT_POLL_MS_MAX
 #define TELL_MS 1000
 /* While the host is applying a change, it tells the node at this interval that it is still busy.
  * Must be below the time after which the server counts a host as silent (HOST_COUNTS_SILENCE_MS).

@@ -77,7 +77,6 @@ static int transaction_send(struct sender *sender)
                                          .body = sender->body.bytes,
                                          .body_len = sender->body.n,
                                          .content_type = "application/json",
-                                         .checks_values = true,
                                          .is_bulk = true,
                                          .may_split = sender->step.n > 1,
                                          .write = !is_dry,

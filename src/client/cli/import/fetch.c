@@ -357,19 +357,22 @@ static void room_make(struct fetch *fetch)
     }
 }
 
+static bool dial_goes_on(void *context)
+{
+    const struct fetch *fetch = context;
+    return fetch->options.cancelled == NULL || !*fetch->options.cancelled;
+}
+
 /* Connects to one of the addresses that libcurl has resolved, and restarts the transfer on that
  * socket. libcurl does not connect by itself, because version 7.88 leaves no time for the other
  * addresses if one does not respond. */
 static CURLcode fetch_dial(struct fetch *fetch)
 {
-    static const atomic_bool never_cancelled = false;
     const uint64_t limit_ms =
         fetch->silence_ms != 0 ? number_least(fetch->silence_ms, CONNECT_MS) : CONNECT_MS;
     fetch->has_dialed = true;
     fetch->cause[0] = '\0';
-    const atomic_bool *cancelled = fetch->options.cancelled;
-    const CURLcode code = connector_dial(&fetch->connector, limit_ms,
-                                         cancelled != NULL ? cancelled : &never_cancelled);
+    const CURLcode code = connector_dial(&fetch->connector, limit_ms, dial_goes_on, fetch);
     if (code != CURLE_OK) {
         return code;
     }

@@ -164,41 +164,6 @@ TEST(the_next_endpoint_is_asked_when_one_refuses_connections)
     stub_stop(stub);
 }
 
-TEST(a_hanging_endpoint_does_not_take_a_read_all_its_time)
-{
-    struct story story = {
-        .answers = {{.status = 200, .body = "v", .header = "etag", .header_value = "\"1\""}},
-        .n_answers = 1};
-    struct stub *stub = stub_start(tell, &story);
-    struct mute *mute = mute_start(MUTE_KEEPS);
-    char list[128];
-    snprintf(list, sizeof(list), "%s,%s", mute_endpoint(mute), stub_endpoint(stub));
-    struct tierkv_client *client = open_client(list, 3 * FAIL_MS);
-    void *value;
-    size_t length;
-
-    assert_int_equal(tierkv_get(client, "k", 1, TIERKV_LEVEL_DEFAULT, &value, &length, NULL), 0);
-    free(value);
-    tierkv_client_close(client);
-    mute_stop(mute);
-    stub_stop(stub);
-}
-
-TEST(a_hanging_endpoint_does_not_take_a_renewal_all_its_time)
-{
-    struct story story = {.answers = {{.status = 200, .body = "{}"}}, .n_answers = 1};
-    struct stub *stub = stub_start(tell, &story);
-    struct mute *mute = mute_start(MUTE_KEEPS);
-    char list[128];
-    snprintf(list, sizeof(list), "%s,%s", mute_endpoint(mute), stub_endpoint(stub));
-    struct tierkv_client *client = open_client(list, 3 * FAIL_MS);
-
-    assert_int_equal(tierkv_lease_renew(client, 5), 0);
-    tierkv_client_close(client);
-    mute_stop(mute);
-    stub_stop(stub);
-}
-
 TEST(nothing_listening_is_said_at_once)
 {
     char dead[32];

@@ -295,13 +295,19 @@ static int first_answer_take(void *context, const struct tierkv_row *rows, size_
     return 1;
 }
 
-TEST_WITH(watches_and_locks_wait_for_a_third_of_a_session, set_up, tear_down)
+TEST_WITH(a_watch_waits_for_a_third_of_a_session, set_up, tear_down)
 {
-    server.life_ms = 60000;
+    server.life_ms = 4500;
     assert_int_equal(put(), 0);
     const struct tierkv_watch_options watch = {.key = "k", .key_len = 1, .after = 1};
     assert_int_equal(tierkv_watch(client, &watch, first_answer_take, NULL), 1);
-    assert_non_null(strstr(server.call.path, "&wait=20000ms"));
+    assert_non_null(strstr(server.call.path, "&wait=1500ms"));
+}
+
+TEST_WITH(a_lock_waits_for_a_third_of_a_session, set_up, tear_down)
+{
+    server.life_ms = 60000;
+    assert_int_equal(put(), 0);
     const struct tierkv_lock_options forever = {.wait_ms = UINT64_MAX};
     assert_int_equal(tierkv_lock(client, "k", 1, &forever, &(struct tierkv_holding){0}), 0);
     assert_non_null(strstr(server.call_body, "\"20000ms\""));

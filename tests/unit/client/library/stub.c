@@ -52,7 +52,12 @@ struct stub {
     pthread_t thread;
     stub_script script;
     void *context;
-    atomic_uint n_requests;
+    atomic_uint n_requests, n_checks;
+    const char *_Atomic leader;
+    uint64_t checking[64]; /* The ids of the connections that have asked for /readyz */
+    atomic_size_t n_checking;
+    h2o_req_t *held; /* Waits for checks; or NULL */
+    struct stub_answer held_answer;
     atomic_bool stopping;
     h2o_globalconf_t config;
     h2o_context_t h2o;
@@ -76,27 +81,9 @@ static void field_copy(const h2o_req_t *req, const char *name, char *ret_value, 
     }
 }
 
-static int on_request(h2o_handler_t *handler, h2o_req_t *req)
+static void answer_send(struct stub *stub, h2o_req_t *req, struct stub_answer answer)
 {
     static h2o_generator_t generator = {NULL, NULL};
-    struct stub *stub = ((struct stub_handler *)handler)->stub;
-    struct stub_request request = {.number = atomic_fetch_add(&stub->n_requests, 1) + 1,
-                                   .version = req->version};
-    struct stub_answer answer = {.status = 200};
-
-    snprintf(request.method, sizeof(request.method), "%.*s", (int)req->method.len,
-             req->method.base);
-    snprintf(request.path, sizeof(request.path), "%.*s", (int)req->path.len, req->path.base);
-    field_copy(req, "content-type", request.content_type, sizeof(request.content_type));
-    field_copy(req, "authorization", request.authorization, sizeof(request.authorization));
-    field_copy(req, "tierkv-forward", request.forward, sizeof(request.forward));
-    field_copy(req, "idempotency-key", request.once, sizeof(request.once));
-    field_copy(req, "tierkv-waited", request.waited, sizeof(request.waited));
-    h2o_iovec_t body =
-        h2o_strdup(&req->pool, req->entity.base != NULL ? req->entity.base : "", req->entity.len);
-    request.body = body.base;
-    request.body_len = req->entity.len;
-    stub->script(stub->context, &request, &answer);
     const char *server = answer.server != NULL ? answer.server : "tierkv";
     stub->config.server_name = h2o_iovec_init(server, strlen(server));
     req->res.status = answer.status;
@@ -105,6 +92,11 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
         char *term = h2o_mem_alloc_pool(&req->pool, 16);
         h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("tierkv-term"), 0, NULL,
                               term, (size_t)snprintf(term, 16, "%u", answer.elections + 1));
+    }
+    const char *leader = stub->leader;
+    if (!answer.is_foreign && *leader != '\0') {
+        h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("tierkv-leader"), 0, NULL,
+                              leader, strlen(leader));
     }
     if (answer.header[0] != '\0') {
         h2o_iovec_t name = h2o_strdup(&req->pool, answer.header, SIZE_MAX);
@@ -120,6 +112,80 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
     h2o_iovec_t out = h2o_strdup(&req->pool, answer.body != NULL ? answer.body : "", length);
     h2o_start_response(req, &generator);
     h2o_send(req, &out, 1, H2O_SEND_STATE_FINAL);
+}
+
+static void checking_note(struct stub *stub, uint64_t connection)
+{
+    const size_t n = stub->n_checking;
+    for (size_t i = 0; i < n; i++) {
+        if (stub->checking[i] == connection) {
+            return;
+        }
+    }
+    stub->checking[n] = connection;
+    stub->n_checking = n + 1;
+}
+
+static void check_answer(struct stub *stub, h2o_req_t *req)
+{
+    check(h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1) < 0, "a check has a secret");
+    checking_note(stub, req->conn->id);
+    answer_send(stub, req, (struct stub_answer){.status = *stub->leader != '\0' ? 200 : 503});
+    if (++stub->n_checks >= stub->held_answer.after_checks && stub->held != NULL) {
+        answer_send(stub, stub->held, stub->held_answer);
+        stub->held = NULL;
+    }
+}
+
+struct hold {
+    struct stub *stub;
+    const h2o_req_t *req;
+};
+
+static void on_hold_disposed(void *context)
+{
+    const struct hold *hold = context;
+    if (hold->stub->held == hold->req) {
+        hold->stub->held = NULL;
+    }
+}
+
+static int on_request(h2o_handler_t *handler, h2o_req_t *req)
+{
+    struct stub *stub = ((struct stub_handler *)handler)->stub;
+    if (h2o_memis(req->path_normalized.base, req->path_normalized.len, H2O_STRLIT("/readyz"))) {
+        check_answer(stub, req);
+        return 0;
+    }
+    struct stub_answer answer = {.status = 200};
+    if (h2o_memis(req->path.base, req->path.len, H2O_STRLIT("/livez"))) {
+        answer_send(stub, req, answer);
+        return 0;
+    }
+    struct stub_request request = {.number = atomic_fetch_add(&stub->n_requests, 1) + 1,
+                                   .version = req->version};
+
+    snprintf(request.method, sizeof(request.method), "%.*s", (int)req->method.len,
+             req->method.base);
+    snprintf(request.path, sizeof(request.path), "%.*s", (int)req->path.len, req->path.base);
+    field_copy(req, "content-type", request.content_type, sizeof(request.content_type));
+    field_copy(req, "authorization", request.authorization, sizeof(request.authorization));
+    field_copy(req, "tierkv-forward", request.forward, sizeof(request.forward));
+    field_copy(req, "idempotency-key", request.once, sizeof(request.once));
+    field_copy(req, "tierkv-waited", request.waited, sizeof(request.waited));
+    h2o_iovec_t body =
+        h2o_strdup(&req->pool, req->entity.base != NULL ? req->entity.base : "", req->entity.len);
+    request.body = body.base;
+    request.body_len = req->entity.len;
+    stub->script(stub->context, &request, &answer);
+    if (answer.after_checks <= stub->n_checks) {
+        answer_send(stub, req, answer);
+        return 0;
+    }
+    struct hold *hold = h2o_mem_alloc_shared(&req->pool, sizeof(*hold), on_hold_disposed);
+    *hold = (struct hold){stub, req};
+    stub->held = req;
+    stub->held_answer = answer;
     return 0;
 }
 
@@ -139,12 +205,12 @@ static void on_accept(h2o_socket_t *listener, const char *error)
 
 size_t stub_connections(struct stub *stub)
 {
-    return atomic_load(&stub->n_accepted);
+    return stub->n_accepted - stub->n_checking;
 }
 
 void stub_cut(struct stub *stub)
 {
-    for (size_t i = 0; i < stub_connections(stub); i++) {
+    for (size_t i = 0; i < stub->n_accepted; i++) {
         shutdown(stub->accepted[i], SHUT_RDWR);
     }
 }
@@ -164,7 +230,7 @@ static void *stub_run(void *context)
     }
     h2o_socket_close(stub->listener);
     stub_cut(stub);
-    for (size_t i = 0; i < stub_connections(stub); i++) {
+    for (size_t i = 0; i < stub->n_accepted; i++) {
         close(stub->accepted[i]);
     }
     for (int turn = 0; turn < 200 && (!h2o_linklist_is_empty(&stub->h2o.http1._conns) ||
@@ -180,6 +246,7 @@ static struct stub *start_at(uint16_t port, stub_script script, void *context)
     struct stub *stub = calloc(1, sizeof(*stub));
     check(stub != NULL, "calloc");
     int fd = listen_at(port, stub->endpoint);
+    stub->leader = stub->endpoint;
     stub->script = script;
     stub->context = context;
     h2o_config_init(&stub->config);
@@ -218,6 +285,16 @@ const char *stub_endpoint(const struct stub *stub)
 unsigned stub_requests(const struct stub *stub)
 {
     return atomic_load(&stub->n_requests);
+}
+
+unsigned stub_checks(const struct stub *stub)
+{
+    return atomic_load(&stub->n_checks);
+}
+
+void stub_name_leader(struct stub *stub, const char *leader)
+{
+    stub->leader = leader;
 }
 
 void stub_stop(struct stub *stub)

@@ -27,6 +27,8 @@ struct stub_answer {
     unsigned elections; /* The term is one more */
     const char *server; /* NULL: as a node calls itself */
     bool is_foreign;    /* Without the header by which a client knows a node */
+    /* The answer waits until the stub has got this many checks in all. One answer at a time. */
+    unsigned after_checks;
 };
 
 /* Runs on the stub's thread. */
@@ -41,8 +43,14 @@ struct stub *stub_start(stub_script script, void *context);
 struct stub *stub_start_at(const char *endpoint, stub_script script, void *context);
 /* "127.0.0.1:PORT" */
 const char *stub_endpoint(const struct stub *stub);
+/* Those for the script. A stub answers the client's checks, /readyz and /livez, by itself. */
 unsigned stub_requests(const struct stub *stub);
-/* Accepted so far. */
+/* Those of /readyz. */
+unsigned stub_checks(const struct stub *stub);
+/* Sets the leader that all responses name; at first that is the stub itself. With "" the stub knows no
+ * leader, and is not ready. Borrows the text. */
+void stub_name_leader(struct stub *stub, const char *leader);
+/* Accepted so far, except those that have asked for /readyz. */
 size_t stub_connections(struct stub *stub);
 /* Breaks all connections that are open now. */
 void stub_cut(struct stub *stub);

@@ -104,7 +104,7 @@ TEST(a_watch_asks_for_what_follows_the_last_answer_and_survives_failures)
                      &(struct tierkv_watch_options){.key = "a", .key_len = 1, .is_prefix = 1},
                      changed, &seen),
         55);
-    assert_string_equal(story.last.path, "/watch?prefix=a&wait=30000ms&after=7");
+    assert_string_equal(story.last.path, "/watch?prefix=a&wait=2000ms&after=8");
     assert_int_equal(seen.calls, 3);
     assert_int_equal(seen.events, 2);
     close_story();
@@ -133,7 +133,7 @@ TEST(a_watch_on_its_own_thread_says_when_changes_are_gone)
         0);
     WAIT_UNTIL(seen.ended != 0);
     assert_int_equal(seen.ended, TIERKV_GONE);
-    assert_string_equal(story.last.path, "/watch?key=a&wait=30000ms&after=3");
+    assert_string_equal(story.last.path, "/watch?key=a&wait=2000ms&after=3");
     tierkv_watch_stop(watcher);
     close_story();
 }
@@ -193,10 +193,7 @@ TEST(a_wait_for_a_lock_goes_on_and_tells_its_age)
         tierkv_lock(client, "a", 1, &(struct tierkv_lock_options){.wait_ms = UINT64_MAX}, &lock),
         0);
     assert_int_equal(lock.token, 118);
-    /* A busy machine makes the client ask in between whether the node is alive. */
-    if (stub_requests(stub) == 3) {
-        assert_non_null(strstr(story.body, "\"wait\":\"600000ms\""));
-        assert_true(atoi(story.last.waited) >= 500);
-    }
+    assert_non_null(strstr(story.body, "\"wait\":\"600000ms\""));
+    assert_true(atoi(story.last.waited) >= 500);
     close_story();
 }
