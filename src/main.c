@@ -179,7 +179,7 @@ static int http_open(struct node *node)
         .requests_in_flight_max = (uint32_t)config->requests_in_flight_max,
         .streams_max = (uint32_t)config->http2_streams_max,
         .watches_max = (uint32_t)config->watches_max,
-        .leaderless_ms_max = 3 * (uint32_t)config->election_timeout,
+        .leaderless_ms_max = 3 * config_election_timeout_ms(config),
         .max_value_bytes = config->max_value_bytes,
         .max_body_bytes = config->max_body_bytes,
         .request_timeout_ms = (uint32_t)config->request_timeout,
@@ -280,8 +280,9 @@ static int dns_open(struct node *node)
 
 static int checker_open(struct node *node)
 {
-    program.checker = checker_start(node->replica, node->config.check_networks,
-                                    node->capacity.check_runs_max, node->config.election_timeout);
+    program.checker =
+        checker_start(node->replica, node->config.check_networks, node->capacity.check_runs_max,
+                      config_election_timeout_ms(&node->config));
     if (program.checker == NULL) {
         return node_fail("health checks not started", "out of memory or descriptors");
     }

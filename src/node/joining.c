@@ -120,7 +120,7 @@ static void endpoints_collect(void *context, char *ret_text, size_t size)
  * voter without a leader contacts all other members within two timeouts. */
 static void founding_defer(struct joining *joining)
 {
-    joining->founds_from_ms = clock_now_ms() + 3 * joining->config->election_timeout;
+    joining->founds_from_ms = clock_now_ms() + 3 * config_election_timeout_ms(joining->config);
 }
 
 /* Founds the cluster, by asking the main thread to restart the replica as the founder. Returns

@@ -84,7 +84,7 @@ static uint64_t leader_find(const struct config *config, struct node_client *nod
         if (ret_membership->type != MEMBERSHIP_UNKNOWN || --probes == 0) {
             return options.cluster_id;
         }
-        poll(NULL, 0, (int)config->election_timeout / 2);
+        poll(NULL, 0, (int)config_election_timeout_ms(config) / 2);
     }
 }
 
@@ -181,7 +181,7 @@ static int leave_cluster(const struct config *config, struct node_client *node_c
         return -1;
     }
     return node_client_leave(node_client, membership.leader, &node,
-                             LEAVE_TIMEOUTS * (uint32_t)config->election_timeout, ret_reason, size);
+                             LEAVE_TIMEOUTS * config_election_timeout_ms(config), ret_reason, size);
 }
 
 static int stored_read(const struct config *config, struct replica_stored *ret_stored,

@@ -21,6 +21,7 @@
 #define FAR_DELAY_MS     50
 #define FAR_ELECTION_MS  1000
 #define FAR_HEARTBEAT_MS 100
+#define PATIENCE_MS_MIN  250
 #define SETTLE_MS_MAX    60000
 #define LOCK_KEY         "held"
 #define HOLDER_LEASE     2000 /* Lower ids belong to sim_leases.c and sim_txn.c */
@@ -324,7 +325,8 @@ static void leader_lose(struct sim_failover *trial)
     if (trial->fault == FAULT_SILENCE) {
         sim_links_silence(world->links, trial->leader);
         sim_node_crash(trial->leader);
-        successor_await(trial, world->election_ms - world->heartbeat_ms,
+        const uint64_t patience_ms = world->adapts_patience ? PATIENCE_MS_MIN : world->election_ms;
+        successor_await(trial, patience_ms - world->heartbeat_ms,
                         world->election_ms + election_ms_max(trial));
         return;
     }

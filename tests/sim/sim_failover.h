@@ -2,7 +2,7 @@
  *
  *   fault                                                      checked
  *   the process is killed                                      a successor commits within half an election timeout
- *   the machine falls silent                                   it does so after one timeout, and no sooner
+ *   the machine falls silent                                   it does so when the voters' patience ends, and no sooner
  *   a firewall rejects, and the leader notices it or not       as after a kill
  *   a proxy restarts                                           somebody leads afterwards
  *   links are reset again and again; one follower is rejected  the term does not change

@@ -349,6 +349,7 @@ static struct replica_options options_of(struct sim_node *node, bool bootstrap)
                                     .version = sim_node_version(node),
                                     .bootstrap = bootstrap,
                                     .election_timeout_ms = (unsigned)node->world->election_ms,
+                                    .adapts_patience = node->world->adapts_patience,
                                     .heartbeat_ms = (unsigned)node->world->heartbeat_ms,
                                     .operations_max = 1024,
                                     .operations_bytes_max = 16 << 20,

@@ -383,6 +383,7 @@ static void world_open(struct sim_world *world, const struct sim_story *story,
     world->links = sim_links_new(world);
     world->election_ms = ELECTION_MS;
     world->heartbeat_ms = HEARTBEAT_MS;
+    world->adapts_patience = story->seed % 2 == 0;
     world->network.observe = message_observed;
     world->network.context = world;
     world->mood = (enum sim_mood)(1 + random_below(&world->random, SIM_MOODS));

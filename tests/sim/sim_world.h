@@ -128,6 +128,7 @@ struct sim_world {
     struct sim_txns *txns;
     struct sim_watches *watches;
     uint64_t election_ms, heartbeat_ms; /* For nodes that start */
+    bool adapts_patience;
     uint64_t disturb_due_ms;
     enum sim_mood mood;
     uint64_t disturb_ms_max;    /* Between two disturbances */

@@ -307,12 +307,14 @@ static json_t *member_json(const struct replica_member *member, const struct rep
     char raft_id[17];
 
     snprintf(raft_id, sizeof(raft_id), "%016" PRIx64, member->raft_id);
-    return progress_json(member, status,
-                         json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "id", member->name,
-                                   "raftId", raft_id, "httpAddr", member->http_address, "raftAddr",
-                                   member->raft_address, "role", role_of(member), "version",
-                                   member->version, "leader", member->raft_id == status->leader_id,
-                                   "tooFarBehind", member->too_far_behind));
+    json_t *object = progress_json(
+        member, status,
+        json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "id", member->name, "raftId", raft_id,
+                  "httpAddr", member->http_address, "raftAddr", member->raft_address, "role",
+                  role_of(member), "version", member->version, "leader",
+                  member->raft_id == status->leader_id, "tooFarBehind", member->too_far_behind));
+    json_object_set_new(object, "leaderPriority", json_integer(member->priority));
+    return object;
 }
 
 json_t *members_json(const struct replica_status *status)

@@ -38,6 +38,7 @@
 #include "cluster/replica/members/cluster_version.h"
 #include "cluster/replica/members/forming.h"
 #include "cluster/replica/members/own_member.h"
+#include "cluster/replica/members/priority.h"
 #include "cluster/replica/quota/quotas.h"
 #include "cluster/replica/repair/repair.h"
 #include "cluster/replica/replica_private.h"
@@ -407,6 +408,11 @@ static bool may_stand(void *context)
     return own_member_is_known(context);
 }
 
+static unsigned priority(void *context, raft_id id)
+{
+    return priority_of(context, id);
+}
+
 /* Whether a follower's log has room for another entry, in memory and on disk.
  *
  * The leader slows writes much earlier (throttle.c). So only a follower whose engine is slower than
@@ -566,6 +572,7 @@ const struct driver_callbacks replica_loop_driver_callbacks = {
     .apply_bytes = apply_bytes,
     .apply_ready = apply_ready,
     .may_stand = may_stand,
+    .priority = priority,
     .log_takes = log_takes,
     .vote_store = vote_store,
     .stored_first = stored_first,
@@ -779,6 +786,7 @@ static void on_housekeeping(uv_timer_t *timer)
     }
     health_check(replica);
     pulse_turn(replica);
+    priority_turn(replica);
     rival_turn(replica);
     absence_log_turn(replica->roll_call, &replica->status.published,
                      replica->options.election_timeout_ms);

@@ -83,7 +83,9 @@ struct replica_options {
     void (*key_written)(const void *key, size_t key_len);
     uint64_t boot_id; /* Changes when the machine boots; 0: unknown */
     uint32_t election_timeout_ms;
+    bool adapts_patience; /* A silent leader may count as lost before the election timeout */
     uint32_t heartbeat_ms;
+    unsigned leader_priority;      /* Up to COMMAND_PRIORITY_MAX: see members/priority.h */
     uint32_t operations_max;       /* Limit of waiting operations; beyond it: REPLICA_BUSY */
     uint64_t operations_bytes_max; /* Limit of the total size of waiting commands */
     /* Several writes share one log entry. An entry takes no further write beyond this size. */

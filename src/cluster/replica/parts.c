@@ -28,6 +28,7 @@
 #include "cluster/replica/members/forming.h"
 #include "cluster/replica/members/moved_members.h"
 #include "cluster/replica/members/own_member.h"
+#include "cluster/replica/members/priority.h"
 #include "cluster/replica/members/recovery.h"
 #include "cluster/replica/members/releases.h"
 #include "cluster/replica/quota/quotas.h"
@@ -79,6 +80,7 @@ struct replica_parts {
     struct moved moved;
     struct forming forming;
     struct recovery recovery;
+    struct leader_priority priority;
     struct transfer_serving servings[TRANSFERS_MAX];
     struct transfer_fetching fetching;
 };
@@ -126,6 +128,7 @@ bool parts_allocate(struct replica *replica)
     replica->moved = &parts->moved;
     replica->forming = &parts->forming;
     replica->recovery = &parts->recovery;
+    replica->priority = &parts->priority;
     replica->servings = parts->servings;
     replica->fetching = &parts->fetching;
     return true;

@@ -19,6 +19,7 @@
 #include "cluster/replica/members/forming.h"
 #include "cluster/replica/members/moved_members.h"
 #include "cluster/replica/members/own_member.h"
+#include "cluster/replica/members/priority.h"
 #include "cluster/replica/members/recovery.h"
 #include "cluster/replica/members/wrong_data.h"
 #include "cluster/replica/parts.h"
@@ -275,6 +276,7 @@ static int driver_open(struct replica *replica, raft_index applied, char *error_
             .id = replica->identity.raft_id,
             .address = replica->options.raft_address,
             .election_timeout_ms = replica->options.election_timeout_ms,
+            .adapts_patience = replica->options.adapts_patience,
             .heartbeat_ms = replica->options.heartbeat_ms,
             .seed = (unsigned)(uv_hrtime() ^ replica->identity.incarnation),
             .applied = applied,
@@ -579,6 +581,7 @@ bool replica_hand_over(struct replica *replica)
     struct replica_operation *operation = replica_change_new(REPLICA_TRANSFER, &change);
     struct inbox *reply = inbox_new();
     bool done = false;
+    priority_withdraw(replica);
     if (operation != NULL && reply != NULL && has_leader_role(replica) &&
         has_other_voter(replica)) {
         operation->reply = reply;

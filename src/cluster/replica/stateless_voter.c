@@ -258,6 +258,7 @@ static bool raft_open(struct stateless_voter *voter, char reason[REASON_BYTES])
         .id = voter->identity->raft_id,
         .address = options->raft_address,
         .election_timeout_ms = options->election_timeout_ms,
+        .adapts_patience = options->adapts_patience,
         .heartbeat_ms = options->heartbeat_ms,
         .applied = BACKEND_ANY_STATE,
         .lost = {voter->backend.lost.index, voter->backend.lost.term}};

@@ -68,6 +68,7 @@ static void fill_member(const struct replica *replica, const struct raft_server 
     snprintf(member->raft_address, sizeof(member->raft_address), "%s", server->address);
     if (row != NULL) {
         member->incarnation = row->incarnation;
+        member->priority = row->priority;
         snprintf(member->name, sizeof(member->name), "%s", row->name);
         snprintf(member->http_address, sizeof(member->http_address), "%s", row->http_address);
         memcpy(member->etcd_address, row->etcd_address, sizeof(member->etcd_address));

@@ -28,7 +28,8 @@ struct replica_member {
     char raft_address[256];
     char etcd_address[256]; /* Empty if the member serves no gRPC */
     enum { REPLICA_MEMBER_VOTER, REPLICA_MEMBER_OBSERVER, REPLICA_MEMBER_SPARE } role;
-    char version[33]; /* The member's release, as last reported; empty: never reported */
+    char version[33];  /* The member's release, as last reported; empty: never reported */
+    unsigned priority; /* Its leader_priority, as last reported */
     /* Only the leader knows the following fields. On other nodes they are 0. */
     uint64_t match_index;
     /* The lag counts the entries after this index, which is usually match_index. A leader does not

@@ -38,7 +38,6 @@ struct config {
 #define CONFIG_FIELD_choice(field)   char *field;
 #define CONFIG_FIELD_u64(field)      uint64_t field;
 #define CONFIG_FIELD_bytes(field)    uint64_t field;
-#define CONFIG_FIELD_share(field)    uint64_t field; /* In bytes; 0 means "auto" */
 #define CONFIG_FIELD_ms(field)       uint64_t field; /* In milliseconds */
 #define CONFIG_FIELD_fraction(field) uint64_t field; /* In millionths */
 #define CONFIG_FIELD_flag(field)     bool field;
@@ -65,6 +64,8 @@ uint64_t config_write_bytes_max(const struct config *config);
  * idle_timeout is one minute, and periodic jobs and load balancers reuse connections after exactly
  * that time. Returns 0 if the user has set idle_timeout. */
 uint32_t config_idle_grace_ms(const struct config *config);
+/* Returns election_timeout, or its upper limit if it is auto. */
+uint32_t config_election_timeout_ms(const struct config *config);
 
 /* Prints the help for the settings that matter to most users. With `all`, prints every setting,
  * with its range and when to change it. */

@@ -186,6 +186,13 @@ uint32_t config_idle_grace_ms(const struct config *config)
     return config->sources[CONFIG_SETTING_idle_timeout] == CONFIG_FROM_DEFAULT ? GRACE_MS : 0;
 }
 
+uint32_t config_election_timeout_ms(const struct config *config)
+{
+    enum { AUTO_MS_MAX = 1000 };
+
+    return config->election_timeout != 0 ? (uint32_t)config->election_timeout : AUTO_MS_MAX;
+}
+
 /* Computes the size of the largest write, as command/codec.c encodes it: a header, and for each key
  * a header, the key and its value. A JSON request body needs only KEY_JSON bytes of punctuation for
  * each key, less than the key's header, so the encoded write may be longer than the body. A key
@@ -304,10 +311,10 @@ int config_check(const struct config *config, struct config_objection *ret_objec
                       "needs node_id, and join or initial_cluster: an empty node knows neither its "
                       "name nor its cluster");
     }
-    if (config->heartbeat * 2 > config->election_timeout) {
+    if (config->heartbeat * 2 > config_election_timeout_ms(config)) {
         return refuse(objection, CONFIG_SETTING_heartbeat,
-                      "must be at most half of election_timeout (%llums)",
-                      (unsigned long long)config->election_timeout);
+                      "must be at most half of election_timeout (%ums)",
+                      config_election_timeout_ms(config));
     }
     if (tls_check(objection, config) != 0 || writes_check(objection, config) != 0 ||
         latencies_check(objection, config) != 0 || trace_check(objection, config) != 0 ||

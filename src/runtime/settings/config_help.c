@@ -55,12 +55,11 @@ static void wrap(FILE *out, const char *text, size_t column, size_t indent)
 static size_t flag_print(FILE *out, enum config_setting setting)
 {
     static const char *const placeholders[] = {
-        [CONFIG_TYPE_text] = " TEXT",     [CONFIG_TYPE_list] = " LIST",
-        [CONFIG_TYPE_figures] = " N,N,N", [CONFIG_TYPE_u64] = " N",
-        [CONFIG_TYPE_bytes] = " SIZE",    [CONFIG_TYPE_share] = " SIZE",
-        [CONFIG_TYPE_ms] = " TIME",       [CONFIG_TYPE_flag] = "[=BOOL]",
-        [CONFIG_TYPE_choice] = " NAME",   [CONFIG_TYPE_fraction] = " SHARE",
-        [CONFIG_TYPE_prefixes] = " LIST"};
+        [CONFIG_TYPE_text] = " TEXT",      [CONFIG_TYPE_list] = " LIST",
+        [CONFIG_TYPE_figures] = " N,N,N",  [CONFIG_TYPE_u64] = " N",
+        [CONFIG_TYPE_bytes] = " SIZE",     [CONFIG_TYPE_ms] = " TIME",
+        [CONFIG_TYPE_flag] = "[=BOOL]",    [CONFIG_TYPE_choice] = " NAME",
+        [CONFIG_TYPE_fraction] = " SHARE", [CONFIG_TYPE_prefixes] = " LIST"};
     char name[CONFIG_NAME_BYTES];
     config_name_flag(setting, name);
     return (size_t)fprintf(out, "  --%s%s", name, placeholders[config_rows[setting].type]);

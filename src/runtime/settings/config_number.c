@@ -36,7 +36,6 @@ static struct units units_of(enum config_type type)
 {
     switch (type) {
     case CONFIG_TYPE_bytes:
-    case CONFIG_TYPE_share:
         return (struct units){units_bytes, sizeof(units_bytes) / sizeof(*units_bytes)};
     case CONFIG_TYPE_ms:
         return (struct units){units_ms, sizeof(units_ms) / sizeof(*units_ms)};

@@ -7,7 +7,7 @@
  *           least and most bound the length.
  *           prefixes: a list of key prefixes, as config_prefixes.h describes it.
  *           u64: a plain number. bytes: takes KiB, MiB, GiB, TiB. ms: takes ms, s, m, h, d.
- *           share: as bytes, or auto: a share of memory_bytes.
+ *           A number whose default is auto also takes that word, and is then 0.
  *           fraction: 0.01 or 1%; least and most are millionths.
  *           flag: true or false. choice: the help begins with the choices in braces.
  * group     One of CONFIG_GROUPS. Settings of one group stand together.
@@ -151,12 +151,16 @@
     X(flag, forward, "false", 0, 0, CLUSTER, MORE,                                                 \
       "Forwards requests to the leader, instead of redirecting the clients.",                      \
       "Turn it on if clients cannot follow redirects or cannot reach all nodes.")                  \
-    X(ms, election_timeout, "1s", 50, 60000, CLUSTER, MORE,                                        \
-      "Time without a leader's message after which the nodes elect a new leader.",                 \
-      "Raise it, and heartbeat, if the nodes are far apart or elections happen without a "         \
-      "failure.")                                                                                  \
+    X(u64, leader_priority, "0", 0, 1000, CLUSTER, MORE,                                           \
+      "The healthy voter with the highest priority becomes the leader.",                           \
+      "Raise it on the nodes that are nearest to the writing clients.")                            \
+    X(ms, election_timeout, "auto", 50, 60000, CLUSTER, MORE,                                      \
+      "Time without a leader's message after which the nodes elect a new leader; auto is 250ms "   \
+      "to 1s, by the quality of the network.",                                                     \
+      "Set more than 1s if elections happen without a failure. Limits that count in election "     \
+      "timeouts take auto as 1s.")                                                                 \
     X(ms, heartbeat, "100ms", 5, 10000, CLUSTER, MORE, "Interval of the leader's heartbeats.",     \
-      "Keep it at a tenth of election-timeout; more than half is refused.")                        \
+      "If you set election-timeout, keep it at a tenth of that; more than half is refused.")       \
     X(bytes, log_retained_bytes, "1GiB", 0, 1099511627776, CLUSTER, MORE,                          \
       "Disk space for log entries kept for members that are away.",                                \
       "Raise it if nodes are often away for long. A member that needs older entries receives a "   \
@@ -186,7 +190,7 @@
     X(ms, backup_keep, "5m", 0, 86400000, CLUSTER, MORE,                                           \
       "Time for which the snapshot of an interrupted backup is kept, so that it can go on.",       \
       "Raise it if connections to the machine that stores the backups fail for longer.")           \
-    X(share, hot_bytes, "auto", 1048576, 1125899906842624, MEMORY, MORE,                           \
+    X(bytes, hot_bytes, "auto", 1048576, 1125899906842624, MEMORY, MORE,                           \
       "Memory of the hot tier; auto takes what other parts leave of memory-bytes.",                \
       "Set it if you want a fixed size whatever memory the machine has. GET /tiers/curve "         \
       "predicts the hit rate for other sizes.")                                                    \
@@ -275,10 +279,10 @@
     X(u64, operations_max, "65536", 1, 10000000, LIMITS, MORE,                                     \
       "Writes and consistent reads that may wait in the whole node; beyond it, 503.",              \
       "Lower it to refuse an overload earlier.")                                                   \
-    X(share, operations_bytes_max, "auto", 1048576, 1099511627776, LIMITS, MORE,                   \
+    X(bytes, operations_bytes_max, "auto", 1048576, 1099511627776, LIMITS, MORE,                   \
       "Memory for waiting writes; beyond it, 503.",                                                \
       "Set it only if auto does not fit: it must hold the largest write.")                         \
-    X(share, buffers_bytes_max, "auto", 1048576, 1099511627776, LIMITS, MORE,                      \
+    X(bytes, buffers_bytes_max, "auto", 1048576, 1099511627776, LIMITS, MORE,                      \
       "Memory that all requests share: bodies, responses and watch events.",                       \
       "Raise it if requests wait for memory, or if large responses get 413.")                      \
     X(choice, log_level, "info", 0, 0, LOGGING, MAIN,                                              \
@@ -307,7 +311,7 @@
     X(flag, log_compression, "true", 0, 0, EXPERT, MORE,                                           \
       "Compresses log entries of many or large writes.",                                           \
       "Turn it off if values are already compressed.")                                             \
-    X(share, log_cache_bytes, "auto", 1048576, 1099511627776, EXPERT, MORE,                        \
+    X(bytes, log_cache_bytes, "auto", 1048576, 1099511627776, EXPERT, MORE,                        \
       "Memory for log entries that wait for a flush, or that followers may still need. "           \
       "Under heavy load the log takes up to twice as much.",                                       \
       "Raise it for larger flushes. A restart then replays more of the log.")                      \

@@ -23,6 +23,11 @@ static bool is_text(const struct config_row *row)
            row->type == CONFIG_TYPE_figures || row->type == CONFIG_TYPE_choice;
 }
 
+static bool takes_auto(const struct config_row *row)
+{
+    return strcmp(row->default_text, "auto") == 0;
+}
+
 static void *field_of(struct config *config, const struct config_row *row)
 {
     return (char *)config + row->offset;
@@ -37,6 +42,10 @@ static const void *value_of(const struct config *config, const struct config_row
 
 static bool number_set(uint64_t *number, const struct config_row *row, const char *text)
 {
+    if (takes_auto(row) && strcasecmp(text, "auto") == 0) {
+        *number = 0;
+        return true;
+    }
     uint64_t parsed;
     if (!config_number_parse(row->type, text, &parsed) || parsed < row->least ||
         parsed > row->most) {
@@ -44,15 +53,6 @@ static bool number_set(uint64_t *number, const struct config_row *row, const cha
     }
     *number = parsed;
     return true;
-}
-
-static bool share_set(uint64_t *number, const struct config_row *row, const char *text)
-{
-    if (strcasecmp(text, "auto") == 0) {
-        *number = 0;
-        return true;
-    }
-    return number_set(number, row, text);
 }
 
 static bool flag_set(bool *flag, const char *text)
@@ -205,9 +205,6 @@ bool config_value_set(struct config *config, const struct config_row *row, const
     case CONFIG_TYPE_fraction:
         set = number_set(field_of(config, row), row, trimmed);
         break;
-    case CONFIG_TYPE_share:
-        set = share_set(field_of(config, row), row, trimmed);
-        break;
     case CONFIG_TYPE_flag:
         set = flag_set(field_of(config, row), trimmed);
         break;
@@ -297,11 +294,7 @@ void config_value_print(const struct config *config, const struct config_row *ro
     case CONFIG_TYPE_ms:
     case CONFIG_TYPE_fraction:
         config_number_format(row->type, *number, digits);
-        fputs(digits, out);
-        break;
-    case CONFIG_TYPE_share:
-        config_number_format(row->type, *number, digits);
-        fputs(*number == 0 ? "auto" : digits, out);
+        fputs(takes_auto(row) && *number == 0 ? "auto" : digits, out);
         break;
     case CONFIG_TYPE_flag:
         fputs(*flag ? "true" : "false", out);
@@ -331,7 +324,6 @@ void config_value_range(const struct config_row *row, char *ret_text, size_t tex
         break;
     case CONFIG_TYPE_u64:
     case CONFIG_TYPE_bytes:
-    case CONFIG_TYPE_share:
     case CONFIG_TYPE_ms:
     case CONFIG_TYPE_fraction:
         config_number_format(row->type, row->least, least);
@@ -345,6 +337,7 @@ void config_value_allowed(const struct config_row *row, char *ret_text, size_t t
 {
     char range[CONFIG_RANGE_TEXT_BYTES];
     config_value_range(row, range, sizeof(range));
+    const char *automatic = takes_auto(row) ? "auto or " : "";
     switch (row->type) {
     case CONFIG_TYPE_text:
     case CONFIG_TYPE_list:
@@ -369,13 +362,11 @@ void config_value_allowed(const struct config_row *row, char *ret_text, size_t t
         snprintf(ret_text, text_size, "a number from %s", range);
         break;
     case CONFIG_TYPE_bytes:
-        snprintf(ret_text, text_size, "a size from %s", range);
-        break;
-    case CONFIG_TYPE_share:
-        snprintf(ret_text, text_size, "auto or a size from %s", range);
+        snprintf(ret_text, text_size, "%sa size from %s", automatic, range);
         break;
     case CONFIG_TYPE_ms:
-        snprintf(ret_text, text_size, "a time with a unit (ms, s, m, h or d) from %s", range);
+        snprintf(ret_text, text_size, "%sa time with a unit (ms, s, m, h or d) from %s", automatic,
+                 range);
         break;
     case CONFIG_TYPE_fraction:
         snprintf(ret_text, text_size, "a share from %s, such as 0.01 or 1%%", range);

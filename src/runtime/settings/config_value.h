@@ -12,7 +12,6 @@ enum config_type {
     CONFIG_TYPE_figures,
     CONFIG_TYPE_u64,
     CONFIG_TYPE_bytes,
-    CONFIG_TYPE_share,
     CONFIG_TYPE_ms,
     CONFIG_TYPE_fraction,
     CONFIG_TYPE_flag,

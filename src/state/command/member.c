@@ -21,7 +21,7 @@ bool command_member_equal(const struct command_member *a, const struct command_m
     return a->raft_id == b->raft_id && a->incarnation == b->incarnation &&
            strcmp(a->name, b->name) == 0 && strcmp(a->http_address, b->http_address) == 0 &&
            strcmp(a->raft_address, b->raft_address) == 0 && strcmp(a->version, b->version) == 0 &&
-           strcmp(a->etcd_address, b->etcd_address) == 0;
+           strcmp(a->etcd_address, b->etcd_address) == 0 && a->priority == b->priority;
 }
 
 /* ---- JSON ---- */
@@ -81,7 +81,9 @@ char *command_member_encode(const struct command_member *member)
     }
     char *text = NULL;
     if (optional_set(object, "version", member->version, COMMAND_VERSION_BYTES_MAX) &&
-        optional_set(object, "etcd", member->etcd_address, COMMAND_ADDRESS_BYTES_MAX)) {
+        optional_set(object, "etcd", member->etcd_address, COMMAND_ADDRESS_BYTES_MAX) &&
+        (member->priority == 0 ||
+         json_object_set_new(object, "priority", json_integer(member->priority)) == 0)) {
         text = json_dumps(object, JSON_COMPACT | JSON_SORT_KEYS);
     }
     json_decref(object);
@@ -131,7 +133,9 @@ int command_member_decode(uint64_t raft_id, const void *text, size_t bytes,
     if (error != 0) {
         return error;
     }
-    struct command_member member = {.raft_id = raft_id};
+    struct command_member member = {
+        .raft_id = raft_id,
+        .priority = (unsigned)json_integer_value(json_object_get(object, "priority"))};
     /* The field "version" is optional, because earlier releases did not write it. */
     bool version_valid = json_object_get(object, "version") == NULL ||
                          text_get(object, "version", member.version, COMMAND_VERSION_BYTES_MAX);

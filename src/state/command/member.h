@@ -12,6 +12,8 @@
 #define COMMAND_VERSION_BYTES_MAX 32
 
 /* A member of the cluster, as the replicated table lists it. */
+#define COMMAND_PRIORITY_MAX 1000
+
 struct command_member {
     uint64_t raft_id;     /* Never 0 */
     uint64_t incarnation; /* Random id of the member's data directory; 0 if unknown */
@@ -20,6 +22,7 @@ struct command_member {
     char raft_address[COMMAND_ADDRESS_BYTES_MAX + 1];
     char etcd_address[COMMAND_ADDRESS_BYTES_MAX + 1]; /* host:port for gRPC; empty if none */
     char version[COMMAND_VERSION_BYTES_MAX + 1]; /* The release that it runs; empty if unknown */
+    unsigned priority;                           /* The voter with the highest one should lead */
 };
 
 bool command_member_equal(const struct command_member *a, const struct command_member *b);

@@ -16,6 +16,7 @@
  *   in_flight.c        tracking entries in flight, so that each is sent once
  *   batching.c         batching messages that no commit waits for
  *   failover.c         fast failover: replacing a lost leader before libraft would
+ *   patience.c         how long a follower waits for a silent leader
  *   election.c         who may lead, if the log lacks entries
  *   commit.c           applying committed entries
  *   snapshot.c         truncation of the log
@@ -74,6 +75,9 @@ struct driver_callbacks {
      * empty disk is first sent old configurations, which list that name as a voter, or even as the
      * only voter. */
     bool (*may_stand)(void *context);
+    /* Returns a voter's priority: a higher one stands for election earlier. If NULL, all are equal.
+     */
+    unsigned (*priority)(void *context, raft_id id);
     /* Returns whether a command from the leader can be added to the log now. If not, the driver
      * drops it and the entries after it, and the leader resends them.
      *
@@ -254,6 +258,24 @@ struct driver_failover {
     const char *loss_cause;
 };
 
+/* What a follower has seen of its leader's messages. Only patience.c changes it. */
+struct driver_patience {
+    bool adapts; /* False: it waits for the whole election timeout */
+    raft_id leader;
+    raft_term term;
+    uint64_t met_ms, heard_ms;    /* When that leader's first and last message came */
+    uint64_t late_ms, late_at_ms; /* Its worst lateness, and when that was */
+    /* When a message last came more than a quarter of the election timeout late; 0: never. */
+    uint64_t interrupted_ms;
+    uint64_t look_ms;   /* When to look at the clock, if the silence lasts */
+    uint64_t paused_ms; /* The part of this silence that does not count */
+    /* The leader that was last lost for its silence. A message from it before `mistake_until_ms`
+     * proves that a mistake. */
+    raft_id given_up;
+    uint64_t mistake_until_ms;
+    uint64_t wary_until_ms;
+};
+
 /* The leader's side of the read lease. Only read_lease.c changes it. */
 struct driver_read_lease {
     uint64_t until_ms;      /* Until when a majority of the voters is bound */
@@ -309,6 +331,7 @@ struct driver {
     struct driver_peer peers[DRIVER_PEERS_MAX];
     size_t n_peers;
     struct driver_failover failover;
+    struct driver_patience patience;
     struct driver_read_lease read_lease;
     uint64_t promise_until_ms; /* This node gives no vote before this time */
     struct driver_leader_conflict dissent;
@@ -330,6 +353,7 @@ struct driver_options {
     raft_id id;
     const char *address;
     uint32_t election_timeout_ms;
+    bool adapts_patience; /* A silent leader may count as lost before the election timeout */
     uint32_t heartbeat_ms;
     unsigned seed;
     raft_index applied; /* Last entry that the state contains */
@@ -547,6 +571,17 @@ void driver_failover_timeout(struct driver *driver, uint64_t now);
  * RequestVote or its result. */
 void driver_failover_received(struct driver *driver, const struct raft_message *message);
 void driver_failover_sent(struct driver *driver, const struct raft_message *message);
+/* These three tell patience.c that an AppendEntries of the current leader has come, that any
+ * message of a member has come, and that the leader was lost for its silence. */
+void driver_patience_leader_heard(struct driver *driver, raft_id leader);
+void driver_patience_peer_heard(struct driver *driver, raft_id id);
+void driver_patience_lost(struct driver *driver);
+/* Returns when a follower's patience ends, if its leader stays silent. */
+uint64_t driver_patience_end_ms(const struct driver *driver);
+/* Returns when a follower should next look at the clock. */
+uint64_t driver_patience_due_ms(const struct driver *driver);
+/* Records a look that was due at `due_ms`. A late one postpones the end of the patience. */
+void driver_patience_look(struct driver *driver, uint64_t now, uint64_t due_ms);
 /* Returns whether a candidate whose log ends at `last` has all committed entries that this node's
  * log may have lost. */
 bool driver_may_elect(const struct driver *driver, struct driver_position last);

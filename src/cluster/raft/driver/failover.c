@@ -1,12 +1,12 @@
 /* Replaces a lost leader sooner than libraft's random timeouts do.
  *
  * A follower considers its leader lost when the leader's port is closed, when the leader asks for
- * votes again, or after one election timeout of silence. It then forgets the leader, and so grants
- * votes.
+ * votes again, or when its silence outlasts the follower's patience (patience.c). The follower then
+ * forgets the leader, and so grants votes.
  *
  * The remaining voters take turns to stand for election. A voter's "rank" is its position in the
- * order of ids. Turns are one "step" apart, a time long enough for a pre-vote. A "round" has one
- * step for each voter.
+ * order of priorities, and among equals of ids. Turns are one "step" apart, a time long enough for
+ * a pre-vote. A "round" has one step for each voter.
  *
  *   this node ...                                    its next turn
  *   loses the leader                                 after `rank` steps
@@ -66,26 +66,40 @@ static uint64_t step_ms(const struct driver *driver)
            << (doublings < DOUBLINGS_MAX ? doublings : DOUBLINGS_MAX);
 }
 
-/* Counts the voters with an id below `id`, except the lost leader. */
-static unsigned voters_below(const struct driver *driver, raft_id id)
+static unsigned priority_of(const struct driver *driver, raft_id id)
+{
+    const struct driver_callbacks *callbacks = driver->callbacks;
+    return callbacks->priority != NULL ? callbacks->priority(driver->context, id) : 0;
+}
+
+static bool stands_before(const struct driver *driver, raft_id id, raft_id other)
+{
+    const unsigned priority = priority_of(driver, id);
+    const unsigned other_priority = priority_of(driver, other);
+    return priority != other_priority ? priority > other_priority : id < other;
+}
+
+/* Counts the voters that stand before `id`, except the lost leader. */
+static unsigned voters_before(const struct driver *driver, raft_id id)
 {
     const struct raft_configuration *configuration = &driver->raft.configuration;
     unsigned n = 0;
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct raft_server *server = &configuration->servers[i];
-        n += server->role == RAFT_VOTER && server->id < id && server->id != driver->failover.leader;
+        n += server->role == RAFT_VOTER && server->id != driver->failover.leader &&
+             stands_before(driver, server->id, id);
     }
     return n;
 }
 
 static unsigned rank(const struct driver *driver)
 {
-    return voters_below(driver, driver->raft.id);
+    return voters_before(driver, driver->raft.id);
 }
 
 static unsigned round_steps(const struct driver *driver)
 {
-    return voters_below(driver, UINT64_MAX) + 1;
+    return voters_before(driver, UINT64_MAX) + 1;
 }
 
 static void turn_set(struct driver *driver, unsigned steps)
@@ -152,7 +166,7 @@ static void leader_lose(struct driver *driver, const char *cause)
     if (now >= failover->until_ms) {
         /* Log once for each failover: on a bad link, the leader is lost again and again. */
         log_info("leader lost", LOG_HEX("raft_id", followed_leader(driver)),
-                 LOG_TEXT("cause", cause));
+                 LOG_TEXT("cause", cause), LOG_U64("silent_ms", now - driver->leader_heard_ms));
     }
     failover->loss_cause = NULL;
     failover->leader = followed_leader(driver);
@@ -216,19 +230,23 @@ void driver_peer_disconnected(struct driver *driver, raft_id id)
     }
 }
 
-/* Returns when this node loses its leader or has its turn, if no promise binds it. */
+/* Whether this node follows a leader, and would lose it by its silence. */
+static bool awaits_leader(const struct driver *driver)
+{
+    return followed_leader(driver) != 0 && driver->failover.loss_cause == NULL &&
+           is_enabled(driver) && is_voter(driver);
+}
+
+/* Returns when this node may lose its leader or has its turn, if no promise binds it. */
 static uint64_t unbound_due_ms(const struct driver *driver)
 {
-    const struct raft *raft = &driver->raft;
-    if (followed_leader(driver) != 0 && driver->failover.loss_cause != NULL) {
-        return 0;
+    if (awaits_leader(driver)) {
+        return driver_patience_due_ms(driver);
     }
     if (followed_leader(driver) != 0) {
-        return is_enabled(driver) && is_voter(driver)
-                   ? raft->election_timer_start + raft->election_timeout
-                   : UINT64_MAX;
+        return driver->failover.loss_cause != NULL ? 0 : UINT64_MAX;
     }
-    return raft->state != RAFT_LEADER && driver->failover.turn_ms != 0 && can_stand(driver)
+    return driver->raft.state != RAFT_LEADER && driver->failover.turn_ms != 0 && can_stand(driver)
                ? driver->failover.turn_ms
                : UINT64_MAX;
 }
@@ -239,16 +257,29 @@ uint64_t driver_failover_due_ms(const struct driver *driver)
     return at_ms > driver->promise_until_ms ? at_ms : driver->promise_until_ms;
 }
 
+/* Loses the leader if a cause is known, or if this node's patience is over. */
+static void leader_check(struct driver *driver, uint64_t now)
+{
+    if (driver->failover.loss_cause != NULL) {
+        leader_lose(driver, driver->failover.loss_cause);
+        return;
+    }
+    driver_patience_look(driver, now, driver_failover_due_ms(driver));
+    if (now >= driver_patience_end_ms(driver)) {
+        driver_patience_lost(driver);
+        leader_lose(driver, "it is silent");
+    }
+}
+
 void driver_failover_timeout(struct driver *driver, uint64_t now)
 {
-    const char *cause = driver->failover.loss_cause;
     if (followed_leader(driver) != 0 && now >= driver_failover_due_ms(driver)) {
-        leader_lose(driver, cause != NULL ? cause : "it is silent");
+        leader_check(driver, now);
     }
     if (now >= driver->failover.until_ms) {
         driver->failover.turn_ms = 0;
     }
-    if (!driver->failed && now >= driver_failover_due_ms(driver)) {
+    if (!driver->failed && followed_leader(driver) == 0 && now >= driver_failover_due_ms(driver)) {
         stand(driver, now);
     }
 }
@@ -279,6 +310,7 @@ static void leader_heard(struct driver *driver, const struct raft_append_entries
     driver->failover.turn_ms = 0;
     if (append->term == driver->raft.current_term) {
         driver->failover.loss_cause = NULL;
+        driver_patience_leader_heard(driver, followed_leader(driver));
     }
     /* Connect only when up to date, since a lagging node's configuration may list former members.
      */

@@ -7,12 +7,12 @@
  * elected.
  *
  * The driver notes when a majority of the voters last answered this leader. The trust lasts for
- * most of an election timeout from then on, since voters wait that long for a silent leader.
+ * most of an election timeout from then on, the longest that voters wait for a silent leader.
  * libraft's own timer is of no use here: under steady writes it is renewed only when it has run
  * out.
  *
- * Voters that find the leader's port closed do not wait (failover.c). So a voter's responses count
- * only until a connection with it ends, if the leader notices that.
+ * Voters may wait less (patience.c), and not at all if they find the leader's port closed. So a
+ * voter's responses count only until a connection with it ends, if the leader notices that.
  *
  * After a pause of the loop, old messages in the sockets look like new ones, and the state would
  * seem current. So leadership is then "in doubt", until a majority has answered a probe that was

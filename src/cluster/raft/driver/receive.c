@@ -57,6 +57,7 @@ static void note_heard(struct driver *driver, const struct raft_message *message
     }
     peer->heard_ms = driver->callbacks->now_ms(driver->context);
     peer->is_closed = false;
+    driver_patience_peer_heard(driver, peer->id);
     if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
         peer->health = message->append_entries_result.capacity < DRIVER_HEALTH_N
                            ? (enum driver_health)message->append_entries_result.capacity

@@ -22,6 +22,7 @@ int driver_init(struct driver *driver, struct raft_io *io, const struct driver_o
     driver->applied = options->applied;
     driver->lost = options->lost;
     driver->health = DRIVER_HEALTHY;
+    driver->patience.adapts = options->adapts_patience;
     log_cache_open(&driver->log, 1);
     raft_configuration_init(&driver->configuration);
     struct raft *raft = &driver->raft;

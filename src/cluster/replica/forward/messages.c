@@ -10,6 +10,7 @@
 #include "cluster/replica/hint_relay.h"
 #include "cluster/replica/history/sharing.h"
 #include "cluster/replica/lease/timekeeper.h"
+#include "cluster/replica/members/priority.h"
 #include "cluster/replica/members/releases.h"
 #include "cluster/replica/repair/repair.h"
 #include "cluster/replica/replica_private.h"
@@ -39,6 +40,7 @@ static const frame_receiver receivers[FORWARD_KINDS] = {
     [FORWARD_PART] = history_sharing_receive,
     [FORWARD_VALUE_WANTED] = repair_receive,
     [FORWARD_VALUE] = repair_receive,
+    [FORWARD_BID] = priority_bid_receive,
 };
 
 static void dispatch_frame(struct replica *replica, const struct forward_frame *frame)

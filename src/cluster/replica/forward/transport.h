@@ -47,6 +47,7 @@ enum forward_kind {
     FORWARD_PART = 21,
     FORWARD_VALUE_WANTED = 22,
     FORWARD_VALUE = 23,
+    FORWARD_BID = 24,
     FORWARD_KINDS
 };
 

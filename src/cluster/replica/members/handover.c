@@ -12,30 +12,51 @@
  */
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/replica/health/health.h"
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/members/change.h"
+#include "cluster/replica/members/priority.h"
 
-/* Chooses a successor among the voters that answer, other than `except`. Prefers a voter that can
- * take writes, and then the one with the longest confirmed log. Returns 0 if there is none. */
-static raft_id best_successor(const struct driver *driver, raft_id except)
+/* How well a voter suits as the successor. An earlier field outweighs the later ones. */
+struct merit {
+    bool is_healthy;
+    unsigned priority; /* 0 if its log lags, since the transfer would wait for it */
+    raft_index match;
+};
+
+static bool merit_exceeds(struct merit merit, struct merit other)
 {
+    if (merit.is_healthy != other.is_healthy) {
+        return merit.is_healthy;
+    }
+    if (merit.priority != other.priority) {
+        return merit.priority > other.priority;
+    }
+    return merit.match > other.match;
+}
+
+/* Chooses a successor among the voters that answer, other than `except`. Returns 0 if there is
+ * none. */
+static raft_id best_successor(const struct replica *replica, raft_id except)
+{
+    const struct driver *driver = &replica->driver;
     raft_id best = 0;
-    raft_index best_match = 0;
-    bool best_healthy = false;
+    struct merit best_merit = {0};
     for (unsigned i = 0; i < driver->raft.configuration.n; i++) {
         const struct raft_server *server = &driver->raft.configuration.servers[i];
-        raft_index match = 0;
+        struct merit merit = {0};
         if (server->role != RAFT_VOTER || server->id == driver->raft.id || server->id == except ||
             !driver_peer_answers(driver, server->id) || driver_peer_is_closed(driver, server->id) ||
-            raft_match_index(&driver->raft, server->id, &match) != 0) {
+            raft_match_index(&driver->raft, server->id, &merit.match) != 0) {
             continue;
         }
-        bool healthy = driver_peer_health(driver, server->id) == DRIVER_HEALTHY;
-        if (best == 0 || (healthy && !best_healthy) ||
-            (healthy == best_healthy && match > best_match)) {
+        merit.is_healthy = driver_peer_health(driver, server->id) == DRIVER_HEALTHY;
+        if (merit.match >= replica->health->commit_before) {
+            merit.priority = priority_of(replica, server->id);
+        }
+        if (best == 0 || merit_exceeds(merit, best_merit)) {
             best = server->id;
-            best_match = match;
-            best_healthy = healthy;
+            best_merit = merit;
         }
     }
     return best;
@@ -60,6 +81,7 @@ static int handover_begin(struct replica *replica, struct change *change, const 
     struct driver *driver = &replica->driver;
     raft_id target = *name != '\0' ? identity_raft_id(name) : 0;
     if (target == driver->raft.id) {
+        priority_choose(replica, target);
         return 0;
     }
     if (target != 0 && driver_peer_health(driver, target) > DRIVER_HEALTHY &&
@@ -72,10 +94,10 @@ static int handover_begin(struct replica *replica, struct change *change, const 
     }
     /* A voter that has failed to take over is tried again only if there is no other. */
     if (target == 0) {
-        target = best_successor(driver, change->handover_to);
+        target = best_successor(replica, change->handover_to);
     }
     if (target == 0) {
-        target = best_successor(driver, 0);
+        target = best_successor(replica, 0);
     }
     if (target == 0 && driver_newly_elected(driver)) {
         return CHANGE_WAITS;
@@ -90,13 +112,16 @@ static int handover_begin(struct replica *replica, struct change *change, const 
         change_explain(change, "%s is not a voter", name);
         return REPLICA_NO_MEMBER;
     }
+    if (change->operation->type == REPLICA_TRANSFER) {
+        priority_choose(replica, target);
+    }
     return rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : CHANGE_WAITS;
 }
 
 raft_id change_handover_to_healthy(struct replica *replica)
 {
     struct driver *driver = &replica->driver;
-    raft_id target = best_successor(driver, 0);
+    raft_id target = best_successor(replica, 0);
     if (target == 0 || driver_peer_health(driver, target) != DRIVER_HEALTHY ||
         driver_transfer(driver, target) != 0) {
         return 0;

@@ -44,6 +44,7 @@ static void member_of(const struct replica_join *join, uint64_t raft_id,
     memcpy(ret_member->raft_address, join->raft_address, sizeof(ret_member->raft_address));
     memcpy(ret_member->etcd_address, join->etcd_address, sizeof(ret_member->etcd_address));
     memcpy(ret_member->version, join->version, sizeof(ret_member->version));
+    ret_member->priority = present != NULL ? present->priority : 0; /* Bids set it: priority.h */
     /* The request may omit the incarnation (the id of the node's data directory) and the version.
      * The row then keeps its present values. */
     if (present != NULL && join->incarnation == 0) {

@@ -394,7 +394,6 @@ TEST(the_printed_configuration_loads_back_to_the_same)
 #define SAME_choice(field)   assert_string_equal(again.field, loaded.config.field)
 #define SAME_u64(field)      assert_true(again.field == loaded.config.field)
 #define SAME_bytes(field)    assert_true(again.field == loaded.config.field)
-#define SAME_share           SAME_bytes
 #define SAME_fraction        SAME_bytes
 #define SAME_ms(field)       assert_true(again.field == loaded.config.field)
 #define SAME_flag(field)     assert_true(again.field == loaded.config.field)
@@ -415,7 +414,7 @@ TEST(the_printed_configuration_says_where_values_came_from)
     assert_non_null(strstr(text, "http_loops: 2 # flag\n"));
     assert_non_null(strstr(text, "heartbeat: 50ms # environment\n"));
     assert_non_null(strstr(text, "hot_bytes: 64MiB # file\n"));
-    assert_non_null(strstr(text, "election_timeout: 1s # default\n"));
+    assert_non_null(strstr(text, "election_timeout: auto # default\n"));
     free(text);
     config_close(&loaded.config);
 }

@@ -83,6 +83,28 @@ SIM_TEST(the_first_in_rank_replaces_a_dead_leader_at_once)
     }
 }
 
+static unsigned priority_by_id(void *context, raft_id id)
+{
+    (void)context;
+    return (unsigned)id;
+}
+
+SIM_TEST(the_highest_priority_is_the_first_in_rank)
+{
+    static struct driver_callbacks callbacks;
+    callbacks = sim_callbacks;
+    callbacks.priority = priority_by_id;
+    for (size_t n = 3; n <= 5; n++) {
+        cluster_open(test_state, n);
+        for (size_t i = 0; i < n; i++) {
+            sim->nodes[i].driver.callbacks = &callbacks;
+        }
+        leader_crash();
+        all_find_port_closed();
+        expect_leader(ranks[n - 2], ELECTION_MS, 1);
+    }
+}
+
 SIM_TEST(a_pre_vote_that_comes_too_early_is_answered_again)
 {
     cluster_open(test_state, 3);
