@@ -119,9 +119,13 @@ bool nodes_open(struct random *random, const char *folder, bool is_secure)
     election_ms = random_below(random, 2) == 0 ? 600 : 1000;
     /* A short one makes watches report their progress. With TLS, new connections cost too much. */
     const int idle_s = is_secure || random_below(random, 4) == 0 ? 60 : 1;
-    report_note("election-timeout: %" PRIu64 "ms, idle-timeout: %ds", election_ms, idle_s);
+    const char *election_timeout = election_ms == 600 ? "600ms" : "auto";
+    report_note("election-timeout: %s, idle-timeout: %ds", election_timeout, idle_s);
     for (size_t node = 0; node < hosts_count(); node++) {
-        flag_add(node, "--election-timeout=%" PRIu64 "ms", election_ms);
+        const unsigned priority = (unsigned)random_below(random, 3);
+        report_note("leader-priority of n%zu: %u", node, priority);
+        flag_add(node, "--leader-priority=%u", priority);
+        flag_add(node, "--election-timeout=%s", election_timeout);
         flag_add(node, "--idle-timeout=%ds", idle_s);
         flag_add(node, "--etcd-listen=%s:%d", hosts_address(node), CLIENT_GRPC_PORT);
     }
