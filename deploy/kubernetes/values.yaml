@@ -8,6 +8,7 @@ image:
 
 replicas: 3 # Voters: 3, 5 or 7
 observers: 0 # Read replicas without a vote: 0 to 25
+leaderPriorities: [] # The leader-priority of each voter from pod 0 on, such as [2, 1]. Further pods have 0
 
 # The claims of each pod. An empty class means the default class. Kubernetes forbids later changes.
 storage:

@@ -112,9 +112,12 @@ env:
   {{- end }}
 {{- end }}
 
-{{/* The settings of all nodes. It starts within the list of variables. The context may have a `raftDomain`. */}}
+{{/* The settings of all nodes. It starts within the list of variables. The context may have `raftDomain` and `hasPriority`. */}}
 {{- define "tierkv.settings" }}
   - {name: TIERKV_NODE_ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+  {{- if .hasPriority }}
+  - {name: TIERKV_CONFIG, value: "/priorities/$(TIERKV_NODE_ID).yaml"}
+  {{- end }}
   - {name: TIERKV_DATA_DIR, value: /data}
   {{- if include "tierkv.hasCold" . }}
   - {name: TIERKV_COLD_DIR, value: /cold}

@@ -10,8 +10,13 @@ app.kubernetes.io/component: {{ last . }}
 {{- $labels := include "tierkv.roleLabels" . | fromYaml }}
 {{- with first . }}
 {{- $scheme := include "tierkv.scheme" . | upper }}
-{{- $restores := and $votes .Values.restore.file -}}
-metadata: {{- include "tierkv.podMetadata" (list . $labels .Values.podAnnotations) | nindent 2 }}
+{{- $restores := and $votes .Values.restore.file }}
+{{- $priorities := and $votes .Values.leaderPriorities }}
+{{- $annotations := merge (dict) (.Values.podAnnotations | default dict) }}
+{{- with $priorities }} {{- /* A node reads its priority only at a start. */}}
+  {{- $_ := set $annotations "tierkv/leader-priorities" (join "," .) }}
+{{- end -}}
+metadata: {{- include "tierkv.podMetadata" (list . $labels $annotations) | nindent 2 }}
 spec:
   terminationGracePeriodSeconds: 80 # preStop, drain-timeout, 10 s to leave, and a minute to flush
   affinity:
@@ -55,6 +60,9 @@ spec:
     - name: backups
       {{- .Values.restore.volume | default .Values.backup.volume | toYaml | nindent 6 }}
     {{- end }}
+    {{- if $priorities }}
+    - {name: priorities, configMap: {name: {{ .Release.Name }}-priorities}}
+    {{- end }}
     {{- range .Values.extraVolumes }}
     - {{ toJson . }}
     {{- end }}
@@ -74,7 +82,7 @@ spec:
         {{- end }}
       {{- /* Peers check no host name, so the certificates also suit the name of a pod's Service. */}}
       {{- $domain := and $votes .Values.podServices (print .Release.Namespace ".svc." .Values.clusterDomain) }}
-      {{- include "tierkv.settings" (dict "Values" .Values "Release" .Release "raftDomain" $domain) | indent 6 }}
+      {{- include "tierkv.settings" (dict "Values" .Values "Release" .Release "raftDomain" $domain "hasPriority" $priorities) | indent 6 }}
       ports:
         - {name: client, containerPort: 8091}
         - {name: etcd, containerPort: 2379}
@@ -109,6 +117,9 @@ spec:
         {{- end }}
         {{- if $restores }}
         - {name: backups, mountPath: /backups, readOnly: true}
+        {{- end }}
+        {{- if $priorities }}
+        - {name: priorities, mountPath: /priorities, readOnly: true}
         {{- end }}
         {{- range .Values.extraVolumeMounts }}
         - {{ toJson . }}

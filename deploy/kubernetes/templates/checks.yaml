@@ -29,6 +29,17 @@
     {{- fail (printf "settings.%s is not allowed: the chart decides how the pods form their cluster" .) }}
   {{- end }}
 {{- end }}
+{{- $chosen := keys (.Values.settings | default dict) | toJson | fromJsonArray }}
+{{- range .Values.extraEnv }}
+  {{- $chosen = append $chosen (trimPrefix "TIERKV_" .name | lower) }}
+{{- end }}
+{{- range $chosen }}
+  {{- if eq (replace "_" "-" .) "leader-priority" }}
+    {{- fail "leader-priority would be the same on all pods: set leaderPriorities instead" }}
+  {{- else if and $.Values.leaderPriorities (eq . "config") }}
+    {{- fail "leaderPriorities needs the pods' file of settings: move your settings from `config` to `settings`" }}
+  {{- end }}
+{{- end }}
 {{- range .Values.extraEnv }}
   {{- if and (hasPrefix "TIERKV_" .name) (has (trimPrefix "TIERKV_" .name | lower | replace "_" "-") $reserved) }}
     {{- fail (printf "extraEnv: %s is not allowed: the chart decides how the pods form their cluster" .name) }}

@@ -14,6 +14,7 @@ REFUSALS = {
     r"podLabels.app\.kubernetes\.io/name=a": "selects its pods", "extraVolumes[0].name=data": "own volume",
     "settings.force_new_cluster=true": "force_new_cluster is not allowed",
     "extraEnv[0].name=TIERKV_FORCE_NEW_CLUSTER": "TIERKV_FORCE_NEW_CLUSTER is not allowed",
+    "settings.leader_priority=1": "set leaderPriorities", "leaderPriorities={1},settings.config=/a": "move your",
     "recover.pod=kv-3": "first three pods",
     "recover.pod=kv-0,restore.file=a,restore.volume.nfs.path=/": "only one of"}
 
@@ -102,6 +103,19 @@ def each_pod_can_have_one_volume(cluster: Cluster) -> None:
         expect("cold-dir", "TIERKV_COLD_DIR" in str(node["env"]), "cold" in wanted)
 
 
+def each_voter_has_its_own_priority(cluster: Cluster) -> None:
+    def checksum(objects: dict[tuple[str, str], Any]) -> str:
+        return str(objects["StatefulSet", "kv"]["metadata"]["annotations"]["checksum/pod"])
+
+    objects = render(cluster, observers=1, leaderPriorities=[0, 2])
+    files = objects["ConfigMap", "kv-priorities"]["data"]
+    expect("the files", [files[f"kv-{pod}.yaml"] for pod in (0, 1, 6)],
+           ["leader-priority: 0", "leader-priority: 2", "leader-priority: 0"])
+    expect("observers read none", "priorities" in str(objects["StatefulSet", "kv-observer"]), False)
+    changed = render(cluster, observers=1, leaderPriorities=[2, 0])
+    expect("a change restarts the voters", checksum(changed) != checksum(objects), True)
+
+
 def a_recovery_runs_one_pod(cluster: Cluster) -> None:
     objects = render(cluster, replicas=5, observers=2, recover={"pod": "kv-1"})
     [nodes] = [each["spec"] for (kind, _), each in objects.items() if kind == "StatefulSet"]
@@ -116,5 +130,6 @@ def run(cluster: Cluster) -> None:
     the_pods_take_variables_containers_and_constraints(cluster)
     each_voter_needs_a_machine_of_its_own(cluster)
     each_pod_can_have_one_volume(cluster)
+    each_voter_has_its_own_priority(cluster)
     a_recovery_runs_one_pod(cluster)
     cluster.say("right values reach their objects")

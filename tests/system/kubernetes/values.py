@@ -8,7 +8,7 @@ from release import Release
 
 def it_runs_without_tls(cluster: Cluster) -> None:
     release = Release(cluster, "plain")
-    release.deploy(tls={"enabled": False}, podServices=True)
+    release.deploy(tls={"enabled": False}, podServices=True, leaderPriorities=[0, 0, 1])
     cluster.wait("anybody may write", lambda: cluster.attempt(
         "curl", "-f", "-XPUT", "-d1", "http://kv.plain.svc.cluster.local:8091/key/a").returncode == 0)
     expect("the value", release.tierkv("get", "a"), "1")
@@ -17,8 +17,11 @@ def it_runs_without_tls(cluster: Cluster) -> None:
     release.refuses("podServices must stay true", podServices=False)
     members = release.tierkv("members", "--json")
     expect(f"the Raft address in {members}", "kv-0.plain.svc.cluster.local:8089" in members, True)
+    cluster.wait("the preferred pod leads", lambda: any(
+        member["id"] == "kv-2" and member["leader"]
+        for member in json.loads(release.tierkv("members", "--json"))["members"]))
     release.remove()
-    cluster.say("it runs without TLS, and with a Service for each voter")
+    cluster.say("it runs without TLS, with a Service for each voter, and with a preferred leader")
 
 
 def preflight(release: Release, *flags: str) -> tuple[str, str]:
