@@ -1,4 +1,4 @@
-/* Opens the TCP connection to a host name on behalf of libcurl, so that one unresponsive address
+/* Opens the TCP connection to a host on behalf of libcurl, so that one unresponsive address
  * does not block the others. libcurl's socket callback first collects the addresses, and later
  * hands over the connected socket. connector.h has the steps. */
 #include "client/library/connector.h"
@@ -45,18 +45,25 @@ static int on_socket_taken(void *context, curl_socket_t fd, curlsocktype purpose
     return CURL_SOCKOPT_ALREADY_CONNECTED;
 }
 
-void connector_begin(struct connector *connector, CURL *curl, const char *address)
+void connector_begin(struct connector *connector, CURL *curl)
 {
     connector->n_addresses = 0;
     connector->fd = -1;
-    if (*address == '[' || address[strspn(address, "0123456789.:")] == '\0') {
-        return;
-    }
     curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, on_socket_wanted);
     curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, connector);
     curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, on_socket_taken);
     /* Make libcurl offer IPv6 and IPv4 addresses alternately. */
     curl_easy_setopt(curl, CURLOPT_HAPPY_EYEBALLS_TIMEOUT_MS, 0L);
+}
+
+void connector_begin_if_named(struct connector *connector, CURL *curl, const char *address)
+{
+    if (*address != '[' && address[strspn(address, "0123456789.:")] != '\0') {
+        connector_begin(connector, curl);
+        return;
+    }
+    connector->n_addresses = 0;
+    connector->fd = -1;
 }
 
 CURLcode connector_dial(struct connector *connector, uint64_t timeout_ms, dial_patience *goes_on,

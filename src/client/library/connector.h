@@ -1,5 +1,6 @@
-/* Connects to a host name instead of libcurl. This works around libcurl 7.88, which leaves no time
- * for the other addresses of a name if one address does not respond.
+/* Connects to a host instead of libcurl. This works around libcurl 7.88, which leaves no time
+ * for the other addresses of a name if one address does not respond. It also does not tell when
+ * TCP's handshake is complete, as long as that of TLS goes on.
  *
  * A transfer that needs a new connection runs twice:
  *
@@ -25,9 +26,11 @@ struct connector {
     int fd; /* The connected socket until libcurl takes it; otherwise negative */
 };
 
-/* Installs the socket callbacks before a transfer to `address`, which is "host:port". If the host
- * is an IP address, libcurl connects by itself. */
-void connector_begin(struct connector *connector, CURL *curl, const char *address);
+/* Installs the socket callbacks before a transfer. */
+void connector_begin(struct connector *connector, CURL *curl);
+/* The same, but libcurl connects by itself if the host of `address`, which is "host:port", is an IP
+ * address. */
+void connector_begin_if_named(struct connector *connector, CURL *curl, const char *address);
 /* Connects to one of the recorded addresses, like dial_while(). After CURLE_OK, the caller runs the transfer again. */
 CURLcode connector_dial(struct connector *connector, uint64_t timeout_ms, dial_patience *goes_on,
                         void *context);

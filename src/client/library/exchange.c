@@ -77,13 +77,13 @@ struct reception {
     struct exchange *exchange;
     CURL *curl;
     uint64_t end_ms;
-    uint64_t dial_ms; /* How long the connector took to connect, if it did */
     struct exchange_progress progress;
     size_t received_before; /* `received` when `progress` was last updated */
     char *body;
     size_t length, capacity;
     size_t received; /* Total body bytes, including those passed to the request's `sink` */
     bool no_memory, too_long, sent, sent_on_kept, resent, passed_on, stopped, held_back, probed;
+    bool has_dialed; /* The connector has opened a connection */
 };
 
 static pthread_once_t global_once = PTHREAD_ONCE_INIT;
@@ -540,20 +540,6 @@ static struct curl_slist *make_headers(const struct exchange_request *request,
     return headers;
 }
 
-/* Returns the duration of TCP's handshake. For a reused connection, that is the last one measured.
- */
-static uint64_t round_trip_ms(const struct reception *reception)
-{
-    curl_off_t lookup_us = 0, connect_us = 0;
-    curl_easy_getinfo(reception->curl, CURLINFO_NAMELOOKUP_TIME_T, &lookup_us);
-    curl_easy_getinfo(reception->curl, CURLINFO_CONNECT_TIME_T, &connect_us);
-    if (connect_us > lookup_us && !reception->sent_on_kept) {
-        reception->exchange->round_trip_ms =
-            reception->dial_ms + (uint64_t)(connect_us - lookup_us) / 1000;
-    }
-    return reception->exchange->round_trip_ms;
-}
-
 /* Updates reception->progress, and runs the request's `look`. Returns like that callback. */
 static uint64_t look_run(struct reception *reception)
 {
@@ -562,10 +548,9 @@ static uint64_t look_run(struct reception *reception)
     if (request->look == NULL) {
         return POLL_MS_MAX;
     }
-    curl_off_t connect_us = 0, uploaded = 0;
-    curl_easy_getinfo(reception->curl, CURLINFO_CONNECT_TIME_T, &connect_us);
+    curl_off_t uploaded = 0;
     curl_easy_getinfo(reception->curl, CURLINFO_SIZE_UPLOAD_T, &uploaded);
-    const bool is_connected = progress->is_connected || connect_us > 0 || reception->sent;
+    const bool is_connected = reception->has_dialed || reception->sent;
     if (is_connected != progress->is_connected || reception->sent != progress->is_sent ||
         (size_t)uploaded != progress->uploaded_bytes ||
         reception->received != reception->received_before) {
@@ -577,7 +562,7 @@ static uint64_t look_run(struct reception *reception)
     progress->is_sent = reception->sent;
     progress->has_received = reception->received > 0;
     progress->uploaded_bytes = (size_t)uploaded;
-    progress->round_trip_ms = is_connected ? round_trip_ms(reception) : 0;
+    progress->round_trip_ms = is_connected ? reception->exchange->round_trip_ms : 0;
     return request->look(request->look_context, progress);
 }
 
@@ -640,14 +625,14 @@ static bool dial_goes_on(void *context)
     return !exchange_cancelled(reception->exchange) && look_run(reception) != 0;
 }
 
-/* Runs the transfer. If libcurl needs a new connection to a host name, opens that connection and
+/* Runs the transfer. If libcurl needs a new connection, opens that connection and
  * runs the transfer again: see connector.h. */
 static CURLcode connect_and_perform(struct exchange *exchange, struct reception *reception)
 {
     const struct exchange_request *request = reception->request;
     struct connector *connector = &exchange->connector;
     const uint64_t end_ms = exchange_now_ms() + request->timeout_ms;
-    connector_begin(connector, exchange->curl, endpoint_address(request->endpoint));
+    connector_begin(connector, exchange->curl);
     CURLcode code = perform(exchange, reception);
     if (code != CURLE_COULDNT_CONNECT || connector->n_addresses == 0) {
         return code;
@@ -661,7 +646,8 @@ static CURLcode connect_and_perform(struct exchange *exchange, struct reception 
     if (code != CURLE_OK) {
         return code;
     }
-    reception->dial_ms = exchange_now_ms() - dialed_ms;
+    exchange->round_trip_ms = exchange_now_ms() - dialed_ms;
+    reception->has_dialed = true;
     if (request->sink == NULL) {
         curl_easy_setopt(exchange->curl, CURLOPT_TIMEOUT_MS, (long)ms_until(end_ms));
     }

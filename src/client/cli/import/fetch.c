@@ -300,7 +300,8 @@ bool fetch_start(struct fetch *fetch, const struct fetch_request *request)
     fetch->silence_ms = request->silence_ms;
     fetch->silent_ms = 0;
     fetch->has_dialed = false;
-    connector_begin(&fetch->connector, fetch->curl, strstr(fetch_endpoint(fetch), "//") + 2);
+    connector_begin_if_named(&fetch->connector, fetch->curl,
+                             strstr(fetch_endpoint(fetch), "//") + 2);
     fetch->runs =
         request_set(fetch, request) && curl_multi_add_handle(fetch->multi, fetch->curl) == CURLM_OK;
     return fetch->runs;
