@@ -4,6 +4,7 @@
 #include "client/library/connector.h"
 
 #include <errno.h>
+#include <linux/tcp.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -78,6 +79,13 @@ CURLcode connector_dial(struct connector *connector, uint64_t timeout_ms, dial_p
     default:
         return connector->fd >= 0 ? CURLE_OK : CURLE_COULDNT_CONNECT;
     }
+}
+
+uint32_t connector_acknowledged(int fd)
+{
+    struct tcp_info info = {0};
+    (void)getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof(info)});
+    return info.tcpi_delivered;
 }
 
 void connector_end(struct connector *connector)

@@ -34,6 +34,8 @@ void connector_begin_if_named(struct connector *connector, CURL *curl, const cha
 /* Connects to one of the recorded addresses, like dial_while(). After CURLE_OK, the caller runs the transfer again. */
 CURLcode connector_dial(struct connector *connector, uint64_t timeout_ms, dial_patience *goes_on,
                         void *context);
+/* Returns a number that rises while the peer acknowledges packets of the TCP socket `fd`. */
+uint32_t connector_acknowledged(int fd);
 /* Closes a socket that libcurl has not taken. */
 void connector_end(struct connector *connector);
 

@@ -42,6 +42,8 @@
 #define POLL_MS_MAX 1000
 
 #define PROBE_MS_MAX 2000
+/* From this size on, a body may take long to leave the kernel's buffer. */
+#define SLOW_BODY_BYTES_MIN 8192
 
 /* Remembers an endpoint without TLS that speaks only HTTP/1.1, or only HTTP/2. */
 struct dialect {
@@ -62,6 +64,7 @@ struct exchange {
     bool reuse_broken;
     /* The endpoint whose HTTP/2 connection is known to work; empty if there is none */
     char kept[ENDPOINT_BYTES_MAX];
+    int kept_fd;                 /* The socket of that connection */
     uint64_t round_trip_ms;      /* Of the newest connection */
     exchange_resolver *resolver; /* Custom DNS resolver, or NULL to use libcurl's */
     struct connector connector;
@@ -78,12 +81,12 @@ struct reception {
     CURL *curl;
     uint64_t end_ms;
     struct exchange_progress progress;
-    size_t received_before; /* `received` when `progress` was last updated */
+    uint64_t steps; /* A sum of all that counts as a move of `progress`, at its last update */
+    int fd;         /* The socket that the connector has opened; negative if none */
     char *body;
     size_t length, capacity;
     size_t received; /* Total body bytes, including those passed to the request's `sink` */
     bool no_memory, too_long, sent, sent_on_kept, resent, passed_on, stopped, held_back, probed;
-    bool has_dialed; /* The connector has opened a connection */
 };
 
 static pthread_once_t global_once = PTHREAD_ONCE_INIT;
@@ -550,14 +553,17 @@ static uint64_t look_run(struct reception *reception)
     }
     curl_off_t uploaded = 0;
     curl_easy_getinfo(reception->curl, CURLINFO_SIZE_UPLOAD_T, &uploaded);
-    const bool is_connected = reception->has_dialed || reception->sent;
-    if (is_connected != progress->is_connected || reception->sent != progress->is_sent ||
-        (size_t)uploaded != progress->uploaded_bytes ||
-        reception->received != reception->received_before) {
+    const bool is_connected = reception->fd >= 0 || reception->sent;
+    uint64_t steps = (uint64_t)uploaded + reception->received + is_connected + reception->sent;
+    if (uploaded >= SLOW_BODY_BYTES_MIN) {
+        steps += connector_acknowledged(reception->fd >= 0 ? reception->fd
+                                                           : reception->exchange->kept_fd);
+    }
+    if (steps != reception->steps) {
+        reception->steps = steps;
         progress->n_moves++;
         progress->moved_ms = exchange_now_ms();
     }
-    reception->received_before = reception->received;
     progress->is_connected = is_connected;
     progress->is_sent = reception->sent;
     progress->has_received = reception->received > 0;
@@ -647,7 +653,7 @@ static CURLcode connect_and_perform(struct exchange *exchange, struct reception 
         return code;
     }
     exchange->round_trip_ms = exchange_now_ms() - dialed_ms;
-    reception->has_dialed = true;
+    reception->fd = connector->fd;
     if (request->sink == NULL) {
         curl_easy_setopt(exchange->curl, CURLOPT_TIMEOUT_MS, (long)ms_until(end_ms));
     }
@@ -719,7 +725,8 @@ static CURLcode request_send(struct exchange *exchange, const struct exchange_re
                                   .exchange = exchange,
                                   .curl = exchange->curl,
                                   .end_ms = exchange_now_ms() + request->timeout_ms,
-                                  .progress.moved_ms = exchange_now_ms()};
+                                  .progress.moved_ms = exchange_now_ms(),
+                                  .fd = -1};
     struct exchange_answer answer = {.failure = EXCHANGE_NO_MEMORY, .cause = "out of memory"};
     struct curl_slist *headers = make_headers(request, exchange->credentials);
     char *url = NULL;
@@ -749,6 +756,7 @@ static CURLcode request_send(struct exchange *exchange, const struct exchange_re
     if (!is_cautious(request)) {
         snprintf(exchange->kept, sizeof(exchange->kept), "%s",
                  answer.failure == EXCHANGE_ANSWERED ? request->endpoint : "");
+        exchange->kept_fd = reception.fd >= 0 ? reception.fd : exchange->kept_fd;
     }
     if (answer.failure == EXCHANGE_ANSWERED) {
         curl_easy_getinfo(exchange->curl, CURLINFO_RESPONSE_CODE, &answer.status);
@@ -785,6 +793,7 @@ static bool lacks_http2(struct exchange *exchange, const struct exchange_request
                                            .target = "/",
                                            .timeout_ms = timeout_ms,
                                            .connect_timeout_ms = timeout_ms,
+                                           .is_anonymous = true,
                                            .cautious = true};
     struct exchange_answer answer;
     long status = 0;

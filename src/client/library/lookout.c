@@ -42,8 +42,8 @@
 #define SHORT_SILENCE_MS 500
 /* The least silence after which a bound attempt leaves. */
 #define BOUND_SILENCE_MS 1000
-/* A check may queue behind the request's own body. This assumes a link of 1 Mbit/s, with buffers
- * for two seconds. */
+/* A large body on a narrow link moves in fits, and a check may queue behind it. This allows for
+ * 1 Mbit/s, with buffers for two seconds. */
 #define NARROW_BYTES_PER_MS 125
 #define QUEUED_BYTES_MAX    250000
 /* How often a client asks whether a preferred endpoint is back. */

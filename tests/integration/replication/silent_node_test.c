@@ -8,6 +8,7 @@
 #include "lib/expect.h"
 #include "lib/hosts.h"
 #include "lib/leader.h"
+#include "lib/process.h"
 
 #include <signal.h>
 #include <stdatomic.h>
@@ -215,6 +216,46 @@ TEST_WITH(calls_with_tls_leave_a_stopped_leader, NULL, cluster_teardown)
     security.certificate = root.certificate;
     security.key = root.key;
     leader_lose(process_stop, FAILOVER_MS);
+    security = (struct tierkv_security){.size = sizeof(security)};
+}
+
+/* Limits what the clients send to one node to 400 kbit/s, behind a queue of three seconds. Returns false if
+ * the kernel cannot do that. */
+static bool link_narrow(size_t node)
+{
+    static const char script[] =
+        "device=$(ip -o route get $0 | sed 's/.* dev \\([^ ]*\\).*/\\1/') &&"
+        "tc qdisc add dev $device root handle 1: htb &&"
+        "tc class add dev $device parent 1: classid 1:1 htb rate 400kbit &&"
+        "tc qdisc add dev $device parent 1:1 bfifo limit 150000 &&"
+        "tc filter add dev $device parent 1: protocol ip u32 match ip dst $0 flowid 1:1";
+    hosts_enter(CLIENT_HOST);
+    struct process_result result =
+        process_run_list(WAIT_MS_MAX, "/bin/sh", "-c", script, hosts_address(node), NULL);
+    hosts_leave();
+    const bool is_done = result.status == 0;
+    process_result_free(&result);
+    return is_done;
+}
+
+/* The checks of the node queue behind the upload, while the other nodes answer at once. The link stays
+ * narrow, so this case is the last one. */
+TEST_WITH(a_slow_upload_is_not_cut_off, NULL, cluster_teardown)
+{
+    static const char value[400000];
+    if (hosts_count() == 0 || !link_narrow(0)) {
+        skip();
+    }
+    cluster = cluster_start(NODES, (const char *const[]){"--request-timeout=2m", NULL});
+    leader_make(cluster, 0);
+    hosts_enter(CLIENT_HOST);
+    struct tierkv_client *client = client_open(0);
+    assert_int_equal(tierkv_put(client, "k", 1, "1", 1, NULL), 0);
+    assert_int_equal(tierkv_put(client, "k", 1, value, sizeof(value), NULL), 0);
+    assert_int_equal(client->cursor, 0);
+    tierkv_client_close(client);
+    hosts_leave();
+    cluster_stop(cluster);
 }
 
 int main(void)
