@@ -3,6 +3,7 @@
 #include "cluster/replica/operation_return.h"
 
 #include "cluster/replica/forward/client.h"
+#include "cluster/replica/forward/codec.h"
 #include "cluster/replica/forward/confirm.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/write/pacer.h"
@@ -10,9 +11,15 @@
 void operation_return(struct replica *replica, struct replica_operation *operation, int status)
 {
     pacer_settle(replica->pacer, operation);
-    /* Do not wait for a leader on a node that was removed. It finds none unless it is added again.
+    const bool is_leaving = replica_is_leaving(replica);
+    if (is_leaving && status == REPLICA_NOT_LEADER && operation->forward &&
+        forward_is_possible(operation->type)) {
+        status = REPLICA_NO_LEADER;
+    }
+    /* Do not wait for a leader on a node that is removed. It finds none unless it is added again.
      */
-    const bool is_lost = status == REPLICA_NO_LEADER && atomic_load(&replica->status.removed);
+    const bool is_lost =
+        status == REPLICA_NO_LEADER && (is_leaving || atomic_load(&replica->status.removed));
     if (operation->forward && !is_lost && forward_client_take(replica, operation, status)) {
         return;
     }

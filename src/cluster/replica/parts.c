@@ -25,6 +25,7 @@
 #include "cluster/replica/members/admission.h"
 #include "cluster/replica/members/change.h"
 #include "cluster/replica/members/cluster_version.h"
+#include "cluster/replica/members/farewell.h"
 #include "cluster/replica/members/forming.h"
 #include "cluster/replica/members/moved_members.h"
 #include "cluster/replica/members/own_member.h"
@@ -72,6 +73,7 @@ struct replica_parts {
     struct absence_log roll_call;
     struct rival rival;
     struct changes changes;
+    struct farewell farewell;
     struct own_member own_member;
     struct cluster_version cluster_version;
     struct releases releases;
@@ -120,6 +122,7 @@ bool parts_allocate(struct replica *replica)
     replica->roll_call = &parts->roll_call;
     replica->rival = &parts->rival;
     replica->changes = &parts->changes;
+    replica->farewell = &parts->farewell;
     replica->own_member = &parts->own_member;
     replica->cluster_version = &parts->cluster_version;
     replica->releases = &parts->releases;

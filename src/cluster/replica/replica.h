@@ -132,6 +132,9 @@ uint64_t replica_incarnation(const struct replica *replica);
 /* Tells the replica a member's current address for peers, which overrides the configuration. Any
  * thread may call this. */
 void replica_member_met(struct replica *replica, const char *name, const char *raft_address);
+/* Whether the leader has announced that it removes this node. The node then forwards no request, and
+ * fails it with REPLICA_NO_LEADER. Any thread may call this. */
+bool replica_is_leaving(const struct replica *replica);
 /* Whether this directory belonged to a member when the replica started. */
 bool replica_was_member(const struct replica *replica);
 

@@ -107,6 +107,7 @@ struct replica {
 
     /* members/: who belongs to the cluster */
     struct changes *changes;                 /* Changes of the membership */
+    struct farewell *farewell;               /* Whether this node is about to be removed */
     struct own_member *own_member;           /* This node's row in the member table */
     struct cluster_version *cluster_version; /* Which commands the cluster may use */
     struct releases *releases;               /* Which release each member runs */

@@ -19,7 +19,8 @@ struct replica {
     struct tiers *tiers;
     struct state *state;
     struct inbox *questions; /* Stays empty */
-    pthread_mutex_t mutex;   /* Everything below */
+    _Atomic bool is_leaving;
+    pthread_mutex_t mutex; /* Everything below */
     pthread_cond_t changed;
     struct replica_status view;
     uint64_t version;
@@ -258,6 +259,16 @@ bool replica_was_member(const struct replica *replica)
 {
     (void)replica;
     return true;
+}
+
+void fake_replica_leave(struct replica *replica, bool is_leaving)
+{
+    replica->is_leaving = is_leaving;
+}
+
+bool replica_is_leaving(const struct replica *replica)
+{
+    return replica->is_leaving;
 }
 
 bool replica_has_wrong_data(const struct replica *replica)

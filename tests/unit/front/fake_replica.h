@@ -16,6 +16,8 @@ void fake_replica_free(struct replica *replica);
 void fake_replica_become(struct replica *replica, enum replica_role role, const char *leader);
 /* How long ago a leader was heard; after fake_replica_become(). */
 void fake_replica_age(struct replica *replica, uint64_t ms);
+/* Sets the result of replica_is_leaving(). */
+void fake_replica_leave(struct replica *replica, bool is_leaving);
 /* Results of the operations to come: when they are admitted, and when they come back. 0: they are
  * carried out. */
 void fake_replica_answer(struct replica *replica, int admitted, int status);

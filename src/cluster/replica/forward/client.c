@@ -346,6 +346,12 @@ bool forward_client_turn(struct replica *replica)
     return false;
 }
 
+bool forward_client_is_idle(const struct forward_client *client)
+{
+    return client->waiting.first == NULL && client->sent.first == NULL &&
+           client->answered.first == NULL;
+}
+
 /* ---- Handling the leader's responses ---- */
 
 /* Handles a response without a log index: the leader has refused the request, or does not know its

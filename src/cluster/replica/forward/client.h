@@ -36,6 +36,8 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
  * of the loop. Returns true if this node itself leads and `batch` holds requests for it. The caller
  * then delivers them locally, and calls again. */
 bool forward_client_turn(struct replica *replica);
+/* Whether no forwarded request is open. */
+bool forward_client_is_idle(const struct forward_client *client);
 /* Handles a response from the leader. */
 void forward_client_receive(struct replica *replica, const struct forward_frame *frame);
 /* Fails all forwarded operations when the node stops. Writes that may be in the log get

@@ -10,6 +10,7 @@
 #include "cluster/replica/hint_relay.h"
 #include "cluster/replica/history/sharing.h"
 #include "cluster/replica/lease/timekeeper.h"
+#include "cluster/replica/members/farewell.h"
 #include "cluster/replica/members/priority.h"
 #include "cluster/replica/members/releases.h"
 #include "cluster/replica/repair/repair.h"
@@ -41,6 +42,8 @@ static const frame_receiver receivers[FORWARD_KINDS] = {
     [FORWARD_VALUE_WANTED] = repair_receive,
     [FORWARD_VALUE] = repair_receive,
     [FORWARD_BID] = priority_bid_receive,
+    [FORWARD_FAREWELL] = farewell_receive,
+    [FORWARD_FAREWELL_REPLY] = farewell_reply_receive,
 };
 
 static void dispatch_frame(struct replica *replica, const struct forward_frame *frame)
@@ -90,4 +93,5 @@ void forward_turn(struct replica *replica)
     }
     confirm_turn(replica);
     mail_turn(replica);
+    farewell_turn(replica);
 }

@@ -32,13 +32,15 @@ struct change {
     /* The number of the first round of messages whose answer proves that the affected member is
      * alive; 0 if that check has not begun. */
     uint64_t asked_nonce;
-    uint64_t asked_ms;       /* When the check whether the member is alive began */
-    uint64_t asked_again_ms; /* When the messages of that check were last sent */
-    bool found_dead;         /* The member did not answer the probes in time */
-    uint64_t probed_ms;      /* join.c: when the new node was last sent a probe; 0: never */
-    bool found;              /* removal.c: the member to remove existed */
-    bool observes;           /* join.c: the new member joins as an observer, without a vote */
-    raft_id handover_to;     /* handover.c: the voter that was last offered leadership; 0: none */
+    uint64_t asked_ms;          /* When the check whether the member is alive began */
+    uint64_t asked_again_ms;    /* When the messages of that check were last sent */
+    bool found_dead;            /* The member did not answer the probes in time */
+    uint64_t probed_ms;         /* join.c: when the new node was last sent a probe; 0: never */
+    bool found;                 /* removal.c: the member to remove existed */
+    raft_id farewell_to;        /* farewell.c: the member that was warned of its removal; 0: none */
+    uint64_t farewell_until_ms; /* farewell.c: until when its reply is awaited */
+    bool observes;              /* join.c: the new member joins as an observer, without a vote */
+    raft_id handover_to; /* handover.c: the voter that was last offered leadership; 0: none */
 };
 
 /* The server that is being brought up to date to become a voter, and its progress. */

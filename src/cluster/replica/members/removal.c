@@ -3,7 +3,7 @@
  *
  *   case                            next step
  *   the member is this leader       hand leadership over; the new leader continues
- *   it is in the configuration      remove it, or only its vote, from the configuration
+ *   it is in the configuration      warn it (farewell.h) and remove it, or take only its vote
  *   it is in the member table       propose MEMBER_REMOVE
  *   neither, change committed       done
  *
@@ -13,6 +13,7 @@
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/members/change.h"
+#include "cluster/replica/members/farewell.h"
 #include "cluster/replica/truncate.h"
 
 #include <string.h>
@@ -109,7 +110,14 @@ int change_removal_step(struct replica *replica, struct change *change, const ch
     const struct raft_server *server = driver_server_find(&replica->driver, raft_id);
     if (server != NULL) {
         change->found = true;
-        return change_removal_server_step(replica, change, server, name);
+        const int result = prepare_to_take_vote(replica, change, server, name);
+        if (result != 0) {
+            return result;
+        }
+        if (!farewell_is_over(replica, change, raft_id)) {
+            return CHANGE_WAITS;
+        }
+        return change_configuration_result(change, driver_server_remove(&replica->driver, raft_id));
     }
     if (replica->driver.raft.configuration_uncommitted_index != 0 || change->row_proposed) {
         return CHANGE_WAITS;

@@ -77,6 +77,24 @@ NODES_TEST(a_read_through_a_node_sees_all_earlier_writes)
     }
 }
 
+HASTY_TEST(a_removed_node_refuses_at_once_until_it_is_added_again)
+{
+    struct fixture *fixture = *test_state;
+    struct node *leader = three_nodes(fixture), *removed = a_follower(fixture, leader);
+
+    WAIT_UNTIL(read_anywhere(removed) == 0);
+    assert_int_equal(remove_member(fixture, removed->name, false, NULL), 0);
+    WAIT_UNTIL(replica_is_leaving(removed->replica));
+    assert_int_equal(put_anywhere(removed, KEY, "x"), REPLICA_NO_LEADER);
+    assert_int_equal(read_anywhere(removed), REPLICA_NO_LEADER);
+
+    join_settled(fixture, removed);
+    WAIT_UNTIL(read_anywhere(removed) == 0);
+    assert_int_equal(put_anywhere(removed, KEY, "y"), 0);
+    wait_for_agreement(fixture);
+    assert_int_equal(version_of(removed, KEY), 1);
+}
+
 HASTY_TEST(without_a_leader_a_question_ends)
 {
     struct fixture *fixture = *test_state;
