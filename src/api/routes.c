@@ -150,7 +150,7 @@ static const struct route rows[] = {
     {ROUTE_AT("/status/series"),           .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = timeline_series_report, .reads_query = true},
     {ROUTE_AT("/status/events"),           .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = timeline_events_report},
     {ROUTE_AT("/status/health"),           .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .handler = health_endpoint},
-    {ROUTE_AT("/metrics"),                 .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .handler = status_metrics_endpoint},
+    {ROUTE_AT("/metrics"),                 .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .handler = status_metrics_endpoint, .reads_query = true},
     {ROUTE_AT("/members"),                 .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = members_report},
     {ROUTE_AT("/tiers"),                   .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = tiers_report},
     {ROUTE_AT("/tiers/curve"),             .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = tiers_curve_report},

@@ -8,6 +8,7 @@
  */
 #include "api/etcd/cluster.h"
 
+#include "front/http/probe_checks.h"
 #include "front/loop/defragment.h"
 #include "security/tls/tls.h"
 
@@ -54,8 +55,8 @@ void cluster_state(struct loop *loop, struct cluster_state *ret_state)
 
 enum cluster_health cluster_health(struct loop *loop)
 {
-    return !loop_is_shut(loop) && loop->view.leader_len > 0 ? ETCD_HEALTH_SERVING
-                                                            : ETCD_HEALTH_NOT_SERVING;
+    return probe_checks_is_healthy(loop->server->options.replica) ? ETCD_HEALTH_SERVING
+                                                                  : ETCD_HEALTH_NOT_SERVING;
 }
 
 const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revision)

@@ -59,23 +59,14 @@ void etcd_unknown(h2o_req_t *req, struct loop *loop)
     answer_text(req, loop, 404, "Not Found\n");
 }
 
-/* Whether the query asks only for the health of this node, whatever the state of the cluster. */
-static bool is_serializable(const h2o_req_t *req)
-{
-    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
-
-    return h2o_contains_token(req->path.base + at, req->path.len - at,
-                              H2O_STRLIT("serializable=true"), '&');
-}
-
-/* Serves /health. Liveness probes ask with `serializable`: a restart brings back no quorum. */
 static void health_answer(h2o_req_t *req, struct loop *loop)
 {
-    if (is_serializable(req) ? !loop_is_shut(loop) : cluster_health(loop) == ETCD_HEALTH_SERVING) {
-        answer_text(req, loop, 200, "{\"health\":\"true\"}");
-    } else {
-        answer_text(req, loop, 503, "{\"health\":\"false\"}");
-    }
+    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
+    const char *body;
+    const int status = probe_checks_health(loop->server->options.replica, req->path.base + at,
+                                           req->path.len - at, &body);
+
+    answer_text(req, loop, status, body);
 }
 
 static void check_answer(h2o_req_t *req, struct loop *loop, const char *path, size_t length)

@@ -458,10 +458,23 @@ void status_report(struct report *report)
     report_object(report, object, JSON_INDENT(2));
 }
 
+/* Checks the query of /metrics. Scrapers that were set up for etcd or Consul may name the format. */
+static bool metrics_query_check(const char *query, size_t n, char error_text[URI_ERROR_BYTES])
+{
+    return h2o_memis(query, n, H2O_STRLIT("format=prometheus")) ||
+           parameters_parse_none("only format=prometheus", query, n, error_text);
+}
+
 void status_metrics_endpoint(h2o_req_t *req, struct loop *loop)
 {
+    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
+    char error_text[URI_ERROR_BYTES];
     struct text text = {0};
 
+    if (!metrics_query_check(req->path.base + at, req->path.len - at, error_text)) {
+        respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NOT_APPLIED);
+        return;
+    }
     render_all(&text, loop->server);
     char *copy = h2o_mem_alloc_pool(&req->pool, text.n + 1);
     if (text.n > 0) {
@@ -482,7 +495,7 @@ int status_open_page(struct front_server *server, const char *path, const char *
 {
     if (strcmp(path, "/metrics") == 0) {
         char error_text[URI_ERROR_BYTES];
-        if (!parameters_parse_none("none", query, strlen(query), error_text)) {
+        if (!metrics_query_check(query, strlen(query), error_text)) {
             text_add_string(body, error_text);
             text_add_string(body, "\n");
             return 400;
@@ -496,9 +509,16 @@ int status_open_page(struct front_server *server, const char *path, const char *
     if (strcmp(path, "/readyz") == 0) {
         return probe_readyz_page(server, query, body);
     }
+    if (strcmp(path, "/health") == 0) {
+        const char *text;
+        const int status =
+            probe_checks_health(server->options.replica, query, strlen(query), &text);
+        text_add_string(body, text);
+        return status;
+    }
     if (probe_checks_is_single(path, strlen(path))) {
         return probe_checks_run(server->options.replica, path, strlen(path), body);
     }
-    text_add_string(body, "metrics_listen serves only /metrics, /livez and /readyz\n");
+    text_add_string(body, "metrics_listen serves only /metrics, /health, /livez and /readyz\n");
     return 404;
 }

@@ -118,7 +118,7 @@ static void conflict_refuse(h2o_req_t *req, struct loop *loop, h2o_iovec_t name)
  * are still served on such a connection. */
 static bool is_surplus(const h2o_req_t *req, const struct loop *loop)
 {
-    static const char *const health[] = {"/leader", "/status", "/metrics"};
+    static const char *const health[] = {"/health", "/leader", "/status", "/metrics"};
     const struct front_server *server = loop->server;
     const struct loop_connection *connection;
     size_t length = req->query_at == SIZE_MAX ? req->path.len : req->query_at;
@@ -138,6 +138,25 @@ static bool is_surplus(const h2o_req_t *req, const struct loop *loop)
     }
     connection = req->conn->callbacks->get_socket(req->conn)->on_close.data;
     return connection->surplus;
+}
+
+/* Turns a load balancer's probe with the method OPTIONS into a GET. */
+static void options_to_get(h2o_req_t *req)
+{
+    const size_t length = req->query_at == SIZE_MAX ? req->path.len : req->query_at;
+
+    if (!h2o_memis(req->method.base, req->method.len, H2O_STRLIT("OPTIONS"))) {
+        return;
+    }
+    const char *probe = probe_checks_path_of_options(req->path.base, length);
+    if (probe == NULL) {
+        return;
+    }
+    req->method = h2o_iovec_init(H2O_STRLIT("GET"));
+    if (probe != req->path.base) {
+        req->path = h2o_iovec_init(probe, strlen(probe));
+        req->query_at = SIZE_MAX;
+    }
 }
 
 /* Continues a request that has waited for memory to parse its body. `room` is NULL if none was
@@ -229,6 +248,7 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
     if (!origin_admit(req, loop)) {
         return 0;
     }
+    options_to_get(req);
     if (req->entity.len < PARSED_FREE_BYTES) {
         authenticate_request(req, loop);
     } else {

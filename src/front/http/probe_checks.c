@@ -1,6 +1,9 @@
 /* Maps the named checks of etcd's health probes to the obstacles of a node. */
 #include "front/http/probe_checks.h"
 
+#include "cluster/replica/replica.h"
+
+#include <h2o/string_.h>
 #include <string.h>
 
 #define LIVE_CHECK   "/livez/serializable_read"
@@ -48,6 +51,46 @@ bool probe_checks_is_readyz(const char *path, size_t length)
 bool probe_checks_is_single(const char *path, size_t length)
 {
     return is_equal(path, length, LIVE_CHECK) || text_begins(path, length, READY_PREFIX);
+}
+
+const char *probe_checks_path_of_options(const char *path, size_t length)
+{
+    if (is_equal(path, length, "/")) {
+        return "/health";
+    }
+    const bool is_probe = probe_checks_is_livez(path, length) ||
+                          probe_checks_is_readyz(path, length) ||
+                          is_equal(path, length, "/health") || is_equal(path, length, "/leader") ||
+                          is_equal(path, length, "/version");
+    return is_probe ? path : NULL;
+}
+
+bool probe_checks_is_healthy(struct replica *replica)
+{
+    struct replica_status status;
+
+    replica_status(replica, &status);
+    const bool has_state = replica_was_member(replica) || status.state_age_ms != UINT64_MAX ||
+                           status.role == REPLICA_LEADER;
+    return has_state && *status.leader_http_address != '\0' &&
+           replica_shut_cause(&status) == NULL && !replica_is_leaving(replica);
+}
+
+int probe_checks_health(struct replica *replica, const char *query, size_t length,
+                        const char **ret_body)
+{
+    bool is_healthy;
+
+    /* Liveness probes ask only about this node, because a restart brings back no quorum. */
+    if (h2o_contains_token(query, length, H2O_STRLIT("serializable=true"), '&')) {
+        struct replica_status status;
+        replica_status(replica, &status);
+        is_healthy = replica_shut_cause(&status) == NULL;
+    } else {
+        is_healthy = probe_checks_is_healthy(replica);
+    }
+    *ret_body = is_healthy ? "{\"health\":\"true\"}" : "{\"health\":\"false\"}";
+    return is_healthy ? 200 : 503;
 }
 
 static const struct check *check_find(const char *name, size_t length)

@@ -15,6 +15,7 @@
 #include "base/thread.h"
 #include "front/http/api.h"
 #include "front/http/h2o/linger.h"
+#include "front/http/probe_checks.h"
 #include "front/loop/loop.h"
 #include "runtime/listeners.h"
 #include "security/tls/tls.h"
@@ -99,7 +100,11 @@ static int page_write(const struct metrics_port_pages *pages, char *head, struct
         text_add_string(body, "metrics_listen speaks HTTP/1 without TLS\n");
         return 400;
     }
-    if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0) {
+    const char *probe =
+        strcmp(method, "OPTIONS") == 0 ? probe_checks_path_of_options(path, strlen(path)) : NULL;
+    if (probe != NULL) {
+        path = probe;
+    } else if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0) {
         if (pages->refusal != NULL) {
             pages->refusal(pages->context, body);
             return 503;

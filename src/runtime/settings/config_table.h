@@ -73,7 +73,7 @@
       "A second HOST:PORT that serves the same as http-listen; if empty, there is none.",          \
       "Set it, for example to 127.0.0.1:8500, if clients of Consul expect their usual port.")      \
     X(text, metrics_listen, "", 0, 255, NETWORK, MAIN,                                             \
-      "HOST:PORT that serves only /metrics, /livez and /readyz, without TLS and authentication.",  \
+      "HOST:PORT that serves only /metrics and the probes, without TLS and authentication.",       \
       "Set it, for example to 0.0.0.0:8093, so that Prometheus needs no user.")                    \
     X(text, datacenter, "dc1", 1, 63, NETWORK, MORE,                                               \
       "Name of the data centre, for clients of Consul and in DNS. The same on all nodes.",         \

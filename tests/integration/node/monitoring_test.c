@@ -88,6 +88,9 @@ TEST_WITH(the_port_is_open_to_all_and_gives_nothing_else_away, NULL, cluster_tea
     response_expect("GET /readyz?exclude=no_space HTTP/1.1\r\n\r\n", " 200 ");
     response_expect("GET /readyz?verbose HTTP/1.1\r\n\r\n", " ok\nreadyz check passed\n");
     response_expect("GET /readyz?exclude=typo HTTP/1.1\r\n\r\n", " 400 ");
+    response_expect("GET /health HTTP/1.1\r\n\r\n", "{\"health\":\"true\"}");
+    response_expect("OPTIONS / HTTP/1.0\r\n\r\n", "{\"health\":\"true\"}");
+    response_expect("GET /metrics?format=prometheus HTTP/1.1\r\n\r\n", " 200 ");
     response_expect("GET /key/hidden-key HTTP/1.1\r\n\r\n", " 404 ");
     response_expect("GET /status HTTP/1.1\r\n\r\n", " 404 ");
     response_expect("PUT /metrics HTTP/1.1\r\nContent-Length: 999999999\r\n\r\n", " 405 ");

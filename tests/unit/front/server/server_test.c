@@ -250,10 +250,18 @@ SERVER_TEST(the_probes_of_etcd_tell_a_lost_quorum_from_a_dead_node)
 
     for (size_t i = 0; i < sizeof(probes) / sizeof(probes[0]); i++) {
         expect_status(f, "GET", probes[i].path, NULL, 200);
+        expect_status(f, "OPTIONS", probes[i].path, NULL, 200);
     }
+    expect_status(f, "OPTIONS", "/", NULL, 200);
+    expect_status(f, "OPTIONS", "/leader", NULL, 200);
+    expect_status(f, "OPTIONS", "/key/a", NULL, 405);
+    expect_status(f, "GET", "/metrics?format=prometheus", NULL, 200);
+    expect_status(f, "GET", "/metrics?format=json", NULL, 400);
     fake_replica_become(f->replica, REPLICA_FOLLOWER, "");
+    expect_status(f, "OPTIONS", "/", NULL, 503);
     for (size_t i = 0; i < sizeof(probes) / sizeof(probes[0]); i++) {
         expect_status(f, "GET", probes[i].path, NULL, probes[i].without_leader);
+        expect_status(f, "OPTIONS", probes[i].path, NULL, probes[i].without_leader);
     }
     expect_status(f, "GET", "/readyz/linearisable_read", NULL, 404);
     fake_replica_become(f->replica, REPLICA_OBSERVER, "127.0.0.1:1");
