@@ -20,7 +20,6 @@
 #define WAITING_MAX         512 /* The most logins in each of the two queues */
 #define ADDRESS_WAITING_MAX 128 /* The most logins from one address in each queue */
 #define REMEMBERED_N        4096
-#define BUSY_MS             1000
 
 enum bucket { OF_PAIR, OF_ADDRESS, OF_NAME, OF_PAIR_UNDER_ATTACK, BUCKETS_N };
 
@@ -246,10 +245,11 @@ void logins_submit(struct logins *logins, struct login *login)
     thread_lock(&logins->thread);
     struct queue *queue =
         login->makes_hash || is_familiar(logins, &pair) ? &logins->familiar : &logins->others;
-    const uint64_t slowed_us = login->makes_hash ? 0 : wait_us(logins, &pair);
-    if (slowed_us > 0 || !has_room(queue, &pair.network)) {
-        login->wait_ms = slowed_us > 0 ? (slowed_us + 999) / 1000 : BUSY_MS;
+    login->wait_ms = login->makes_hash ? 0 : (wait_us(logins, &pair) + 999) / 1000;
+    if (login->wait_ms > 0) {
         login_return(login, LOGIN_SLOWED);
+    } else if (!has_room(queue, &pair.network)) {
+        login_return(login, LOGIN_BUSY);
     } else {
         login->item.next = NULL;
         *queue->end = login;

@@ -26,6 +26,7 @@ enum login_result {
     LOGIN_DONE, /* The password is right, or the hash is made */
     LOGIN_WRONG,
     LOGIN_SLOWED, /* Not checked, because of a rate limit. Retry after wait_ms */
+    LOGIN_BUSY,   /* Not checked, because too many logins wait */
     LOGIN_FAILED, /* There was no memory, or the thread has stopped */
 };
 
@@ -51,7 +52,7 @@ struct logins *logins_start(void);
  */
 void logins_stop(struct logins *logins);
 /* Queues a login without blocking. If too many are queued, from one address or in total, it comes
- * back as LOGIN_SLOWED. Any thread. */
+ * back as LOGIN_BUSY. Any thread. */
 void logins_submit(struct logins *logins, struct login *login);
 
 #endif

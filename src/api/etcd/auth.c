@@ -65,6 +65,7 @@ static void password_checked(struct request *request, const struct password_answ
         (void)bytes_keep(call, login, strlen(login), &auth_of(call)->token);
     } else {
         call->status = answer->result == LOGIN_SLOWED   ? ETCD_LOGINS_SLOWED
+                       : answer->result == LOGIN_BUSY   ? ETCD_LOGINS_BUSY
                        : answer->result == LOGIN_FAILED ? ETCD_BUSY
                                                         : ETCD_AUTH_FAILED;
     }

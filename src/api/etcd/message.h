@@ -63,6 +63,7 @@
     X(ETCD_AUTH_FAILED, 3, "etcdserver: authentication failed, invalid user ID or password")       \
     X(ETCD_LOGINS_SLOWED, 8,                                                                       \
       "etcdserver: too many wrong passwords came from this address: wait, and try again")          \
+    X(ETCD_LOGINS_BUSY, 14, "etcdserver: too many logins wait on this member: try again")          \
     X(ETCD_AUTH_NOT_ENABLED, 9, "etcdserver: authentication is not enabled")                       \
     X(ETCD_NO_ROOT_USER, 9, "etcdserver: root user does not exist")                                \
     X(ETCD_NO_ROOT_ROLE, 9, "etcdserver: root user does not have root role")                       \

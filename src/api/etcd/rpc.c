@@ -11,8 +11,8 @@
 #include "api/etcd/proto_read.h"
 #include "api/etcd/proto_write.h"
 #include "api/etcd/rights.h"
+#include "front/grpc/unfit.h"
 #include "front/loop/buffers.h"
-#include "front/loop/newcomer.h"
 
 #include <string.h>
 
@@ -46,8 +46,7 @@ static const struct etcd_method *method_of(const struct grpc_call *call)
     return (const struct etcd_method *)call->method;
 }
 
-/* Ends the call with an error unless this node can serve the method and the caller has the right to
- * use it. Also lowers the message size limit for methods that need no authentication. */
+/* Ends the call with an error unless the caller has the right to use the method. Also lowers the message size limit for methods that need no authentication. */
 static void admit(struct grpc_call *call)
 {
     const h2o_iovec_t post = h2o_iovec_init(H2O_STRLIT("POST"));
@@ -58,10 +57,6 @@ static void admit(struct grpc_call *call)
         grpc_end(call, GRPC_UNIMPLEMENTED, "unknown method");
         return;
     }
-    if (route_is_shut(call->loop, row) || newcomer_shuts(call->loop, row->rights)) {
-        rpc_fail(call, ETCD_NO_LEADER);
-        return;
-    }
     if (row->rights == ROUTE_RIGHTS_PUBLIC &&
         call->message_bytes_max > ROUTE_PUBLIC_BODY_BYTES_MAX) {
         call->message_bytes_max = ROUTE_PUBLIC_BODY_BYTES_MAX;
@@ -70,9 +65,7 @@ static void admit(struct grpc_call *call)
     caller_outlast_token(call->loop, &call->caller);
     const enum grants_verdict verdict = route_check(call->loop, &call->caller, row, post, path);
     if (verdict != GRANTS_VERDICT_ALLOWED) {
-        rpc_fail(call, newcomer_is(call->loop)
-                           ? ETCD_NO_LEADER
-                           : etcd_call_error_of_verdict(call->loop, &call->caller, verdict));
+        rpc_fail(call, etcd_call_error_of_verdict(call->loop, &call->caller, verdict));
     }
 }
 
@@ -80,9 +73,27 @@ const struct grpc_api etcd_rpc = {.find = find, .admit = admit};
 
 /* ---- Responses ---- */
 
+/* The Go client logs in before each watch stream, and gives up all its watches if that fails with a
+ * code other than GRPC_UNAVAILABLE. So no passing failure of a login has another code. */
+static void login_fail(struct grpc_call *call, enum etcd_error error)
+{
+    if (error == ETCD_LOGINS_BUSY || error == ETCD_BUSY || error == ETCD_TIMEOUT) {
+        grpc_turn_away(call);
+    } else {
+        grpc_end(call, error == ETCD_LOGINS_SLOWED ? GRPC_UNAVAILABLE : etcd_error_code(error),
+                 etcd_error_text(error));
+    }
+}
+
 void rpc_fail(struct grpc_call *call, enum etcd_error error)
 {
-    grpc_end(call, etcd_error_code(error), etcd_error_text(error));
+    if (error == ETCD_NO_LEADER && unfit_is(call->loop)) {
+        grpc_turn_away(call);
+    } else if (strcmp(call->method->path, "/etcdserverpb.Auth/Authenticate") == 0) {
+        login_fail(call, error);
+    } else {
+        grpc_end(call, etcd_error_code(error), etcd_error_text(error));
+    }
 }
 
 void rpc_call_sent(struct grpc_call *call)
@@ -129,8 +140,11 @@ static void done(struct runner *runner)
     if (call->error != KV_OK) {
         const enum etcd_error error = etcd_call_error(call);
         char text[ETCD_REFUSAL_BYTES];
-        grpc_end(rpc->call, etcd_error_code(error),
-                 etcd_call_refusal(call, text) ? text : etcd_error_text(error));
+        if (etcd_call_refusal(call, text)) {
+            grpc_end(rpc->call, etcd_error_code(error), text);
+        } else {
+            rpc_fail(rpc->call, error);
+        }
         request_take(runner->request);
         return;
     }

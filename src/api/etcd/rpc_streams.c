@@ -137,7 +137,8 @@ static bool client_end(struct waiting_client *client, enum waiting_end end)
     if (end == WAITING_STOPPING) {
         stream_fail(&stream->watches, ETCD_STOPPED);
     } else if (stream->call->needs_leader) {
-        stream_fail(&stream->watches, ETCD_NO_LEADER);
+        rpc_fail(stream->call, ETCD_NO_LEADER);
+        stream_close(stream->call);
     } else if (clock_now_ms() - stream->began_ms >= LEADERLESS_MS_MIN) {
         stream_end(stream, "this member has lost its leader and may miss changes");
     } else {

@@ -98,5 +98,9 @@ const struct loop_connection *grpc_connection(struct grpc_call *call);
 /* Ends the call with a gRPC status code, where 0 means success. `text` is the status message, or
  * NULL. It is copied. */
 void grpc_end(struct grpc_call *call, int code, const char *text);
+/* Ends the call so that etcd's Go client repeats it on another node, even if it is a write. So the
+ * call must have changed nothing, or be safe to repeat. An unfit node (unfit.h) also begins to
+ * close the connection. */
+void grpc_turn_away(struct grpc_call *call);
 
 #endif

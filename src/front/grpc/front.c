@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "front/grpc/frames.h"
+#include "front/grpc/unfit.h"
 #include "front/loop/waiting_client.h"
 
 #include <stdlib.h>
@@ -117,20 +118,37 @@ bool grpc_is_due(const struct loop *loop)
     return loop->grpc != NULL && loop->grpc->awake.next != &loop->grpc->awake;
 }
 
-/* Ends the session's streaming calls whose clients asked for an error if this node knows no Raft
- * leader, and all of them if the node is shut. Idle calls are ended too, because a client tries another node only after its call has
- * ended. */
-static void leaderless_end(struct grpc_session *session)
+/* Ends all streaming calls of the session if the node is unfit. If it only knows no Raft leader,
+ * ends those whose clients asked for an error in that case. Idle calls are ended too, because a
+ * client tries another node only after its call has ended. */
+static void unserved_end(struct grpc_session *session, uint64_t now_ms)
 {
-    const bool is_shut = loop_is_shut(session->front->loop);
+    const bool is_unfit = unfit_is(session->front->loop);
 
+    if (!is_unfit && !waiting_is_hopeless(session->front->loop, now_ms)) {
+        return;
+    }
     for (h2o_linklist_t *link = session->streams.next; link != &session->streams;
          link = link->next) {
         struct grpc_stream *stream = H2O_STRUCT_FROM_MEMBER(struct grpc_stream, all, link);
-        if (!stream->ended && (is_shut || stream->call.needs_leader) &&
-            !stream->call.method->unary) {
+        if (!stream->begun || stream->ended || stream->call.method->unary) {
+            continue;
+        }
+        if (is_unfit) {
+            grpc_turn_away(&stream->call);
+        } else if (stream->call.needs_leader) {
             grpc_end(&stream->call, GRPC_UNAVAILABLE, GRPC_NO_LEADER);
         }
+    }
+}
+
+/* Sends a withheld preface once the node is fit, or closes the connection when its time is up. */
+static void silence_look(struct grpc_session *session, uint64_t now_ms)
+{
+    if (!unfit_is(session->front->loop)) {
+        grpc_session_wake(session);
+    } else if (now_ms >= session->silent_until_ms) {
+        shutdown(h2o_socket_get_fd(session->socket), SHUT_RDWR);
     }
 }
 
@@ -151,8 +169,10 @@ void grpc_look(struct loop_connection *connection, uint64_t now_ms)
          * them try again. */
         grpc_session_wake(session);
     }
-    if (session->n_streams > 0 && waiting_is_hopeless(session->front->loop, now_ms)) {
-        leaderless_end(session);
+    if (session->n_streams > 0) {
+        unserved_end(session, now_ms);
+    } else if (session->silent_until_ms != 0) {
+        silence_look(session, now_ms);
     }
     if (session->heard) {
         session->heard = session->asked = false;

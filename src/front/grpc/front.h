@@ -35,7 +35,7 @@ bool grpc_is_due(const struct loop *loop);
 /* The periodic check of a gRPC connection, called by server/connection_monitor.c. Records in
  * `connection` how much memory it holds, and whether it is receiving or sending. If the node has
  * been without a Raft leader for too long, ends the streaming calls whose clients require a leader.
- * Pings or closes an idle connection. */
+ * An unfit node (unfit.h) ends all of them. Pings or closes an idle connection. */
 void grpc_look(struct loop_connection *connection, uint64_t now_ms);
 
 /* First step of a shutdown: sends all clients a shutdown notice, and ends the streaming calls. */

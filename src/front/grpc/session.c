@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "front/grpc/frames.h"
+#include "front/grpc/unfit.h"
 #include "front/loop/tls_socket.h"
 
 #include <errno.h>
@@ -250,6 +251,11 @@ static void notify_drained_streams(struct grpc_session *session)
 
 void grpc_session_serve(struct grpc_session *session)
 {
+    if (session->silent_until_ms != 0 && session->n_streams == 0 && !session->front->stopping &&
+        unfit_is(session->front->loop)) {
+        return;
+    }
+    session->silent_until_ms = 0;
     submit_pending_work(session);
     if (!output_send(session)) {
         grpc_session_close(session);
@@ -286,6 +292,7 @@ void grpc_session_open(struct grpc_front *front, struct loop_connection *connect
     session->connection = connection;
     session->socket = connection->socket;
     session->heard_ms = clock_now_ms();
+    session->silent_until_ms = session->heard_ms + UNFIT_SILENCE_MS;
     h2o_linklist_init_anchor(&session->streams);
     h2o_linklist_init_anchor(&session->ready);
     h2o_linklist_init_anchor(&session->emptied);

@@ -89,6 +89,8 @@ struct grpc_session {
     /* When grpc_look() last noticed input, or else when the session was opened. */
     uint64_t heard_ms;
     bool asked; /* The idle client was pinged, and no input has been noticed since */
+    /* While the server's preface is withheld (unfit.h): when the connection is closed. Else 0. */
+    uint64_t silent_until_ms;
     bool is_closing, input_ended;
     enum { SESSION_OPEN, SESSION_LEAVES, SESSION_TAKES_NO_MORE } stage;
     /* The frames that grpc_session_serve() must send. `leave`: a first GOAWAY, which warns the

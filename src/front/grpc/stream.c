@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "front/grpc/header_values.h"
 #include "front/grpc/inflate.h"
+#include "front/grpc/unfit.h"
 #include "front/loop/buffers.h"
 #include "front/loop/waiting_client.h"
 #include "runtime/metrics.h"
@@ -335,6 +336,15 @@ void grpc_end(struct grpc_call *call, int code, const char *text)
     stream_ready(stream);
 }
 
+void grpc_turn_away(struct grpc_call *call)
+{
+    /* The Go client repeats a write or a login only after this code with this exact text. */
+    grpc_end(call, GRPC_UNAVAILABLE, "there is no connection available");
+    if (unfit_is(call->loop)) {
+        stream_of(call)->session->leave = true;
+    }
+}
+
 /* ---- Checking the request's headers, and receiving its messages ---- */
 
 __attribute__((format(printf, 3, 4))) static void end_with(struct grpc_stream *stream, int code,
@@ -405,6 +415,8 @@ static void head_check(struct grpc_stream *stream)
         end_with(stream, GRPC_UNAVAILABLE, "too many connections are open (connections_max)");
     } else if (stream->session->front->stopping && !head->method->unary) {
         end_with(stream, GRPC_UNAVAILABLE, "the server is shutting down");
+    } else if (unfit_is(stream->call.loop)) {
+        grpc_turn_away(&stream->call);
     } else if (head->needs_leader && !has_leader(stream->call.loop)) {
         end_with(stream, GRPC_UNAVAILABLE, GRPC_NO_LEADER);
     }

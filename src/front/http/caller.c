@@ -125,6 +125,9 @@ void caller_password_refuse(h2o_req_t *req, struct loop *loop, const struct pass
         respond_error(req, loop, 429, "too_many_logins",
                       "too many wrong passwords came from this address: wait, and try again",
                       RESPOND_OUTCOME_NOT_APPLIED);
+    } else if (answer->result == LOGIN_BUSY) {
+        respond_unavailable(req, loop, "busy", "too many logins wait on this node: try again",
+                            RESPOND_OUTCOME_NOT_APPLIED);
     } else {
         respond_unavailable(req, loop, "out_of_memory", "out of memory",
                             RESPOND_OUTCOME_NOT_APPLIED);

@@ -81,13 +81,14 @@ static void record_check(struct loop *loop, const struct job *job)
 {
     static const enum metrics_counter counters[] = {[LOGIN_DONE] = METRIC_LOGINS_OK,
                                                     [LOGIN_WRONG] = METRIC_LOGINS_WRONG,
-                                                    [LOGIN_SLOWED] = METRIC_LOGINS_SLOWED};
+                                                    [LOGIN_SLOWED] = METRIC_LOGINS_SLOWED,
+                                                    [LOGIN_BUSY] = METRIC_LOGINS_SLOWED};
     const enum login_result result = job->login.result;
     if (job->login.makes_hash || result == LOGIN_FAILED) {
         return;
     }
     metrics_add(counters[result], 1);
-    if (result != LOGIN_SLOWED) {
+    if (result == LOGIN_DONE || result == LOGIN_WRONG) {
         audit_login(loop->server->options.audit, job->identity.name, &job->login.source,
                     result == LOGIN_DONE);
     }

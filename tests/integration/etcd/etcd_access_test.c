@@ -378,7 +378,7 @@ TEST(mistakes_with_passwords_are_named_but_not_quoted)
     for (int i = 0; i < 100 && reply.code == 3; i++) {
         reply = etcd_ask(address, NULL, RPC "Auth/Authenticate", "{'name#1': 'empty'}");
     }
-    assert_int_equal(reply.code, 8);
+    assert_int_equal(reply.code, 14);
     assert_non_null(strstr(reply.error, "too many wrong passwords"));
 }
 

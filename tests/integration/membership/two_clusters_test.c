@@ -145,7 +145,8 @@ TEST_WITH(a_replaced_cluster_serves_nobody_until_it_removes_the_forced_member, N
     cluster_node_start(cluster, 2);
     expect(NODE(cluster, 1, .timeout_ms = WAIT_MS_MAX), "GET /watch?prefix=&wait=5m", 503, "");
     assert_int_equal(grpc_client_wait(plain_watch).code, UNAVAILABLE);
-    assert_string_equal(grpc_client_wait(watch_that_needs_leader).message, "etcdserver: no leader");
+    assert_string_equal(grpc_client_wait(watch_that_needs_leader).message,
+                        "there is no connection available");
     grpc_client_close(client);
     expect_replaced(cluster, 0);
     expect_replaced(cluster, 1);

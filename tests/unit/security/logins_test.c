@@ -90,7 +90,9 @@ TEST_WITH(guesses_that_come_at_once_gain_nothing, begin, end)
     }
     replies_await(300);
     for (size_t i = 0; i < 300; i++) {
-        assert_int_equal(guesses[i].result, i < 5 ? LOGIN_WRONG : LOGIN_SLOWED);
+        /* An address may have 128 logins in the queue. */
+        const bool is_surplus = i >= 128 && guesses[i].result == LOGIN_BUSY;
+        assert_true(is_surplus || guesses[i].result == (i < 5 ? LOGIN_WRONG : LOGIN_SLOWED));
     }
     free(guesses);
     now_s += 2;

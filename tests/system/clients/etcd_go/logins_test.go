@@ -29,11 +29,14 @@ func startNode(t *testing.T) string {
 	return addresses[2]
 }
 
-func logIn(t *testing.T, address, user, password string) *clientv3.Client {
+func configOf(user, password string, addresses []string) clientv3.Config {
 	silent := zap.NewProductionConfig()
 	silent.OutputPaths = nil
-	client := must(clientv3.New(clientv3.Config{Endpoints: []string{address}, LogConfig: &silent,
-		Username: user, Password: password}))
+	return clientv3.Config{Endpoints: addresses, LogConfig: &silent, Username: user, Password: password}
+}
+
+func logIn(t *testing.T, user, password string, addresses ...string) *clientv3.Client {
+	client := must(clientv3.New(configOf(user, password, addresses)))
 	t.Cleanup(func() { client.Close() })
 	return client
 }
@@ -42,7 +45,7 @@ func TestLogins(t *testing.T) {
 	ctx, cancel := context.WithTimeout(ctx, waitMax)
 	defer cancel()
 	address := startNode(t)
-	setup := logIn(t, address, "", "")
+	setup := logIn(t, "", "", address)
 	for _, err := setup.Get(ctx, "a"); err != nil; _, err = setup.Get(ctx, "a") {
 		check(ctx.Err())
 	}
@@ -53,9 +56,9 @@ func TestLogins(t *testing.T) {
 	}
 	must(setup.RoleGrantPermission(ctx, "ann", "a/", "a0", clientv3.PermissionType(clientv3.PermReadWrite)))
 	must(setup.AuthEnable(ctx))
-	ann := logIn(t, address, "ann", "secret")
+	ann := logIn(t, "ann", "secret", address)
 	first := watch(t, ann, "a/1")
-	root := logIn(t, address, "root", "secret")
+	root := logIn(t, "root", "secret", address)
 	arrives := func(changes clientv3.WatchChan, key, value string) {
 		t.Helper()
 		must(root.Put(ctx, key, value))

@@ -317,6 +317,51 @@ SERVER_TEST(a_call_may_need_a_leader)
     grpc_client_close(client);
 }
 
+SERVER_TEST(an_unfit_node_turns_calls_away_and_closes_their_connections)
+{
+    static const char repeat_elsewhere[] = "there is no connection available";
+    struct fixture *f = grpc_start(test_state);
+    struct grpc_client *early = grpc_client_open(f->address), *late = grpc_client_open(f->address);
+    struct grpc_client_call *open = begin_with(early, "/test.Test/HoldAll", "hasleader", "true");
+
+    expect_echo(early, "fit", 3);
+    expect_echo(late, "fit", 3);
+    fake_replica_leave(f->replica, true);
+    struct grpc_result result = grpc_client_wait(open);
+    expect_result(&result, GRPC_UNAVAILABLE, repeat_elsewhere);
+    assert_true(grpc_client_is_sent_away(early));
+    result = grpc_client_wait(begin_with(late, "/test.Test/Hold", "hasleader", "false"));
+    expect_result(&result, GRPC_UNAVAILABLE, repeat_elsewhere);
+    assert_true(grpc_client_is_sent_away(late));
+    grpc_client_close(early);
+    grpc_client_close(late);
+}
+
+/* Returns whether a client that waits for the server's preface gets it. */
+static bool gets_preface(const struct fixture *f)
+{
+    const int fd = wire_connect(f->address);
+    char byte;
+
+    assert_true(wire_http2_begin(fd, 65535));
+    const bool has_come = recv(fd, &byte, 1, 0) == 1;
+    assert_int_equal(close(fd), 0);
+    return has_come;
+}
+
+SERVER_TEST(an_unfit_node_answers_probes_but_lets_no_grpc_client_connect)
+{
+    struct fixture *f = grpc_start(test_state);
+
+    fake_replica_leave(f->replica, true);
+    assert_false(gets_preface(f));
+    struct http_answer answer = run(f, HTTP_2, "GET", "/health", NULL);
+    assert_int_equal(answer.status, 503);
+    http_free(&answer);
+    fake_replica_leave(f->replica, false);
+    assert_true(gets_preface(f));
+}
+
 SERVER_TEST(a_leader_that_was_just_lost_still_counts)
 {
     struct fixture *f = grpc_start(test_state);
