@@ -144,7 +144,7 @@ TEST(an_unclear_command_line_changes_nothing)
            "ends 2 rollback line/a $bad --in-steps; ends 4 revert 99999999; has line/ 'line/a 1'");
 }
 
-/* Answers like a node of 0.8.0 that has no keys. */
+/* Answers like a node that has no keys, and lacks the other routes. */
 static void older_serve(void *context, const struct stub_request *request,
                         struct stub_answer *answer)
 {

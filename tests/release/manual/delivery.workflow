@@ -5,7 +5,7 @@ exit 0
 output revision N
 output revision N
 output revision N
-$ todays_tierkv && for format in env json properties yaml; do tierkv render app/ --format $format --to app.$format || exit; done; show app.*
+$ for format in env json properties yaml; do tierkv render app/ --format $format --to app.$format || exit; done; show app.*
 exit 0
 output revision N
 output revision N
@@ -92,7 +92,7 @@ output SECRET=pa$word
 output http_port=80
 
 # Only the first prefix needs keys.
-$ todays_tierkv && publish base/ '{port: 80, db: {host: a, pool: 5}, zones: [x, z], version: "1.10"}' && tierkv render base/ none/ --optional none/ --to app.yaml && cat app.yaml && variables base/ none/ --optional none/
+$ publish base/ '{port: 80, db: {host: a, pool: 5}, zones: [x, z], version: "1.10"}' && tierkv render base/ none/ --optional none/ --to app.yaml && cat app.yaml && variables base/ none/ --optional none/
 exit 0
 output 5 keys, revision N
 output revision N
@@ -107,7 +107,7 @@ output DB_POOL=5
 output PORT=80
 output VERSION=1.10
 output ZONES=["x","z"]
-$ todays_tierkv && tierkv render none/ base/ --to first.yaml; echo $?; tierkv exec none/ base/ -- true; echo $?; tierkv sync none/ tree; echo $?; \
+$ tierkv render none/ base/ --to first.yaml; echo $?; tierkv exec none/ base/ -- true; echo $?; tierkv sync none/ tree; echo $?; \
     tierkv render none/ base/ --to first.yaml --optional none/ && cmp app.yaml first.yaml
 exit 0
 output 1
@@ -123,7 +123,7 @@ output {"port":80,"db":{"host":"a","pool":5},"zones":["x","z"],"version":"1.10"}
 output {"port":80,"db":"none","zones":["x","z"],"version":"1.10"}
 output {"port":80,"db":{"host":"b","pool":5,"user":"u"},"zones":["w"],"version":"1.10"}
 output {"port":{"http":1},"db":{"host":"a","pool":5},"zones":["x","z"],"version":"1.10","extra":{}}
-$ todays_tierkv && tierkv put typed/version 2 && tierkv put typed/db.host c && tierkv render base/ typed/ --to typed.json && jq .version typed.json && \
+$ tierkv put typed/version 2 && tierkv put typed/db.host c && tierkv render base/ typed/ --to typed.json && jq .version typed.json && \
     tierkv render base/ typed/ --to typed.properties && cat typed.properties
 exit 0
 output revision N
@@ -146,7 +146,7 @@ output a: 2
 output ---
 output b: 2
 output c: 1
-$ todays_tierkv && publish spring/ $'port: 80\n---\nspring: {config: {activate: {on-profile: test}}}\nport: 81\n---\nspring: {config: {activate: {on-profile: live}}}\nport: 82' > /dev/null && \
+$ publish spring/ $'port: 80\n---\nspring: {config: {activate: {on-profile: test}}}\nport: 81\n---\nspring: {config: {activate: {on-profile: live}}}\nport: 82' > /dev/null && \
     publish live/ $'spring: {config: {activate: {on-profile: live}}}\nport: 83' > /dev/null && tierkv render spring/ live/ --to spring.yaml > /dev/null && cat spring.yaml && \
     tierkv render spring/ live/ --to spring.properties > /dev/null && cat spring.properties
 exit 0

@@ -1,6 +1,6 @@
 # What the import and the export of configuration files keep.
 
-$ todays_tierkv && mkdir -p config/sub && printf 'one\n' > config/a && printf two > config/sub/b && touch config/.hidden && ln -s a config/link && \
+$ mkdir -p config/sub && printf 'one\n' > config/a && printf two > config/sub/b && touch config/.hidden && ln -s a config/link && \
     tierkv import config --into files/ --delete --skip && tierkv export files/ --to copy && show copy
 exit 0
 output 2 keys, revision N
@@ -57,7 +57,7 @@ output   host: h
 output on: push
 output modes: [no, 0644]
 output version: "1.10"
-$ todays_tierkv && tierkv render web/ --to web.json
+$ tierkv render web/ --to web.json
 exit 1
 $ tierkv put web/modes '["no","0644"]' > /dev/null && tierkv put web/version 1.20 && tierkv put web/added 1 && tierkv render web/ --to web.json && show web.json
 exit 0
@@ -95,7 +95,7 @@ output ---
 output port: 2
 
 # In an env file ${NAME} is a reference, and so is $NAME if the file defines it.
-$ todays_tierkv && printf 'HOST=db\nURL=pg://${HOST}/shop\nALIAS=$HOST\nPORT=${DB_PORT:-5432}\n' > refer.env && tierkv import refer.env --into refer/ && \
+$ printf 'HOST=db\nURL=pg://${HOST}/shop\nALIAS=$HOST\nPORT=${DB_PORT:-5432}\n' > refer.env && tierkv import refer.env --into refer/ && \
     tierkv render refer/ --to refer.out --format env && env -i sh -c '. ./refer.out; echo "$URL $ALIAS $PORT"' && variables refer/
 exit 0
 output 4 keys, revision N
@@ -114,7 +114,7 @@ output 1 key, revision N
 output ["2",42]
 
 # Names with slashes, empty containers that get keys, quotes, comments that look like a separator, and hidden files.
-$ todays_tierkv && printf '%s\n' 'app.url[/a/b]=x' 'app/path=y' | tierkv import - --format properties --into slashes/ > /dev/null && \
+$ printf '%s\n' 'app.url[/a/b]=x' 'app/path=y' | tierkv import - --format properties --into slashes/ > /dev/null && \
     tierkv export slashes/ --format properties && tierkv export slashes/ --format json | jq -c .
 exit 0
 output app.url[/a/b]=x
@@ -139,14 +139,14 @@ output comment/b	2
 output documents/---2/a	2
 output documents/---2/spring.config.activate.on-profile	live
 output documents/a	1
-$ todays_tierkv && mkdir tree && echo 1 | tee tree/{seen,.hidden} > /dev/null && tierkv put tree/.hidden 0 > /dev/null && tierkv put tree/old 0 > /dev/null && \
+$ mkdir tree && echo 1 | tee tree/{seen,.hidden} > /dev/null && tierkv put tree/.hidden 0 > /dev/null && tierkv put tree/old 0 > /dev/null && \
     tierkv import tree --into tree/ --delete --skip > /dev/null && tierkv diff tree --into tree/ --skip && tierkv list tree/
 exit 0
 output tree/.hidden	0
 output tree/seen	1\n
 
 # Of a value with several lines, only the changed ones are printed, with three around them.
-$ todays_tierkv && mkdir lines && seq 9 > lines/short && seq 101 > lines/long && tierkv import lines --into lines/ > /dev/null && \
+$ mkdir lines && seq 9 > lines/short && seq 101 > lines/long && tierkv import lines --into lines/ > /dev/null && \
     sed -i 's/^5$/five/' lines/* && tierkv diff lines --into lines/
 exit 1
 output - lines/long	(101 lines)

@@ -125,7 +125,7 @@ output token
 output 1
 
 # What an export, a rollback and an import do with keys that have a TTL.
-$ todays_tierkv && tierkv put life/a 1 | revision > good && tierkv put life/a 2 --ttl 1h && tierkv put life/b 2 --ttl 1h && tierkv put life/c 2 && \
+$ tierkv put life/a 1 | revision > good && tierkv put life/a 2 --ttl 1h && tierkv put life/b 2 --ttl 1h && tierkv put life/c 2 && \
     tierkv export life/ --format yaml
 exit 0
 output revision N
@@ -136,7 +136,7 @@ $ for option in '' --include-transient; do tierkv rollback --prefix life/ $(<goo
 exit 0
 output life/a=1 permanent,life/b=2 ttl
 output life/a=1 permanent
-$ todays_tierkv && echo 'a: 3' > life.yaml && for option in --keep-ttl --skip --include-transient; do tierkv put life/a 2 --ttl 1h > /dev/null && tierkv put life/b 2 --ttl 1h > /dev/null && \
+$ echo 'a: 3' > life.yaml && for option in --keep-ttl --skip --include-transient; do tierkv put life/a 2 --ttl 1h > /dev/null && tierkv put life/b 2 --ttl 1h > /dev/null && \
     tierkv import life.yaml --into life/ --delete $option > /dev/null && lifetimes life/ | paste -sd , || exit; done
 exit 0
 output life/a=3 ttl,life/b=2 ttl

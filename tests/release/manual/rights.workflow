@@ -43,7 +43,7 @@ output lock:4 read:4 read,write:0 read,write,watch:0 write:0
 $ allowed rollback app/port $(<good)
 exit 0
 output lock:4 read:4 read,write:0 read,write,watch:0 write:4
-$ todays_tierkv && allowed rollback --prefix app/ $(<good)
+$ allowed rollback --prefix app/ $(<good)
 exit 0
 output lock:4 read:4 read,write:0 read,write,watch:0 write:4
 $ allowed del --prefix app/absent/

@@ -65,21 +65,11 @@ static void shared_continue(struct part_list *list)
     }
 }
 
-/* Whether the user may read the whole shared list, and the server can seek in it. A server of
- * 0.8.0 cannot. */
-static bool may_share(struct part_list *list)
+/* Whether the user may read the whole shared list. */
+static bool may_share(const struct part_list *list)
 {
     const struct tierkv_prefix common = common_prefix(list->input);
-    const struct tierkv_row *row = NULL;
-
-    if (!own_rights_cover_reading(list->cli, common.prefix, common.prefix_len)) {
-        return false;
-    }
-    shared_seek(list, list->prefix, list->prefix_len);
-    list->rows.options.keys_only = true;
-    list->rows.options.limit = 1;
-    list->rows.silent = true;
-    return rows_next(&list->rows, &row) == CLI_OK;
+    return own_rights_cover_reading(list->cli, common.prefix, common.prefix_len);
 }
 
 /* Moves to the first row of the page that is not before the part. Returns false if a later page may

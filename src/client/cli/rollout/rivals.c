@@ -167,36 +167,18 @@ static int outlines_read(struct rivals *rivals)
     return status;
 }
 
-/* Whether the last request went to a node that is too old to have /rollouts. */
-static bool lacks_outlines(const struct tierkv_client *client)
-{
-    return strcmp(tierkv_client_error_code(client), "no_such_path") == 0;
-}
-
 /* Reads the plans that the user may read, and the outlines of the others. */
 static int rollouts_read(struct rivals *rivals)
 {
     struct cli *cli = rivals->cli;
-    bool has_plans = own_rights_may_list(cli, STAGE_FOLDER, strlen(STAGE_FOLDER));
-    if (has_plans) {
+    if (own_rights_may_list(cli, STAGE_FOLDER, strlen(STAGE_FOLDER))) {
         const int status = plans_read(rivals);
-        has_plans = status == 0;
         if (status != 0 && !(status == TIERKV_REFUSED && stage_is_denied(cli->client))) {
             return cli_report(cli, status);
         }
     }
     const int status = outlines_read(rivals);
-    if (status == 0 || (has_plans && lacks_outlines(cli->client))) {
-        return CLI_OK;
-    }
-    if (lacks_outlines(cli->client)) {
-        fputs("tierkv: this node is too old to show whether a rollout would undo the command. "
-              "Upgrade the nodes, or get the rights for the hosts' prefix: tierkv role grant ROLE "
-              "read,write --prefix " STAGE_FOLDER "PREFIX\n",
-              stderr);
-        return CLI_REFUSED;
-    }
-    return cli_report(cli, status);
+    return status == 0 ? CLI_OK : cli_report(cli, status);
 }
 
 int rivals_read(struct rivals *rivals)
@@ -378,10 +360,7 @@ static int rival_abort(struct cli *cli, const struct rival *rival, const char *c
     const bool has_rights = !rival->is_outline && own_rights_cover(cli, key, strlen(key));
     free(key);
     if (!has_rights) {
-        const int status = stage_abort_as_writer(cli->client, rival->prefix, &rival->stage, cause);
-        if (!lacks_outlines(cli->client)) {
-            return status;
-        }
+        return stage_abort_as_writer(cli->client, rival->prefix, &rival->stage, cause);
     }
     return stage_abort(cli->client, rival->prefix, &rival->stage, cause);
 }
