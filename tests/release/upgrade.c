@@ -1,5 +1,6 @@
 /* Upgrades clusters of a former release under load. tests/release/upgrade builds that release, and starts this program
- * with the path of its tierkvd. TIERKV_SEED repeats a run.
+ * with the path of its tierkvd. For the last release but one, it adds that of the previous release. TIERKV_SEED repeats
+ * a run.
  *
  * Only the previous release may share a cluster with the present program, so only it is upgraded node by node. Any
  * release is upgraded by stopping all nodes. An older release and the present program refuse each other, and no node
@@ -20,7 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PREVIOUS_RELEASE "0.8.0"
+#define PREVIOUS_RELEASE "0.9.0"
 #define PEER_REFUSAL     "it runs an earlier release"
 #define NODES            3
 #define START_KILLS      20
@@ -31,7 +32,7 @@ static const char *const flags[] = {"--election-timeout=500ms",  "--heartbeat=50
                                     "--flush-interval=1s",       "--log-cache-bytes=1MiB",
                                     "--cold-segment-bytes=1MiB", NULL};
 
-static const char *former_program;
+static const char *former_program, *previous_program;
 static char former_release[32];
 
 static bool former_is(const char *release)
@@ -41,7 +42,7 @@ static bool former_is(const char *release)
 
 /* ---- A cluster under load ---- */
 
-enum program { FORMER, PRESENT };
+enum program { FORMER, PREVIOUS, PRESENT };
 
 struct story {
     struct cluster *cluster;
@@ -53,7 +54,9 @@ struct story {
 static void start(struct story *story, size_t node, enum program program)
 {
     story->programs[node] = program;
-    cluster_use_program(program == FORMER ? former_program : NULL);
+    const char *const paths[] = {
+        [FORMER] = former_program, [PREVIOUS] = previous_program, [PRESENT] = NULL};
+    cluster_use_program(paths[program]);
     cluster_node_start(story->cluster, node);
 }
 
@@ -486,6 +489,25 @@ static bool others_have_refused(const struct story *story, size_t node)
            has_logged_both(story, (node + 2) % NODES, PEER_REFUSAL, address);
 }
 
+/* The two other nodes serve with the present program. They send nothing to the late one until it has that too. */
+static void late_member_upgrade(struct story *story, size_t late, enum program program)
+{
+    writes_pass(story);
+    const uint64_t missed_index =
+        cluster_status_number(story->cluster, cluster_wait_leader(story->cluster), "applied_index");
+
+    start(story, late, program);
+    WAIT_UNTIL(others_have_refused(story, late));
+    WAIT_UNTIL(http_get_status(cluster_address(story->cluster, late), "/status") == 200);
+    load_wait(story->load, 2000, WAIT_MS_MAX);
+    assert_true(cluster_status_number(story->cluster, late, "applied_index") < missed_index);
+
+    cluster_node_stop(story->cluster, late);
+    run(story, late, PRESENT);
+    expect_all_writes(story);
+    present_version_wait(story);
+}
+
 static void a_member_that_was_left_out_is_refused_and_catches_up_after_its_upgrade(void **state)
 {
     struct story story = story_begin();
@@ -493,20 +515,33 @@ static void a_member_that_was_left_out_is_refused_and_catches_up_after_its_upgra
 
     stop_all(&story);
     run_upgraded_without(&story, late);
-    writes_pass(&story);
-    const uint64_t missed_index =
-        cluster_status_number(story.cluster, cluster_wait_leader(story.cluster), "applied_index");
+    late_member_upgrade(&story, late, FORMER);
+    story_end(&story);
+}
 
-    start(&story, late, FORMER);
-    WAIT_UNTIL(others_have_refused(&story, late));
-    WAIT_UNTIL(http_get_status(cluster_address(story.cluster, late), "/status") == 200);
-    load_wait(story.load, 2000, WAIT_MS_MAX);
-    assert_true(cluster_status_number(story.cluster, late, "applied_index") < missed_index);
+/* Two members run the previous release, but the third has kept the cluster's version too low for this one. */
+static void a_half_upgraded_cluster_counts_as_an_old_one(void **state)
+{
+    struct story story = story_begin();
 
-    cluster_node_stop(story.cluster, late);
-    run(&story, late, PRESENT);
-    expect_all_writes(&story);
-    present_version_wait(&story);
+    for (size_t i = 1; i < NODES; i++) {
+        cluster_node_stop(story.cluster, i);
+        run(&story, i, PREVIOUS);
+    }
+    expect_start_refused(&story, 0);
+
+    /* The first start takes the directory over, and raises no version. The second must still know of that. */
+    stop_all(&story);
+    start(&story, 0, PRESENT);
+    WAIT_UNTIL(http_get_status(cluster_address(story.cluster, 0), "/status") == 200);
+    cluster_node_kill(story.cluster, 0);
+    start(&story, 0, PRESENT);
+    start(&story, 1, PREVIOUS);
+    WAIT_UNTIL(others_have_refused(&story, 1));
+
+    cluster_node_stop(story.cluster, 1);
+    run(&story, 1, PRESENT);
+    late_member_upgrade(&story, 2, PREVIOUS);
     story_end(&story);
 }
 
@@ -546,8 +581,10 @@ static bool former_release_read(void)
 int main(int argc, char **argv)
 {
     former_program = argv[1];
-    if (argc != 2 || !former_release_read()) {
-        fprintf(stderr, "usage: %s FORMER_TIERKVD (see tests/release/upgrade)\n", argv[0]);
+    previous_program = argc == 3 ? argv[2] : NULL;
+    if (argc < 2 || argc > 3 || !former_release_read()) {
+        fprintf(stderr, "usage: %s FORMER_TIERKVD [PREVIOUS_TIERKVD] (see tests/release/upgrade)\n",
+                argv[0]);
         return 2;
     }
     CASE_ADD(an_upgrade_after_a_stop_of_all_nodes_loses_no_acknowledged_write);
@@ -563,6 +600,9 @@ int main(int argc, char **argv)
         CASE_ADD(one_node_alone_is_not_upgraded_and_keeps_its_data);
         CASE_ADD(one_node_alone_is_not_upgraded_under_tls_either);
         CASE_ADD(a_member_that_was_left_out_is_refused_and_catches_up_after_its_upgrade);
+    }
+    if (previous_program != NULL) {
+        CASE_ADD(a_half_upgraded_cluster_counts_as_an_old_one);
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
     return test_run();
