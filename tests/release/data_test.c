@@ -23,6 +23,7 @@
  *   0.6.0    48069144  4        2 to 5    1          2 to 8  2        1 to 6      1        1        0     1, 2
  *   0.7.0    94e844b3  5        2 to 6    1          2 to 8  2        1 to 6      1        1        0     1, 2
  *   0.8.0    1249c0a8  6        2 to 7    1          2 to 8  2        1 to 6      1        1        0     1, 2
+ *   0.9.0    87cf9051  7        2 to 8    1          2 to 9  2, 3     1 to 7      1        1        0     1, 2
  *
  * 0.4.0 adds the copy of a history. 0.5.0 adds the history's inventory, the file `vital` and the plan of a rollout.
  * Each has version 1. Format flags have the mark 0x544b in 0.3.0, 0x6b in 0.4.0, and either from 0.5.0 on.
@@ -35,7 +36,11 @@
  * 0.7.0/packed.* has all three. It also adds issuers, trusts, teams and tokens that expire, and a host's stamp counts keys.
  *
  * 0.8.0 adds sessions that have signed out, several role sets for a user, options of issuers and nested claims. Its
- * folder `events` has the list of keys in use, with version 1, and an access trace with lists. */
+ * folder `events` has the list of keys in use, with version 1, and an access trace with lists.
+ *
+ * 0.9.0 adds column blocks, frames without heads and packs (0.9.0/dense.*), the salt of session tokens after a restore
+ * (0.9.0/restored.*), and puts that keep format flags. Its folder `events` has the files node.standing and last-backup,
+ * each with version 1, and the stamp of a file that was put back. */
 #include "lib/test.h"
 
 #include "lib/cluster.h"

@@ -57,3 +57,12 @@ output false
 output in the index in the 
 output revision N
 output revision N
+
+# An index of column blocks is salvaged too.
+$ rm -r hidden hidden.log && unpack 0.9.0/hidden && serve hidden --node-id n0 && await sh -c "curl -s $other/status | grep document/1" && \
+    curl -s $other/status | jq .damage.index && stop && rm hidden.log && \
+    serve hidden --node-id n0 --salvage=on && curl -s $other/status | jq .damage.index && tierkv -e $other get small
+exit 0
+output true
+output false
+output in the index in the 

@@ -24,7 +24,7 @@ output cached.yaml:port: 81
 output new.yaml:port: 80
 
 # A held rollout goes on.
-$ for release in 0.5.0 0.6.0 0.8.0; do (mkdir $release && cd $release && trap 'kill $(jobs -p)' EXIT && \
+$ for release in 0.5.0 0.6.0 0.8.0 0.9.0; do (mkdir $release && cd $release && trap 'kill $(jobs -p)' EXIT && \
     unpack $release/stopped && serve stopped --node-id n0 && node=$other && export TIERKV_ENDPOINTS=$other && \
     TIERKV_PASSWORD=secret tierkv -u root user token root > stored.token && export TIERKV_TOKEN_FILE=stored.token && \
     host web1 other/staged-first/ && await has_candidate web1 other/staged-first/ && paste -sd , web1.yaml && \
@@ -36,3 +36,12 @@ output zone: b,version: "1.20",added: 2
 output 3 keys, revision N
 output zone: b,version: "1.20",added: 2
 output 3 keys, revision N
+output zone: b,version: "1.20",added: 2
+output 3 keys, revision N
+
+# A file that was put back has passed a reload. So it is put back again, although a reload is owed.
+$ unpack 0.9.0/events/put_back && tierkv put web/port 82 > /dev/null && tierkv render web/ --to put_back/web.yaml --reload false > /dev/null; \
+    echo $? && cat put_back/web.yaml
+exit 0
+output 6
+output port: 80

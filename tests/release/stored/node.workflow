@@ -44,3 +44,11 @@ output differs/node.wrong
 $ rm differs/node.wrong && serve differs --node-id n0 --force-new-cluster && tierkv -e $other list ''
 exit 0
 output only	here
+
+# A removed member serves nobody, although no leader tells it so again. It knows when it has sent its last backup.
+$ unpack 0.9.0/events/removed || exit; $server --data-dir removed --node-id n0 --http-listen $nobody --raft-listen 127.0.0.1:0 > removed.log 2>&1 & \
+    await curl -sf $nobody/status && curl -s "$nobody/key/key?level=stale" | grep -o "it was removed" && \
+    curl -s $nobody/metrics | grep ^tierkv_backup_timestamp_seconds
+exit 0
+output it was removed
+output tierkv_backup_timestamp_seconds 1799543858
