@@ -1,4 +1,4 @@
-"""Runs the code of docs/guides/recipes.md in several clients, while the cluster's leader is killed.
+"""Runs the code of docs/guides/recipes.md in several clients, while the cluster's leader is killed or frozen.
 
 client.mjs has the clients' roles. They reach the nodes through relays, which can lose or delay a response.
 """
@@ -117,6 +117,9 @@ class Recipes(unittest.TestCase):
         self.await_writes(*names, more=3)
         self.leader.kill()
         self.await_writes(*names, more=8)
+        self.stop(*names)
+
+    def stop(self, *names: str) -> None:
         self.stage.write("stop", "")
         self.stage.wait("all stop", lambda: all(self.count(name, "stopped") for name in names))
 
@@ -147,6 +150,22 @@ class Recipes(unittest.TestCase):
         for name in CLIENTS:
             self.start("incrementer", name)
         self.write_through_failover(*CLIENTS)
+        self.assert_each_increment_counts_once()
+
+    def test_pings_notice_a_frozen_node(self) -> None:
+        # Without its timeout, only a PING can end a request that a frozen node has.
+        code = (self.stage.folder / "recipes.mjs").read_text()
+        self.assertIn("timeout(15_000)", code)
+        self.stage.write("recipes.mjs", code.replace("timeout(15_000)", "timeout(3_600_000)"))
+        self.addCleanup(self.stage.write, "recipes.mjs", code)
+        for name in CLIENTS:
+            self.start("incrementer", name)
+        self.await_writes(*CLIENTS, more=3)
+        frozen = self.stage.processes[self.leader.name]
+        frozen.send_signal(signal.SIGSTOP)
+        self.addCleanup(frozen.send_signal, signal.SIGCONT)
+        self.await_writes(*CLIENTS, more=8)
+        self.stop(*CLIENTS)
         self.assert_each_increment_counts_once()
 
     def test_followers_miss_no_change(self) -> None:
