@@ -31,6 +31,8 @@ if(NOT TIERKV_SANITIZE)
   tierkv_test(system/rollout/urls clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Urls)
   tierkv_test(system/tutorial clients 1 ${system}/tutorial/run $<TARGET_FILE:tierkv> ${server})
   tierkv_test(system/secrets clients 1 ${system}/secrets/run $<TARGET_FILE:tierkv> ${server})
+  tierkv_test(system/sites clients 1 ${system}/sites/run $<TARGET_FILE:tierkv> ${server})
+  set_tests_properties(system/sites PROPERTIES SKIP_RETURN_CODE 77)
   tierkv_test(system/sign_in clients 1 ${system}/sign_in/run $<TARGET_FILE:tierkv> ${server})
   tierkv_test(system/prediction clients 1 ${system}/prediction/run $<TARGET_FILE:tierkv> ${server}
               $<TARGET_FILE:tierbench>)
