@@ -6,6 +6,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -14,7 +15,10 @@
 static int socket_connect(int fd, const char *address)
 {
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    char host[INET_ADDRSTRLEN];
 
+    snprintf(host, sizeof(host), "%.*s", (int)strcspn(address, ":"), address);
+    (void)inet_pton(AF_INET, host, &to.sin_addr); /* A name means loopback */
     to.sin_port = htons((uint16_t)strtoul(strchr(address, ':') + 1, NULL, 10));
     assert_true(fd >= 0 && connect(fd, (struct sockaddr *)&to, sizeof(to)) == 0);
     return fd;

@@ -17,7 +17,7 @@ enum { WIRE_END_STREAM = 1, WIRE_END_HEADERS = 4 };
 #define WIRE_FRAME_HEAD_BYTES  9
 #define WIRE_REQUEST_BYTES_MAX (WIRE_FRAME_HEAD_BYTES + 400)
 
-/* Connects to "127.0.0.1:port". The caller closes the descriptor. Fails the test if nobody
+/* Connects to "IPV4:port". The caller closes the descriptor. Fails the test if nobody
  * listens. */
 int wire_connect(const char *address);
 /* The same with the smallest receive buffer, so that what the client does not read stays with the

@@ -9,11 +9,14 @@
 #include "lib/hosts.h"
 #include "lib/leader.h"
 #include "lib/process.h"
+#include "lib/wire.h"
 
+#include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define NODES       3
 #define CLIENT_HOST NODES
@@ -165,41 +168,72 @@ static uint64_t version_read(struct tierkv_client *client)
     return version;
 }
 
-/* The stopped leader reads the first copy when it continues, and may forward it to its successor. */
+static void *copy_put(void *client)
+{
+    return tierkv_put(client, "k", 1, "copied", 6, NULL) == 0 ? client : NULL;
+}
+
+/* A node drops a request whose client has closed the connection. So the network must hide that, and
+ * until then the client must have nobody else to ask. When the stopped leader continues, it forwards
+ * the first copy to its successor. */
 TEST_WITH(a_write_that_waits_in_a_stopped_leader_is_applied_once, NULL, cluster_teardown)
 {
-    cluster = cluster_start(NODES, flags);
-    for (uint64_t forwards = 0; forwards < 2; forwards++) {
-        const size_t leader = cluster_wait_leader(cluster);
-        struct tierkv_client *client = client_open(leader);
-        client->forwards = forwards;
-        assert_int_equal(tierkv_put(client, "k", 1, "old", 3, NULL), 0);
-        process_stop(leader);
-        assert_int_equal(tierkv_put(client, "k", 1, "copied", 6, NULL), 0);
-        assert_int_equal(tierkv_put(client, "k", 1, "new", 3, NULL), 0);
-        cluster_node_signal(cluster, leader, SIGCONT);
-        eventually(NODE(cluster, leader), "PUT /key/behind\ntierkv-forward: true\n\n1", 200, "");
-        assert_int_equal(version_read(client), 3 * (forwards + 1));
-        tierkv_client_close(client);
+    if (hosts_count() == 0) {
+        skip();
     }
+    cluster =
+        cluster_start(NODES, (const char *const[]){CLUSTER_HASTY, "--request-timeout=1m", NULL});
+    const size_t leader = cluster_wait_leader(cluster);
+    struct tierkv_client *client = client_open(leader);
+    client->forwards = true;
+    hosts_enter(CLIENT_HOST);
+    assert_int_equal(tierkv_put(client, "k", 1, "old", 3, NULL), 0);
+    hosts_leave();
+    hosts_part(CLIENT_HOST, (leader + 1) % NODES);
+    hosts_part(CLIENT_HOST, (leader + 2) % NODES);
+    process_stop(leader);
+    pthread_t thread;
+    hosts_enter(CLIENT_HOST);
+    assert_int_equal(pthread_create(&thread, NULL, copy_put, client), 0);
+    hosts_leave();
+    leader_wait_successor(cluster, leader, NODES);
+    hosts_heal();
+    hosts_part(CLIENT_HOST, leader);
+    void *result;
+    pthread_join(thread, &result);
+    assert_non_null(result);
+
+    hosts_enter(CLIENT_HOST);
+    assert_int_equal(tierkv_put(client, "k", 1, "new", 3, NULL), 0);
+    hosts_leave();
+    cluster_node_signal(cluster, leader, SIGCONT);
+    eventually(NODE(cluster, leader), "PUT /key/behind\ntierkv-forward: true\n\n1", 200, "");
+    hosts_enter(CLIENT_HOST);
+    assert_int_equal(version_read(client), 3);
+    hosts_leave();
+    tierkv_client_close(client);
+    hosts_heal();
     cluster_stop(cluster);
 }
 
-/* After a pause of minutes the cluster has forgotten the write's id. Here it has never known it. */
+/* After a pause of minutes the cluster would have forgotten the write's id. */
 TEST_WITH(a_node_does_not_forward_a_write_that_has_lain_in_its_socket, NULL, cluster_teardown)
 {
+    static const char request[] =
+        "PUT /key/late HTTP/1.1\r\nHost: localhost\r\ntierkv-forward: true\r\n"
+        "Idempotency-Key: late\r\nContent-Length: 1\r\n\r\n1";
     cluster = cluster_start(NODES, (const char *const[]){"--request-timeout=2s", NULL});
     const size_t follower = (cluster_wait_leader(cluster) + 1) % NODES;
     process_stop(follower);
     WAIT_UNTIL(ask(NODE(cluster, follower, .timeout_ms = 100), "GET /livez") == 0);
-    assert_int_equal(ask(NODE(cluster, follower, .version = HTTP_2, .timeout_ms = 1000,
-                              .headers = {"tierkv-forward: true"}),
-                         "PUT /key/late\nIdempotency-Key: late\n\n1"),
-                     0);
-    usleep(2100000); /* The pause is the subject */
+    const int fd = wire_connect(cluster_address(cluster, follower));
+    assert_true(wire_write(fd, request, strlen(request)));
+    usleep(2200000); /* The pause is the subject */
     cluster_node_signal(cluster, follower, SIGCONT);
-    eventually(NODE(cluster, follower, .headers = {"tierkv-forward: true"}),
-               "PUT /key/behind\nIdempotency-Key: behind\n\n1", 200, "");
+    char response[sizeof("HTTP/1.1 200")] = "";
+    assert_int_equal(read(fd, response, sizeof(response) - 1), sizeof(response) - 1);
+    close(fd);
+    assert_string_not_equal(response, "HTTP/1.1 200");
     eventually(NODE(cluster, follower, .follow = true), "GET /key/late?level=consistent", 404, "");
     cluster_stop(cluster);
 }
