@@ -122,7 +122,8 @@ static unsigned char *items_write(const struct item_builder *builder, unsigned c
 
 /* ---- The wrappers ---- */
 
-#define WRAPPED(name) typeof(name) __real_##name, __wrap_##name
+#define WRAPPED(name)                                                                              \
+    typeof(name) real_##name __asm__("__real_" #name), old_##name __asm__("__wrap_" #name)
 
 WRAPPED(warm_column_builder_begin);
 WRAPPED(warm_column_builder_add);
@@ -133,58 +134,58 @@ WRAPPED(warm_format_put);
 WRAPPED(warm_convert_due);
 WRAPPED(cold_append_packing);
 
-void __wrap_warm_column_builder_begin(struct warm_column_builder *builder)
+void old_warm_column_builder_begin(struct warm_column_builder *builder)
 {
     if (writes_old_formats) {
         items_begin((struct item_builder *)builder);
     } else {
-        __real_warm_column_builder_begin(builder);
+        real_warm_column_builder_begin(builder);
     }
 }
 
-bool __wrap_warm_column_builder_add(struct warm_column_builder *builder,
-                                    const struct warm_entry *entry,
-                                    const struct warm_block_key *key, bool is_wide)
+bool old_warm_column_builder_add(struct warm_column_builder *builder,
+                                 const struct warm_entry *entry, const struct warm_block_key *key,
+                                 bool is_wide)
 {
     if (!writes_old_formats) {
-        return __real_warm_column_builder_add(builder, entry, key, is_wide);
+        return real_warm_column_builder_add(builder, entry, key, is_wide);
     }
     return items_add((struct item_builder *)builder, entry, key, is_wide);
 }
 
-struct warm_block_fill __wrap_warm_column_builder_fill(const struct warm_column_builder *builder)
+struct warm_block_fill old_warm_column_builder_fill(const struct warm_column_builder *builder)
 {
     return writes_old_formats ? ((const struct item_builder *)builder)->fill
-                              : __real_warm_column_builder_fill(builder);
+                              : real_warm_column_builder_fill(builder);
 }
 
-unsigned char *__wrap_warm_column_builder_write(const struct warm_column_builder *builder,
-                                                unsigned char *out)
+unsigned char *old_warm_column_builder_write(const struct warm_column_builder *builder,
+                                             unsigned char *out)
 {
     return writes_old_formats ? items_write((const struct item_builder *)builder, out)
-                              : __real_warm_column_builder_write(builder, out);
+                              : real_warm_column_builder_write(builder, out);
 }
 
-bool __wrap_warm_frame_strip(const struct warm_dictionaries *set, struct warm_item *item)
+bool old_warm_frame_strip(const struct warm_dictionaries *set, struct warm_item *item)
 {
-    return !writes_old_formats && __real_warm_frame_strip(set, item);
+    return !writes_old_formats && real_warm_frame_strip(set, item);
 }
 
-int __wrap_warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format)
+int old_warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format)
 {
-    return __real_warm_format_put(warm, txn, writes_old_formats ? WARM_FORMAT_WIDE : format);
+    return real_warm_format_put(warm, txn, writes_old_formats ? WARM_FORMAT_WIDE : format);
 }
 
-bool __wrap_warm_convert_due(const struct warm *warm)
+bool old_warm_convert_due(const struct warm *warm)
 {
-    return !writes_old_formats && __real_warm_convert_due(warm);
+    return !writes_old_formats && real_warm_convert_due(warm);
 }
 
-int __wrap_cold_append_packing(struct cold *cold, const struct cold_item *item,
-                               struct cold_location *ret_location)
+int old_cold_append_packing(struct cold *cold, const struct cold_item *item,
+                            struct cold_location *ret_location)
 {
     if (!writes_old_formats) {
-        return __real_cold_append_packing(cold, item, ret_location);
+        return real_cold_append_packing(cold, item, ret_location);
     }
     return cold_append_frame(cold, item->space, item->key, item->key_len, &item->meta, item->value,
                              item->value_len, &item->frame, ret_location);
