@@ -461,8 +461,14 @@ void status_report(struct report *report)
 /* Checks the query of /metrics. Scrapers that were set up for etcd or Consul may name the format. */
 static bool metrics_query_check(const char *query, size_t n, char error_text[URI_ERROR_BYTES])
 {
-    return h2o_memis(query, n, H2O_STRLIT("format=prometheus")) ||
-           parameters_parse_none("only format=prometheus", query, n, error_text);
+    if (h2o_memis(query, n, H2O_STRLIT("format=prometheus"))) {
+        return true;
+    }
+    if (text_begins(query, n, "format=")) {
+        snprintf(error_text, URI_ERROR_BYTES, "the only query with a format is format=prometheus");
+        return false;
+    }
+    return parameters_parse_none("format", query, n, error_text);
 }
 
 void status_metrics_endpoint(h2o_req_t *req, struct loop *loop)
