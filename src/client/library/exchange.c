@@ -20,6 +20,7 @@
 #include "base/array.h"
 #include "base/number.h"
 #include "client/library/connector.h"
+#include "client/library/exchange_headers.h"
 #include "client/library/handshake.h"
 #include "client/library/revocation.h"
 #include "tierkv/client.h"
@@ -208,30 +209,6 @@ static int on_sending(void *context, char *to, char *from, int to_port, int from
     return CURL_PREREQFUNC_OK;
 }
 
-static const char *header_value(CURL *curl, const char *name)
-{
-    struct curl_header *header = NULL;
-    if (curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK) {
-        return NULL;
-    }
-    return header->value;
-}
-
-static bool header_is(CURL *curl, const char *name, const char *value)
-{
-    const char *found = header_value(curl, name);
-    return found != NULL && strcmp(found, value) == 0;
-}
-
-/* Whether the response has the headers of a TierKV node. A gateway may strip custom headers, so two
- * standard headers with a node's values count too. */
-static bool has_node_headers(CURL *curl)
-{
-    return header_value(curl, "tierkv-term") != NULL ||
-           (header_is(curl, "Content-Security-Policy", "sandbox") &&
-            header_is(curl, "Cache-Control", "no-store"));
-}
-
 /* Whether `body` is an error response of a TierKV node. This matches the exact formatting instead
  * of parsing, because gateways send similar JSON errors. */
 static bool is_node_error(const char *target, const char *body)
@@ -281,13 +258,13 @@ static bool is_from_node(struct reception *reception, long status, const char *b
 {
     const struct exchange_request *request = reception->request;
     struct exchange *exchange = reception->exchange;
-    if (reception->passed_on || has_node_headers(reception->curl)) {
+    if (reception->passed_on || exchange_headers_show_node(reception->curl)) {
         return true;
     }
     if (status / 100 != 2) {
         return body != NULL && is_node_error(request->target, body);
     }
-    const char *type = header_value(reception->curl, "Content-Type");
+    const char *type = exchange_header(reception->curl, "Content-Type");
     const uint64_t now_ms = exchange_now_ms();
     if (exchange->is_second || reception->probed || now_ms >= reception->end_ms ||
         (type != NULL && strcasestr(type, "html") != NULL)) {
@@ -297,7 +274,8 @@ static bool is_from_node(struct reception *reception, long status, const char *b
     const struct exchange_answer answer =
         second_ask(exchange, request->endpoint, "/key/probe?level=probe",
                    number_least(reception->end_ms - now_ms, request->connect_timeout_ms));
-    return answer.failure == EXCHANGE_ANSWERED && !has_node_headers(exchange->second->curl);
+    return answer.failure == EXCHANGE_ANSWERED &&
+           !exchange_headers_show_node(exchange->second->curl);
 }
 
 static size_t on_body(char *bytes, size_t unit, size_t count, void *context)
@@ -383,37 +361,6 @@ static const char *failure_text(enum exchange_failure failure, CURLcode code,
         return "the answer is not HTTP: is this a node's address for clients?";
     }
     return curl_easy_strerror(code);
-}
-
-static void read_headers(CURL *curl, struct exchange_answer *answer)
-{
-    const char *etag = header_value(curl, "ETag");
-    if (etag != NULL) {
-        if (strncmp(etag, "W/", 2) == 0) {
-            etag += 2;
-        }
-        if (*etag == '"') {
-            etag++;
-        }
-        answer->etag = strtoull(etag, NULL, 10);
-    }
-    const char *retry_after = header_value(curl, "Retry-After");
-    if (retry_after != NULL) {
-        unsigned long seconds = strtoul(retry_after, NULL, 10);
-        answer->retry_after_ms = seconds < 3600 ? seconds * 1000 : 3600000;
-    }
-    const char *term = header_value(curl, "tierkv-term");
-    answer->term = term != NULL ? strtoull(term, NULL, 10) : 0;
-    const char *leader = header_value(curl, "tierkv-leader");
-    snprintf(answer->leader, sizeof(answer->leader), "%s", leader != NULL ? leader : "");
-    answer->offers_forward = header_value(curl, "tierkv-forward") != NULL;
-    const char *server = header_value(curl, "Server");
-    answer->is_relayed =
-        (server != NULL && strcmp(server, "tierkv") != 0) || header_value(curl, "Via") != NULL;
-    const char *location = header_value(curl, "Location");
-    if (location != NULL) {
-        endpoint_of_url(location, answer->redirect);
-    }
 }
 
 static bool is_cautious(const struct exchange_request *request)
@@ -503,44 +450,6 @@ static bool exchange_prepare(struct exchange *exchange, const struct exchange_re
         good &= curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request->body) == CURLE_OK;
     }
     return good;
-}
-
-/* Builds the list of request headers. Returns NULL if out of memory. */
-static struct curl_slist *make_headers(const struct exchange_request *request,
-                                       const struct credentials *credentials)
-{
-    char type[128];
-    if (request->body != NULL) {
-        snprintf(type, sizeof(type), "Content-Type: %s", request->content_type);
-    }
-    const bool asks = is_cautious(request) && request->body_len > 0;
-    const char *authorization = request->is_anonymous ? NULL : credentials->authorization;
-    /* A request with credentials needs an explicit "tierkv-forward: false". Otherwise a follower
-     * would forward it, and the client would never learn the leader. */
-    const char *const lines[] = {asks ? "Expect: 100-continue" : "Expect:",
-                                 request->header,
-                                 request->by,
-                                 request->note,
-                                 request->values,
-                                 request->once,
-                                 request->body != NULL ? type : NULL,
-                                 authorization,
-                                 request->forwards       ? "tierkv-forward: true"
-                                 : authorization != NULL ? "tierkv-forward: false"
-                                                         : NULL};
-    struct curl_slist *headers = NULL;
-    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
-        if (lines[i] == NULL) {
-            continue;
-        }
-        struct curl_slist *longer = curl_slist_append(headers, lines[i]);
-        if (longer == NULL) {
-            curl_slist_free_all(headers);
-            return NULL;
-        }
-        headers = longer;
-    }
-    return headers;
 }
 
 /* Updates reception->progress, and runs the request's `look`. Returns like that callback. */
@@ -728,7 +637,8 @@ static CURLcode request_send(struct exchange *exchange, const struct exchange_re
                                   .progress.moved_ms = exchange_now_ms(),
                                   .fd = -1};
     struct exchange_answer answer = {.failure = EXCHANGE_NO_MEMORY, .cause = "out of memory"};
-    struct curl_slist *headers = make_headers(request, exchange->credentials);
+    struct curl_slist *headers = exchange_headers_make(
+        request, exchange->credentials, is_cautious(request) && request->body_len > 0);
     char *url = NULL;
     const bool is_tls = endpoint_is_tls(request->endpoint);
 
@@ -760,7 +670,7 @@ static CURLcode request_send(struct exchange *exchange, const struct exchange_re
     }
     if (answer.failure == EXCHANGE_ANSWERED) {
         curl_easy_getinfo(exchange->curl, CURLINFO_RESPONSE_CODE, &answer.status);
-        read_headers(exchange->curl, &answer);
+        exchange_headers_read(exchange->curl, &answer);
         answer.body = reception.body;
         answer.body_len = reception.length;
         reception.body = NULL;

@@ -1,5 +1,5 @@
 /* Sends one HTTP request to one endpoint, and receives the response. In this folder only
- * exchange.c, connector.c, handshake.c and endpoint.c call libcurl. */
+ * exchange.c, exchange_headers.c, connector.c, handshake.c and endpoint.c call libcurl. */
 #ifndef TIERKV_CLIENT_LIBRARY_EXCHANGE_H
 #define TIERKV_CLIENT_LIBRARY_EXCHANGE_H
 

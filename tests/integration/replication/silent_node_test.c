@@ -105,7 +105,7 @@ static void leader_lose(void (*lose)(size_t node), uint64_t noticed_ms)
         tierkv_watch_start_secure(&options, &security, &watch, on_change, NULL, &n_seen, &watcher),
         0);
     assert_int_equal(tierkv_put(client, "k", 1, "2", 1, &first), 0);
-    WAIT_UNTIL(n_seen == 1);
+    WAIT_UNTIL(atomic_load(&n_seen) == 1);
     clients_host_leave();
 
     lose(leader);
@@ -115,7 +115,7 @@ static void leader_lose(void (*lose)(size_t node), uint64_t noticed_ms)
     assert_in_range(clock_now_ms() - lost_ms, 0, wait_bound_ms(noticed_ms));
     assert_int_equal(second, first + 1);
     assert_int_equal(tierkv_lease_renew(holder, lease), 0);
-    WAIT_UNTIL(n_seen == 2);
+    WAIT_UNTIL(atomic_load(&n_seen) == 2);
     assert_in_range(clock_now_ms() - lost_ms, 0, wait_bound_ms(3000));
     tierkv_watch_stop(watcher);
     tierkv_client_close(holder);
