@@ -14,7 +14,8 @@ REFUSALS = {
     r"podLabels.app\.kubernetes\.io/name=a": "selects its pods", "extraVolumes[0].name=data": "own volume",
     "settings.force_new_cluster=true": "force_new_cluster is not allowed",
     "extraEnv[0].name=TIERKV_FORCE_NEW_CLUSTER": "TIERKV_FORCE_NEW_CLUSTER is not allowed",
-    "settings.leader_priority=1": "set leaderPriorities", "leaderPriorities={1},settings.config=/a": "move your",
+    "settings.leader_priority=1": "set leaderPriorities",
+    "leaderPriorities={1},settings.config=/a": "move your",
     "recover.pod=kv-3": "first three pods",
     "recover.pod=kv-0,restore.file=a,restore.volume.nfs.path=/": "only one of"}
 

@@ -134,10 +134,10 @@ SIM_TEST(a_follower_that_catches_up_delays_no_heartbeat_of_the_other)
         cluster_open(test_state, true);
         struct sim_node *absent = sim_other_than(sim, leader);
         sim_cut_off(sim, absent, true);
-        sim_write_many(leader, 3, 8, HEARTBEAT_MS);
+        sim_write_many(leader, 1, 8, 10);
         absent->running = false;
         sim_cut_off(sim, absent, false);
-        sim_run(sim, 2 * TIMEOUT_MS + phase_ms);
+        sim_write_many(leader, 1, 8, phase_ms);
         absent->running = true;
         sim_run(sim, 3 * TIMEOUT_MS);
         expect_failover_after(QUICK_MS, QUICK_MS);
