@@ -208,6 +208,12 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
         request.connect_timeout_ms =
             number_least(left_ms / 3 + 1, LEADER_CONNECT_MS + 3 * progress->took_ms);
     }
+    /* Behind a balancer, the lookout's checks may reach another node than the request did. So a read
+     * keeps some time for a second attempt. */
+    if (client->endpoints.n == 1 && client->forwards && !call->write && !call->checks_values &&
+        call->sink == NULL && !progress->has_timed_out) {
+        request.timeout_ms = call->wait_ms + left_ms / 3 + 1;
+    }
     if (call->until_ms != 0) {
         const uint64_t now_ms = exchange_now_ms();
         const uint64_t rest_ms = call->until_ms > now_ms ? call->until_ms - now_ms : 1;

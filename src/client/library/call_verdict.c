@@ -338,6 +338,7 @@ enum call_verdict call_judge(struct tierkv_client *client, const struct call *ca
         progress->error = TIERKV_CANCELLED;
         return CALL_VERDICT_STOP;
     case EXCHANGE_TIMEOUT:
+        progress->has_timed_out = true;
         progress->error = TIERKV_TIMEOUT;
         return CALL_VERDICT_ELSEWHERE;
     case EXCHANGE_BROKEN:

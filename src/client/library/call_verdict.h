@@ -34,6 +34,7 @@ struct call_progress {
     size_t n_failures;           /* Endpoints that have failed since the last pause */
     unsigned n_redirects;        /* Redirects since the last pause */
     unsigned n_broken;           /* Broken connections during this call */
+    bool has_timed_out;          /* An attempt has ended without a response in time */
     unsigned n_left;             /* Attempts that the lookout has ended */
     struct lookout_outcome left; /* Of the last attempt */
     /* Number of responses from nodes that could not serve the call, although another node might:

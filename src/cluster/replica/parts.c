@@ -82,7 +82,7 @@ struct replica_parts {
     struct moved moved;
     struct forming forming;
     struct recovery recovery;
-    struct leader_priority priority;
+    struct priority_state priority;
     struct transfer_serving servings[TRANSFERS_MAX];
     struct transfer_fetching fetching;
 };

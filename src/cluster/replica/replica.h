@@ -51,9 +51,9 @@ struct inbox *replica_check_questions(const struct replica *replica);
  * error_text. */
 int replica_start(const struct replica_options *options, struct replica **ret_replica,
                   char *error_text, size_t error_text_size);
-/* Prepares a stop: this node bids for the leadership no more. If it leads, it hands over. Blocks until that is done or has failed,
- * for a few election timeouts at most. Returns true if this node does not lead afterwards. Any
- * thread may call this, before replica_stop. */
+/* Prepares a stop: this node bids for the leadership no more. If it leads, it hands over to another
+ * voter. Blocks until that is done or has failed, for a few election timeouts at most. Returns true
+ * if this node does not lead afterwards. Any thread may call this, before replica_stop. */
 bool replica_hand_over(struct replica *replica);
 /* Gives every unfinished operation back to its requester, stops the thread and frees the replica.
  * The engine stays open. */

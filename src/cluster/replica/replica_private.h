@@ -114,9 +114,9 @@ struct replica {
     struct address_claims *claims;           /* Who gets an address that several members report */
     struct admission *admission;             /* Which peers may connect */
     struct moved *moved;                     /* Members found at new addresses */
-    struct forming *forming;          /* Refuses writes until a new cluster has enough nodes */
-    struct recovery *recovery;        /* Recovery from the loss of a majority */
-    struct leader_priority *priority; /* Moves the leadership to the preferred voter */
+    struct forming *forming;         /* Refuses writes until a new cluster has enough nodes */
+    struct recovery *recovery;       /* Recovery from the loss of a majority */
+    struct priority_state *priority; /* Moves the leadership to the preferred voter */
 
     /* transfer/ and repair/: copies from one member for another */
     struct transfer_serving *servings;  /* TRANSFERS_MAX state transfers to other nodes */

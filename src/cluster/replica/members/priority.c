@@ -37,7 +37,7 @@ void priority_withdraw(struct replica *replica)
 
 /* ---- The chosen leader ---- */
 
-static void chosen_set(struct leader_priority *priority, raft_id id, raft_term term,
+static void chosen_set(struct priority_state *priority, raft_id id, raft_term term,
                        uint64_t since_ms)
 {
     priority->chosen = id;
@@ -102,7 +102,7 @@ static bool is_outbid(const struct replica *replica, unsigned priority)
 /* Whether the leader should hand over to the sender of this bid. */
 static bool bid_wins(const struct replica *replica, const uint64_t bid[static BID_WORDS])
 {
-    const struct leader_priority *own = replica->priority;
+    const struct priority_state *own = replica->priority;
     const uint64_t now = replica_now_ms(replica);
     /* A new leader first waits for a bid that may tell it that it is chosen. */
     if (bid[BID_PRIORITY] <= replica->options.leader_priority ||
@@ -126,7 +126,7 @@ static bool bid_wins(const struct replica *replica, const uint64_t bid[static BI
 
 void priority_bid_receive(struct replica *replica, const struct forward_frame *frame)
 {
-    struct leader_priority *own = replica->priority;
+    struct priority_state *own = replica->priority;
     struct driver *driver = &replica->driver;
     uint64_t bid[BID_WORDS];
     if (frame->bytes < sizeof(bid) || frame->term != driver->raft.current_term ||
@@ -159,7 +159,7 @@ void priority_bid_receive(struct replica *replica, const struct forward_frame *f
  * since the last turn, so that they cover a pause of this process. */
 static void lapses_note(struct replica *replica, uint64_t now)
 {
-    struct leader_priority *own = replica->priority;
+    struct priority_state *own = replica->priority;
     const struct driver *driver = &replica->driver;
     const uint64_t age_ms_max = replica->options.election_timeout_ms + 2 * REPLICA_HOUSEKEEPING_MS;
     if (own->away_ms == 0) {
@@ -179,7 +179,7 @@ static void lapses_note(struct replica *replica, uint64_t now)
 
 static void bid_send(struct replica *replica, raft_id leader, uint64_t now)
 {
-    struct leader_priority *own = replica->priority;
+    struct priority_state *own = replica->priority;
     const uint64_t bid[BID_WORDS] = {[BID_PRIORITY] = replica->options.leader_priority,
                                      [BID_STEADY_MS] = now - own->unsteady_ms,
                                      [BID_PRESENT_MS] = now - own->away_ms,
@@ -197,7 +197,7 @@ static void bid_send(struct replica *replica, raft_id leader, uint64_t now)
 
 void priority_turn(struct replica *replica)
 {
-    struct leader_priority *own = replica->priority;
+    struct priority_state *own = replica->priority;
     const uint64_t now = replica_now_ms(replica);
     const raft_id id = replica->identity.raft_id;
     const raft_id leader = leadership_leader(replica);

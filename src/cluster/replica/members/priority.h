@@ -29,7 +29,7 @@
 struct replica;
 
 /* Initialize it with zeros. Only priority.c writes it. */
-struct leader_priority {
+struct priority_state {
     _Atomic bool is_withdrawn;
     uint64_t unsteady_ms, away_ms; /* When this node was last found to be so */
     uint64_t current_ms;           /* How current its state was at the last turn: see catch_up.h */

@@ -173,6 +173,23 @@ TEST(a_slow_answer_of_a_living_node_is_awaited_with_ever_rarer_checks)
     stubs_stop();
 }
 
+TEST(a_read_behind_a_balancer_gets_a_second_attempt)
+{
+    struct stub_answer lost = value;
+    lost.after_checks = INT_MAX;
+    struct story story = {.answers = {lost, value}, .n_answers = 2};
+    struct stub *balancer = stub_start(tell, &story);
+    const struct tierkv_client_options options = {.endpoints = stub_endpoint(balancer),
+                                                  .timeout_ms = 4500};
+    assert_int_equal(tierkv_client_open(&options, &client), 0);
+    client->forwards = true;
+    assert_int_equal(get(TIERKV_LEVEL_DEFAULT), 0);
+    assert_int_equal(stub_requests(balancer), 2);
+    tierkv_client_close(client);
+    client = NULL;
+    stub_stop(balancer);
+}
+
 TEST(a_silent_leader_is_left_only_late_while_the_others_follow_it)
 {
     stubs_start(done, done);
