@@ -39,7 +39,7 @@ pauses_measure() {
         for i in 1 2 3; do free_port && tierkv_grpc[i]=127.0.0.1:$port; done
         tierkv_start 3 "${flags[@]}"
     else
-        local -x ETCD_ELECTION_TIMEOUT=$election_timeout
+        local -x ETCD_ELECTION_TIMEOUT=${election_timeout:-1000}
         etcd_start 3
     fi
     for ((round = 0; round < rounds; round++)); do
@@ -83,11 +83,11 @@ failover_part() {
 }
 
 part_kill() { failover_part killed KILL 0.1; }
-part_freeze() { failover_part frozen STOP 0.95; }
+part_freeze() { failover_part frozen STOP 0.3; }
 
 # Measures a graceful stop of the leader. Both stores transfer leadership, so the target is a pause well below the
 # election timeout.
 part_term() {
     failover_part stopped TERM ""
-    compare "leader stopped, under load: pause / election timeout, ms" "$loaded" "$election_timeout" 0.2 at-most
+    compare "leader stopped, under load: pause / election timeout, ms" "$loaded" "${election_timeout:-1000}" 0.2 at-most
 }

@@ -210,8 +210,8 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
     }
     /* Behind a balancer, the lookout's checks may reach another node than the request did. So a read
      * keeps some time for a second attempt. */
-    if (client->endpoints.n == 1 && client->forwards && !call->write && !call->stays &&
-        call->sink == NULL && !progress->has_timed_out) {
+    if (client->endpoints.n == 1 && client->forwards && strcmp(call->method, "GET") == 0 &&
+        !call->stays && call->sink == NULL && !progress->has_timed_out) {
         request.timeout_ms = call->wait_ms + left_ms / 3 + 1;
     }
     if (call->until_ms != 0) {
