@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/thread.h"
+#include "core/checks/notes.h"
 #include "core/checks/report.h"
 #include "core/checks/task.h"
 #include "runtime/metrics.h"
@@ -40,6 +41,7 @@ struct checker {
     uint64_t down_ms; /* A member that is silent for this time is down */
     struct thread thread;
     uint64_t turned_ms;
+    uint64_t notes_ms; /* The earliest time of the next notes_write() */
     bool writes_members;
 
     /* The fields below are used only while this node leads. */
@@ -155,7 +157,7 @@ static void operations_take(struct checker *checker)
             inquiries_take(&checker->shared.inquiries, operation);
         } else if (operation->owner != NULL) {
             task_write_returned(operation->owner, operation->status == 0);
-        } else {
+        } else if (!operation->forward) { /* Only notes are forwarded */
             checker->writes_members = false;
             checker->members_ms += operation->status == REPLICA_REFUSED ? MEMBERS_AGAIN_MS : 0;
         }
@@ -221,6 +223,9 @@ static void turn(struct checker *checker, uint64_t now_ms)
     inquiries_turn(&shared->inquiries, runs_host(shared->runs));
     if (shared->version != 0 && now_ms >= checker->members_ms && !checker->writes_members) {
         members_turn(checker);
+    }
+    if (now_ms >= checker->notes_ms && notes_write(shared->replica, shared->inbox)) {
+        checker->notes_ms = now_ms + NOTES_PAUSE_MS;
     }
 }
 

@@ -11,6 +11,7 @@
 #include "core/checks/task.h"
 
 #include "base/clock.h"
+#include "core/checks/notes.h"
 #include "core/checks/report.h"
 #include "runtime/log.h"
 #include "runtime/metrics.h"
@@ -29,6 +30,9 @@
  * A run is overdue only after this many times the duration of the last successful run. */
 #define OVERDUE_TIMES   4
 #define LOG_INTERVAL_MS 60000
+/* Replaces NOTES_PAUSE_MS for a passing check. Its output often has a time or a counter, and each
+ * write wakes the clients of the service. */
+#define PASSING_PAUSE_MS 300000
 
 struct task {
     struct run run; /* Must be first: task_run_ended() casts the run to its task */
@@ -38,6 +42,7 @@ struct task {
     json_t *texts; /* Owns the strings of `definition` */
     struct check_streak streak;
     uint64_t due_ms;
+    uint64_t output_ms;  /* The earliest time to write an output that has changed by itself */
     uint64_t success_ms; /* Duration of this node's last successful run; 0 if there was none */
     /* Since this node's last successful run, another voter has reached the service when this node
      * could not. */
@@ -86,7 +91,7 @@ static void run_give_up(struct task *task, uint64_t now_ms)
 /* ---- Counting results, and writing a changed status ---- */
 
 /* Counts a result `n` times, and closes the inquiry. Writes the check's status to the catalog if
- * the status has changed, or if this is the first result. */
+ * the status has changed, if this is the first result, or from time to time for a new output. */
 static void result_count(struct task *task, enum naming_status result, uint64_t n,
                          const char *cause)
 {
@@ -97,10 +102,19 @@ static void result_count(struct task *task, enum naming_status result, uint64_t 
         status = check_streak_add(&task->streak, &task->definition, status, result);
     }
     metrics_add(METRIC_CHECKS_PASSING + result, n);
-    if ((status != check->status || (*check->output == '\0' && !task->has_written)) &&
-        replica_status_version(context->replica) == context->version) {
-        char output[CHECK_OUTPUT_BYTES_MAX + 1];
-        probe_output(probe_kind_of(check->type), &task->definition, cause, output);
+    char output[CHECK_OUTPUT_BYTES_MAX + 1];
+    probe_output(probe_kind_of(check->type), &task->definition, cause, output);
+    const uint64_t now_ms = clock_now_ms();
+    const bool passes = status == NAMING_PASSING;
+    bool writes = status != check->status || (*check->output == '\0' && !task->has_written);
+    if (status != check->status) {
+        task->output_ms = 0;
+    } else if (!writes && now_ms >= task->output_ms && passes == (result == NAMING_PASSING) &&
+               strcmp(output, check->output) != 0) {
+        task->output_ms = now_ms + (passes ? PASSING_PAUSE_MS : NOTES_PAUSE_MS);
+        writes = true;
+    }
+    if (writes && replica_status_version(context->replica) == context->version) {
         task->is_writing = report_submit(context->replica, report_result(check, status, output),
                                          context->inbox, task);
         context->n_writes += task->is_writing;

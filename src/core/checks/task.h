@@ -10,9 +10,9 @@
  * cannot reach the service does not delay the verdict by a whole timeout. Scheduled runs continue
  * during an inquiry.
  *
- * The first result, and each result that changes the status, is written as a NAMING_RESULT. Such a
- * write is never forwarded, so a deposed leader writes nothing. If this node cannot carry out a run
- * or a write, the next run tries again.
+ * The first result, each result that changes the status, and now and then a changed output, is
+ * written as a NAMING_RESULT. Such a write is never forwarded, so a deposed leader writes nothing.
+ * If this node cannot carry out a run or a write, the next run tries again.
  *
  * Only the checker's thread may call these functions.
  */

@@ -233,7 +233,8 @@ static struct catalog_txn catalog_begin(struct catalog_rows *rows)
                                 .revision = rows->store->revision + !rows->store->taken,
                                 .timer_new = timer_new,
                                 .context = rows,
-                                .limits_dns = rows->store->limits_dns};
+                                .limits_dns = rows->store->limits_dns,
+                                .renews_outputs = rows->store->renews_outputs};
 }
 
 static int catalog_store(struct catalog_rows *rows, struct catalog_txn *txn)

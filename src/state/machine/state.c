@@ -59,6 +59,7 @@ void state_features_enable(struct state *state)
     state->store.ends_are_final = state->cluster_version >= CLUSTER_VERSION_OF_FINAL_ENDS;
     state->store.keeps_format_flags = state->cluster_version >= CLUSTER_VERSION_OF_FORMAT_FLAGS;
     state->store.limits_dns = state->cluster_version >= CLUSTER_VERSION_OF_DNS_LIMIT;
+    state->store.renews_outputs = state->cluster_version >= CLUSTER_VERSION_OF_CHECK_NOTES;
     state->deduplication.is_strict = state->cluster_version >= CLUSTER_VERSION_OF_STRICT_IDS;
     state->effects.with_expiry = state->cluster_version >= CLUSTER_VERSION_OF_KEEP_EXPIRY;
 }

@@ -46,6 +46,8 @@ struct store {
     bool keeps_format_flags;
     /* The catalog's index for DNS has a limit: the cluster version is 7 or higher. */
     bool limits_dns;
+    /* A check's output may change without its status: the cluster version is 8 or higher. */
+    bool renews_outputs;
     /* The cluster has exactly one member. Results of commands depend on this flag, so it must be
      * derived from the log alone. */
     bool is_only_state;

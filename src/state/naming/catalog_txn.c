@@ -21,6 +21,12 @@ uint64_t naming_timer_ms(const struct naming_item *check)
                                             : 0;
 }
 
+bool naming_note_applies(const struct naming_item *check, const struct naming_item *note)
+{
+    return check != NULL && check->ttl_ms != 0 && check->created == note->created &&
+           check->status == note->status && strcmp(check->output, note->output) != 0;
+}
+
 bool naming_change_shows(const struct naming_change *change)
 {
     const struct naming_item *before = change->before, *after = change->after;
@@ -149,17 +155,22 @@ static void check_set(struct catalog_txn *txn, const struct naming_item *before,
     }
 }
 
-/* Sets the status of a health check. Its output text is replaced only if the status changes, or if
- * the leader runs the check (NAMING_PROBED) and it has no output yet. If the catalog is full, the
- * new output is dropped. */
+/* Returns the output to store, which is empty if the catalog is full. */
+static const char *output_admit(const struct catalog_txn *txn, const char *output)
+{
+    return txn->catalog.bytes + strlen(output) <= NAMING_BYTES_MAX ? output : "";
+}
+
+/* Sets the status and output of a health check. Without `renews_outputs`, the output is replaced
+ * only with the status, or if the leader runs the check (NAMING_PROBED) and it has none yet. */
 static void status_set(struct catalog_txn *txn, const struct naming_item *before, uint64_t status,
                        const char *output)
 {
     struct naming_item check = *before;
-    if (status != before->status ||
+    if (txn->renews_outputs || status != before->status ||
         ((before->flags & NAMING_PROBED) != 0 && *before->output == '\0')) {
         check.status = status;
-        check.output = txn->catalog.bytes + strlen(output) <= NAMING_BYTES_MAX ? output : "";
+        check.output = output_admit(txn, output);
     }
     check_set(txn, before, &check);
 }
@@ -329,6 +340,10 @@ enum naming_refusal catalog_txn_step(struct catalog_txn *txn, enum naming_verb v
         if (before != NULL && (before->flags & NAMING_PROBED) != 0 &&
             before->modified == item->modified) {
             status_set(txn, before, item->status, item->output);
+        } else if (txn->renews_outputs && naming_note_applies(before, item)) {
+            defined = *before;
+            defined.output = output_admit(txn, item->output);
+            item_set(txn, before, defined, before->lease); /* The timer runs on */
         }
         return NAMING_ACCEPTED;
     case NAMING_EXPECT:

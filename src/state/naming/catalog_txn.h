@@ -42,7 +42,8 @@ enum naming_verb {
      * (the item's `details`) changes, its output text is cleared. */
     NAMING_PROBE = 8,
     /* Stores the status and output of a health check that the leader has run. Does nothing if the
-     * check was removed meanwhile, or its `modified` revision differs from the item's. */
+     * check was removed meanwhile, or its `modified` revision differs from the item's.
+     * For a check with a TTL, stores only the output, if naming_note_applies(). */
     NAMING_RESULT = 9,
 };
 
@@ -75,8 +76,9 @@ struct catalog_txn {
     uint64_t revision;                    /* The revision that changed items get */
     uint64_t (*timer_new)(void *context); /* Returns an unused lease id, or 0 on failure */
     void *context;
-    bool limits_dns;    /* NAMING_DNS_BYTES_MAX applies */
-    size_t changes_max; /* The transaction fails beyond this many changes; 0 means no limit */
+    bool limits_dns;     /* NAMING_DNS_BYTES_MAX applies */
+    bool renews_outputs; /* A check's output may change without its status */
+    size_t changes_max;  /* The transaction fails beyond this many changes; 0 means no limit */
 
     struct naming_change *changes; /* The changes so far, in order */
     size_t n_changes, capacity;
@@ -102,6 +104,9 @@ void catalog_txn_free(struct catalog_txn *txn);
 
 /* Returns the duration of the check's timer, or 0 if it needs no timer. */
 uint64_t naming_timer_ms(const struct naming_item *check);
+/* Whether `note` has a new output for this TTL check, which has the note's `created` and `status`.
+ * `check` may be NULL. */
+bool naming_note_applies(const struct naming_item *check, const struct naming_item *note);
 /* Whether clients can see the change. Only such changes need the transaction's revision. */
 bool naming_change_shows(const struct naming_change *change);
 

@@ -1,5 +1,6 @@
 /* The leader runs HTTP, TCP and gRPC checks that clients register at another member. All targets are servers of this
  * test, on loopback. */
+#include "core/checks/notes.h"
 #include "lib/certificates.h"
 #include "lib/naming.h"
 #include "lib/port.h"
@@ -218,7 +219,28 @@ TEST_WITH(the_status_of_http_decides_and_only_changes_are_written, NULL, catalog
     expect("c", "warning", ": 429");
     health = 500;
     expect("c", "critical", ": 500");
+    health = 503;
+    expect("c", "critical", ": 503");
     naming_put_gets(CHECK "pass/c", "", 500, "does not have associated TTL");
+}
+
+TEST_WITH(the_first_note_shows_at_once_and_the_last_one_later, NULL, catalog_clear)
+{
+    naming_put(CHECK "register", "{'Name':'c','TTL':'10m'}");
+    naming_put(CHECK "fail/c?note=first", "");
+    assert_string_equal(naming_pick("/v1/agent/checks?consistent", "c.Output"), "first");
+
+    const uint64_t index = cluster_status_number(consul_cluster, 0, "applied_index");
+    const uint64_t began_ms = clock_now_ms();
+    for (int i = 0; i <= 20; i++) {
+        naming_put(text_of(CHECK "fail/c?note=%d", i), "");
+    }
+    while (strcmp(shown("c", "Output"), "20") != 0) {
+        assert_in_range(clock_now_ms() - began_ms, 0, NOTES_PAUSE_MS + WAIT_MS_MAX);
+        test_sleep_ms(200);
+    }
+    assert_in_range(cluster_status_number(consul_cluster, 0, "applied_index") - index, 1,
+                    2 + (clock_now_ms() - began_ms) / NOTES_PAUSE_MS);
 }
 
 TEST_WITH(a_request_has_what_was_registered, NULL, catalog_clear)

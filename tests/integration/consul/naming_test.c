@@ -216,7 +216,7 @@ TEST_WITH(heartbeats_that_change_no_status_are_not_logged, NULL, catalog_clear)
     naming_register("{'Name':'web'," PASSING ",'Checks':[{'TTL':'2m'}]}");
     const uint64_t index = cluster_status_number(consul_cluster, 0, "applied_index");
     for (int i = 0; i < 5; i++) {
-        naming_put(CHECK "pass/service:web:1?note=x", "");
+        naming_put(CHECK "pass/service:web:1", "");
         naming_put(CHECK "fail/service:web:2", "");
         naming_put_gets(CHECK "pass/none", "", 404, "");
     }

@@ -8,6 +8,7 @@
  * timer. The renewal fails if the status has changed meanwhile (state/naming/catalog_txn.h), and
  * the heartbeat is then logged. A critical check has no TTL timer to renew. Before the node
  * acknowledges an unlogged heartbeat, it compares the status again in a linearizable read.
+ * A check's first note is logged at once, and later ones as core/checks/notes.h describes.
  *
  * A heartbeat is a client's report of the status of a TTL check. To bind a session means to make it
  * end when its node or one of its health checks fails.
@@ -21,6 +22,7 @@
 #include "api/consul/naming/access_check.h"
 #include "api/consul/naming/agent.h"
 #include "api/consul/naming/registration.h"
+#include "core/checks/notes.h"
 #include "front/loop/caller.h"
 #include "state/naming/registry.h"
 
@@ -188,7 +190,7 @@ static enum kv_step heartbeat_take(struct kv_call *call, const struct naming_cat
     const struct naming_item report = form_step_item(&writing->form, 0);
     const struct naming_item *check = naming_find(catalog, NAMING_CHECKS, report.node, report.id);
     const bool has_ttl = check != NULL && check->ttl_ms != 0;
-    if (has_ttl && check->status != report.status) {
+    if (has_ttl && (notes_take(check, &report) || check->status != report.status)) {
         return steps_submit(call);
     }
     if (has_ttl && check->status != NAMING_CRITICAL && check->lease != writing->renewed) {

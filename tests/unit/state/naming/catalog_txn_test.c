@@ -112,6 +112,24 @@ TEST_WITH(a_result_counts_only_for_the_definition_that_was_run, set_up, tear_dow
     assert_null(check());
 }
 
+TEST_WITH(a_note_changes_only_the_output_of_the_check_that_it_was_for, set_up, tear_down)
+{
+    const uint64_t created = check()->created;
+    STEP(ACCEPTED, REPORT, CHECK, .output = "ignored");
+    STEP(ACCEPTED, RESULT, CHECK, .created = created, .output = "ignored");
+    assert_string_equal(check()->output, "");
+
+    txn.renews_outputs = true;
+    STEP(ACCEPTED, REPORT, CHECK, .output = "first");
+    STEP(ACCEPTED, RESULT, CHECK, .created = created + 1, .output = "of another check");
+    STEP(ACCEPTED, RESULT, CHECK, .created = created, .status = NAMING_WARNING, .output = "late");
+    assert_string_equal(check()->output, "first");
+    const uint64_t timer = check()->lease;
+    STEP(ACCEPTED, RESULT, CHECK, .created = created, .output = "second");
+    assert_string_equal(check()->output, "second");
+    assert_int_equal(check()->lease, timer);
+}
+
 TEST_WITH(a_service_has_a_limited_number_of_checks, set_up, tear_down)
 {
     for (int i = 1; i < NAMING_CHECKS_MAX; i++) {
