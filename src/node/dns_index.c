@@ -162,6 +162,9 @@ static bool instance_edit(struct dns_index *index, const struct naming_catalog *
     }
     const struct dns_place place = dns_place_of(
         &(struct dns_instance){.node_address = node->address, .address = service->address});
+    if (place.family == AF_UNSPEC && !dns_is_host_name(place.text)) {
+        return true; /* No record can hold this address */
+    }
     const struct naming_item *entry = naming_item_copy(&(struct naming_item){
         .node = node->node,
         .details = node->address,

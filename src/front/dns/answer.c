@@ -7,7 +7,8 @@
  *   at most ALIASES_MAX times. Stub resolvers do not follow aliases themselves.
  * - Add the addresses of SRV and NS targets that name a node, as far as there is room.
  *
- * Answer records that do not fit are left out, and the response is marked as truncated.
+ * Answer records that do not fit are left out. Only a response over UDP is then marked as
+ * truncated, because resolvers discard a truncated response over TCP.
  */
 #include "front/dns/answer.h"
 
@@ -202,43 +203,50 @@ static void node_answer(struct dns_answer *answer, struct dns_instance node)
     roll_back_on_fault(response, &before);
 }
 
-/* Whether one of the `n` instances has the same address as `instance`. With `is_server` (SRV and NS
- * records), port and node must be equal too. */
-static bool is_repeated(const struct dns_instance *const *instances, size_t n,
-                        const struct dns_instance *instance, bool is_server)
+static int addresses_compare(const void *left, const void *right)
 {
+    const struct dns_instance *const *a = left, *const *b = right;
+    return strcmp(dns_address_of(*a), dns_address_of(*b));
+}
+
+static int servers_compare(const void *left, const void *right)
+{
+    const struct dns_instance *const *a = left, *const *b = right;
+    if ((*a)->port != (*b)->port) {
+        return (*a)->port - (*b)->port;
+    }
+    const int order = addresses_compare(left, right);
+    return order != 0 ? order : strcmp((*a)->node, (*b)->node);
+}
+
+/* Lists the instances that `compare` tells apart, in random order. Returns their number. */
+static size_t distinct_shuffle(const struct dns_instance *instances, size_t n,
+                               int (*compare)(const void *, const void *),
+                               const struct dns_instance **ret_list)
+{
+    const struct dns_instance *last = NULL;
+    size_t n_distinct = 0;
     for (size_t i = 0; i < n; i++) {
-        if (strcmp(dns_address_of(instances[i]), dns_address_of(instance)) == 0 &&
-            (!is_server || (instances[i]->port == instance->port &&
-                            strcmp(instances[i]->node, instance->node) == 0))) {
-            return true;
+        ret_list[i] = &instances[i];
+    }
+    qsort(ret_list, n, sizeof(*ret_list), compare);
+    for (size_t i = 0; i < n; i++) {
+        if (last == NULL || compare(&last, &ret_list[i]) != 0) {
+            const size_t place = (size_t)random() % (n_distinct + 1);
+            last = ret_list[i];
+            ret_list[n_distinct++] = ret_list[place];
+            ret_list[place] = last;
         }
     }
-    return false;
+    return n_distinct;
 }
 
-static void instances_shuffle(const struct dns_instance *instances, size_t n,
-                              const struct dns_instance **ret_shuffled)
-{
-    for (size_t i = 0; i < n; i++) {
-        const size_t place = (size_t)random() % (i + 1);
-        ret_shuffled[i] = place < i ? ret_shuffled[place] : NULL;
-        ret_shuffled[place] = &instances[i];
-    }
-}
-
-/* Adds an SRV record for each distinct instance. If the query is about the zone, adds NS records
- * instead, and the SOA record unless only NS was asked for. Overwrites `instances`. */
+/* Adds an SRV record for each instance. If the query is about the zone, adds NS records
+ * instead, and the SOA record unless only NS was asked for. */
 static void servers_answer(struct dns_answer *answer, const struct dns_instance **instances,
                            size_t n)
 {
     const uint16_t type = answer->query.type;
-    size_t n_servers = 0;
-    for (size_t i = 0; i < n; i++) {
-        if (!is_repeated(instances, n_servers, instances[i], true)) {
-            instances[n_servers++] = instances[i];
-        }
-    }
     /* Over UDP, an SRV or NS record is added only if its target's address fits too, because a
      * resolver can retry a truncated response over TCP. Over TCP, the SRV and NS records take
      * priority over the addresses. */
@@ -251,17 +259,17 @@ static void servers_answer(struct dns_answer *answer, const struct dns_instance 
         servers.section = type == ns_t_soa ? ns_s_ns : ns_s_an;
         servers.owner = answer->zone;
         servers.type = ns_t_ns;
-        n_servers = n_servers < NAME_SERVERS_MAX ? n_servers : NAME_SERVERS_MAX;
+        n = number_least(n, NAME_SERVERS_MAX);
     }
     if (answer->is_of_zone && type != ns_t_ns) {
         const struct dns_response before = answer->response;
         dns_add_zone(&answer->response, ns_s_an, answer->zone, answer->serial);
         roll_back_on_fault(&answer->response, &before);
     }
-    dns_add_servers(&answer->response, &servers, instances, n_servers, &answer->hosts);
+    dns_add_servers(&answer->response, &servers, instances, n, &answer->hosts);
 }
 
-/* Adds an A or AAAA record for each distinct address of the instances. A CNAME must not stand
+/* Adds an A or AAAA record for the address of each instance. A CNAME must not stand
  * beside other records, so an instance with a host name is used only if no instance has an address
  * of the queried type. */
 static void addresses_answer(struct dns_answer *answer, const struct dns_instance **instances,
@@ -274,12 +282,11 @@ static void addresses_answer(struct dns_answer *answer, const struct dns_instanc
         const struct dns_place place = dns_place_of(instances[i]);
         if (place.family == AF_UNSPEC) {
             host = host == NULL ? place.text : host;
-        } else if (dns_place_suits(&place, answer->query.type) &&
-                   !is_repeated(instances, n_added, instances[i], false)) {
+        } else if (dns_place_suits(&place, answer->query.type)) {
             const struct dns_response before = *response;
             dns_add_address(response, ns_s_an, response->owner, &place);
             roll_back_on_fault(response, &before);
-            instances[n_added++] = instances[i];
+            n_added++;
         }
     }
     if (n_added == 0 && host != NULL) {
@@ -323,11 +330,12 @@ static void lookup_answer(struct dns_answer *answer, const struct dns_names *nam
         node_answer(answer, instances[0]);
     } else {
         const size_t n = number_least((size_t)n_found, question.instances_max);
-        instances_shuffle(instances, n, shuffled);
         if (question.type == ns_t_srv) {
-            servers_answer(answer, shuffled, n);
+            servers_answer(answer, shuffled,
+                           distinct_shuffle(instances, n, servers_compare, shuffled));
         } else {
-            addresses_answer(answer, shuffled, n);
+            addresses_answer(answer, shuffled,
+                             distinct_shuffle(instances, n, addresses_compare, shuffled));
         }
         if ((size_t)n_found > n && !answer->is_of_zone && answer->response.counts[ns_s_an] > 0) {
             answer->response.truncated = true;
@@ -378,5 +386,6 @@ size_t dns_answer(const struct dns_names *names, const uint8_t *query, size_t n,
     for (size_t i = 0; i < answer.hosts.n; i++) {
         host_describe(&answer, names, answer.hosts.names[i]);
     }
+    answer.response.truncated &= by_udp;
     return dns_response_end(&answer.response, &answer.query, answer.rcode);
 }

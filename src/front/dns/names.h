@@ -8,8 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The maximum number of service instances in one DNS response, even over TCP. */
-#define DNS_INSTANCES_MAX 1024
+/* No DNS response has room for the records of more instances, even over TCP. */
+#define DNS_INSTANCES_MAX 4096
 
 /* One instance of a service. If the struct describes a node, only the fields with `node` in their
  * name are valid. */

@@ -98,13 +98,13 @@ void dns_add_zone(struct dns_response *response, ns_sect section, size_t owner, 
 
 /* ---- Writing SRV and NS records, and the addresses of their targets ---- */
 
-/* Whether `name` has only characters that are valid in a host name. Resolvers drop targets with
- * other characters, such as the colons in a node name that is an address. */
-static bool is_host_name(const char *name)
+bool dns_is_host_name(const char *name)
 {
     static const char letters[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
-    return name[strspn(name, letters)] == '\0';
+    uint8_t packed[NS_MAXCDNAME];
+    return name[strspn(name, letters)] == '\0' && ns_name_pton(name, packed, sizeof(packed)) >= 0 &&
+           packed[0] != 0;
 }
 
 /* Writes "NODE.node.DATACENTER.consul" to `ret_name`. Returns false if that is not a valid host
@@ -112,9 +112,8 @@ static bool is_host_name(const char *name)
 static bool node_name_write(const char *node, const char *datacenter,
                             char ret_name[static NS_MAXDNAME])
 {
-    uint8_t packed[NS_MAXCDNAME];
     snprintf(ret_name, NS_MAXDNAME, "%s.node.%s.consul", node, datacenter);
-    return is_host_name(node) && ns_name_pton(ret_name, packed, sizeof(packed)) >= 0;
+    return dns_is_host_name(ret_name);
 }
 
 struct target {
@@ -209,8 +208,9 @@ void dns_add_servers(struct dns_response *response, const struct dns_servers *se
         }
         const size_t bytes = addresses_bytes + response->length - after.length;
         if (response->fault != DNS_FAULT_NONE || bytes > response->size - after.length) {
+            const bool is_full = response->fault != DNS_FAULT_NAME;
             *response = before;
-            response->truncated = true;
+            response->truncated |= is_full;
             continue;
         }
         *response = after;

@@ -17,6 +17,9 @@ struct dns_place dns_place_of(const struct dns_instance *instance);
 
 /* Whether the address has the family that a query of this type (A, AAAA or ANY) asks for. */
 bool dns_place_suits(const struct dns_place *place, uint16_t type);
+/* Whether `name` is a valid host name. Resolvers drop targets with other names, such as an address
+ * with colons. */
+bool dns_is_host_name(const char *name);
 
 /* These functions add records to the response: A or AAAA, CNAME, one TXT for each metadata pair,
  * and SOA. `owner` is the offset of the name to which the records belong. */

@@ -255,14 +255,23 @@ TEST(a_packet_is_as_large_as_haproxy_takes_it)
                     200);
 }
 
-TEST(by_tcp_all_instances_are_named_or_the_response_is_marked)
+TEST(by_tcp_as_many_instances_as_fit_come_without_the_mark)
 {
     const char *text = ask_sized("full.service.consul", ns_t_srv, 0, false);
     assert_null(strstr(text, "truncated"));
-    assert_int_equal(count(text, " SRV "), DNS_INSTANCES_MAX);
-    assert_non_null(strstr(ask_sized("huge.service.consul", ns_t_srv, 0, false), "truncated"));
-    assert_non_null(strstr(ask_sized("huge.service.consul", ns_t_a, 0, false), "truncated"));
-    assert_non_null(strstr(ask_sized("nameless.service.consul", ns_t_srv, 0, false), "truncated"));
+    assert_int_equal(count(text, " SRV "), 1024);
+    text = ask_sized("huge.service.consul", ns_t_srv, 0, false);
+    assert_null(strstr(text, "truncated"));
+    assert_in_range(count(text, " SRV "), 1400, 1600);
+    text = ask_sized("huge.service.consul", ns_t_a, 0, false);
+    assert_null(strstr(text, "truncated"));
+    assert_int_equal(count(text, " A "), 4093);
+}
+
+TEST(an_address_that_is_no_name_truncates_nothing)
+{
+    assert_null(strstr(ask_sized("nameless.service.consul", ns_t_srv, 0, false), "truncated"));
+    assert_null(strstr(ask_sized("nameless.service.consul", ns_t_srv, 0, true), "truncated"));
 }
 
 TEST(instances_come_in_random_order)

@@ -135,7 +135,7 @@ static inline int table_find(void *context, const struct dns_question *question,
     /* Only this machine finds the service "inner", which is another name of "web". */
     const char *name = is_local && strcmp(question->name, "inner") == 0 ? "web" : question->name;
     int n = strcmp(name, "big") == 0    ? table_many(TABLE_BIG, false, ret_instances)
-            : strcmp(name, "full") == 0 ? table_many(DNS_INSTANCES_MAX, true, ret_instances)
+            : strcmp(name, "full") == 0 ? table_many(1024, true, ret_instances)
             : strcmp(name, "huge") == 0 ? table_many(DNS_INSTANCES_MAX + 1, false, ret_instances)
                                         : 0;
     if (n > 0) {
