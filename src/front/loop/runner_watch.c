@@ -158,6 +158,7 @@ bool runner_watch_begin(struct runner *runner)
         goto fail;
     }
     watch->subscriber.caller = runner->request->caller;
+    watch->subscriber.crosses_gaps = true;
     if (!subscriber_add(&watch->subscriber, runner->loop, &changes, &keys, call->watch.after)) {
         goto fail;
     }

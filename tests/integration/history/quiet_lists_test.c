@@ -323,3 +323,32 @@ TEST_WITH(each_list_of_the_past_is_right_or_refused, NULL, cluster_teardown)
     assert_true(n_refused > 0);
     cluster_stop(cluster);
 }
+
+/* Runs a blocking query of Consul, and returns the index of its response. */
+static uint64_t polled_index(const char *path, int status, uint64_t index)
+{
+    expect(NODE(cluster, 0), "GET /v1/%swait=300ms&index=%" PRIu64, status, "", path, index);
+    return strtoull(http_header(&answer, "x-consul-index"), NULL, 10);
+}
+
+TEST_WITH(what_has_not_changed_keeps_its_consul_index, NULL, cluster_teardown)
+{
+    cluster = cluster_start(1, flags);
+    post("/key", "{\"same/a\":1,\"edited/a\":1,\"thinned/a\":1,\"thinned/b\":1}");
+    expect(NODE(cluster, 0), "PUT /v1/agent/service/register {'Name':'web'}", 200, "");
+    const uint64_t index = post("/key", "{\"other\":1}");
+    noise_write();
+    post("/key", "{\"edited/a\":2}");
+    expect(NODE(cluster, 0), "DELETE /key/thinned/b", 200, "");
+    push_out();
+
+    assert_int_equal(polled_index("kv/same/?recurse&", 200, index), index);
+    assert_int_equal(polled_index("kv/same/?keys&", 200, index), index);
+    assert_int_equal(polled_index("kv/same/a?", 200, index), index);
+    assert_int_equal(polled_index("kv/same/missing?", 404, index), index);
+    assert_int_equal(polled_index("health/service/web?", 200, index), index);
+    assert_true(polled_index("kv/edited/?recurse&", 200, index) > index);
+    assert_true(polled_index("kv/thinned/?recurse&", 200, index) > index);
+    assert_true(polled_index("kv/thinned/b?", 404, index) > index);
+    cluster_stop(cluster);
+}
