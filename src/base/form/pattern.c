@@ -108,7 +108,8 @@ static bool compilation_admit(struct patterns *patterns, struct walk *walk,
     if (patterns->n_folded > FOLDED_MAX) {
         return walk_fail(
             walk, spot,
-            "patterns with (?i) have too many characters beyond ASCII to compile quickly");
+            "patterns with (?i) have too many characters beyond ASCII to compile quickly; "
+            "use narrower ranges, or leave (?i) out");
     }
     if (!time_limit_admit(ms)) {
         return walk_stop(walk, TREE_TOO_SLOW);

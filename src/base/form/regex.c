@@ -2,6 +2,9 @@
  *
  * pattern.c needs a struct walk, which counts its steps, and a struct tree, which receives its
  * error message. The tree here stays empty, and the step count is set anew for each match.
+ *
+ * The steps do not bound the time of every pattern. So the thread's timer (time_limit.h) runs from
+ * the first match until regexes_rest().
  */
 #include "base/form/regex.h"
 
@@ -17,13 +20,15 @@ struct regexes {
     struct form_fault fault;
     struct tree tree;
     struct walk walk;
+    bool is_timed;     /* The thread's timer runs */
+    uint64_t match_ms; /* The processor time of the matches since regexes_rest() */
 };
 
 struct regexes *regexes_new(void)
 {
     struct regexes *regexes = calloc(1, sizeof(*regexes));
     if (regexes != NULL) {
-        regexes->patterns.is_plain = true;
+        regexes->patterns.is_plain = regexes->patterns.is_hurried = true;
         regexes->tree.fault = &regexes->fault;
         regexes->walk.tree = &regexes->tree;
     }
@@ -54,7 +59,8 @@ static const struct pattern *compile_translated(struct regexes *regexes, const c
     const bool is_large = regexes->patterns.bytes > REGEXES_BYTES_MAX;
     if (pattern == NULL || is_large) {
         *ret_why =
-            is_large ? "the patterns take more than 64 KiB when compiled" : regexes->fault.message;
+            is_large ? "the patterns take more than 64 KiB when compiled; use fewer or shorter ones"
+                     : regexes->fault.message;
         return NULL;
     }
     return pattern;
@@ -75,13 +81,32 @@ bool regexes_match(struct regexes *regexes, const struct pattern *pattern, const
     const size_t before = WALK_STEPS_MAX - number_least(*steps_left, WALK_STEPS_MAX);
     walk->n_steps = before;
     walk->is_stopped = false;
+    if (!regexes->is_timed) {
+        regexes->is_timed = true;
+        (void)time_limit_open(NULL); /* Without a timer, the steps remain as a limit */
+    }
+    const uint64_t began_ms = time_limit_used_ms();
+    time_limit_begin(REGEXES_MATCH_MS_MAX - (uint32_t)regexes->match_ms);
     const bool matches = pattern_matches(pattern, walk, text, strlen(text));
-    *steps_left = walk->is_stopped ? 0 : *steps_left - (walk->n_steps - before);
+    (void)time_limit_end(); /* An end of the time within the match has stopped the walk */
+    regexes->match_ms += time_limit_used_ms() - began_ms;
+    const bool is_aborted = walk->is_stopped || regexes->match_ms >= REGEXES_MATCH_MS_MAX;
+    *steps_left = is_aborted ? 0 : *steps_left - (walk->n_steps - before);
     return matches;
+}
+
+size_t regexes_bytes(const struct regexes *regexes)
+{
+    return sizeof(*regexes) + regexes->patterns.bytes;
 }
 
 void regexes_rest(struct regexes *regexes)
 {
     pattern_matcher_free(regexes->walk.matcher);
     regexes->walk.matcher = NULL;
+    if (regexes->is_timed) {
+        time_limit_close();
+    }
+    regexes->is_timed = false;
+    regexes->match_ms = 0;
 }

@@ -128,9 +128,9 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
     }
     if (filter_is_exhausted(reading->asked.query.condition)) {
         blob_release(json);
-        answer_text(
-            req, loop, 400,
-            "The filter takes too much work: simplify it, or ask for one service or one node");
+        answer_text(req, loop, 400,
+                    "The filter takes too much work: simplify it and its patterns, or ask for one "
+                    "service or one node");
         return;
     }
     const bool is_too_large = bytes > RENDER_BYTES_MAX || bytes > room_bytes_max(loop->server);

@@ -4,6 +4,7 @@
 #include "lib/test.h"
 
 #include <string.h>
+#include <time.h>
 
 /* "yes", "no", or why it is refused. Valid until the next call. */
 static const char *outcome(const char *text, const char *subject)
@@ -85,4 +86,42 @@ TEST(forms_that_go_lacks_are_taken_too)
         {"^[.-\\w]+$", ".-a", "yes"},
     };
     expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+}
+
+TEST(patterns_that_together_compile_slowly_are_refused)
+{
+    struct regexes *regexes = regexes_new();
+    const char *why = NULL;
+
+    for (int i = 0; i < 5 && why == NULL; i++) {
+        (void)regexes_add(regexes, "(?i)[\\x{e4}-\\x{10ffff}]", &why);
+    }
+    assert_non_null(why);
+    assert_non_null(strstr(why, "leave (?i) out"));
+    regexes_free(regexes);
+}
+
+/* \X takes quadratic time in a row of flags, and few steps. */
+TEST(slow_matches_share_one_limit_of_time)
+{
+    static char flags[16001];
+    struct regexes *regexes = regexes_new();
+    const char *why = NULL;
+    const struct pattern *pattern = regexes_add(regexes, "^\\X+$", &why);
+    size_t steps = 4000000;
+
+    for (size_t i = 0; i + 4 < sizeof(flags); i += 4) {
+        memcpy(flags + i, "\xf0\x9f\x87\xa6", 4);
+    }
+    const clock_t began = clock();
+    while (steps > 0 && clock() - began < CLOCKS_PER_SEC) {
+        (void)regexes_match(regexes, pattern, flags, &steps);
+    }
+    assert_int_equal(steps, 0);
+
+    regexes_rest(regexes);
+    steps = 1000;
+    assert_true(regexes_match(regexes, pattern, "web", &steps));
+    assert_true(steps > 0);
+    regexes_free(regexes);
 }
