@@ -109,7 +109,7 @@ static void done(struct runner *runner)
                       RESPOND_OUTCOME_NOT_APPLIED);
     } else if (call->error == KV_DUPLICATE_KEY) {
         respond_error(request_take(runner->request), runner->loop, 400, "invalid_body",
-                      "a transaction that gets a prefix cannot put a key twice, or both put and "
+                      "a branch that gets a prefix cannot put a key twice, or both put and "
                       "delete it",
                       RESPOND_OUTCOME_NOT_APPLIED);
     } else if (call->error == KV_TOO_MANY_OPS) {
@@ -138,7 +138,6 @@ static size_t encoded_bytes(const struct kv_row *row)
 struct contents {
     bool has_token;  /* A condition on a lock's fencing token */
     bool needs_rows; /* Anything that the state machine cannot do without a prior read */
-    bool gets_prefix;
     bool changes_keys;
 };
 
@@ -147,7 +146,6 @@ static void ops_survey(const struct kv_ops *ops, struct contents *contents)
     for (size_t i = 0; i < ops->n; i++) {
         const struct kv_op *op = &ops->ops[i];
         contents->needs_rows |= op->type == KV_RANGE;
-        contents->gets_prefix |= op->type == KV_RANGE && op->range.is_prefix;
         contents->changes_keys |= op->type != KV_RANGE;
     }
 }
@@ -175,7 +173,6 @@ static bool options_choose(const struct kv_branch *branch, bool has_read_paramet
 
     options->txn.is_read_only = !contents.changes_keys && !contents.has_token;
     options->is_direct = !options->txn.is_read_only && !contents.needs_rows;
-    options->refuses_duplicates = contents.gets_prefix;
     if (contents.has_token && contents.needs_rows) {
         return body_refuse(error, 400, "invalid_body",
                            "a condition on a lock's token goes with neither `else`, `get`, `value` "

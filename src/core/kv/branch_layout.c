@@ -176,8 +176,8 @@ static bool deletes_a_put(const struct branch_op *op, const struct branch_op **p
     return false;
 }
 
-/* Checks that the operations from `ops` to `end` are not too many. With `refuses_duplicates`, also
- * checks that they can never put a key twice, or both put and delete it. */
+/* Checks that the operations from `ops` to `end` are not too many. With `refuses_duplicates`, or if
+ * they read a range, also checks that they can never put a key twice, or both put and delete it. */
 static enum kv_error duplicates_check(struct kv_call *call, const struct branch_op *ops,
                                       const struct branch_op *end)
 {
@@ -189,7 +189,11 @@ static enum kv_error duplicates_check(struct kv_call *call, const struct branch_
     if (end - ops > COMMAND_OPS_MAX) {
         return KV_TOO_MANY_OPS;
     }
-    if (!call->branching->options.refuses_duplicates) {
+    bool refuses = call->branching->options.refuses_duplicates;
+    for (const struct branch_op *op = ops; op < end; op++) {
+        refuses |= op->request->type == KV_RANGE && !op->span.single;
+    }
+    if (!refuses) {
         return KV_OK;
     }
     const struct branch_op **puts = arena_take(&call->arena, (size_t)(end - ops) * sizeof(*puts));

@@ -60,7 +60,7 @@ static bool written_add(struct kv_call *call, const struct branch_op *reader, st
  * preceding operations applied. Returns false if out of memory.
  *
  * For a single key, the changes are applied in order. For a range, all deletes are applied first.
- * That is correct because ranges are read only in transactions that write no key twice.
+ * That is correct because ranges are read only in branches that write no key twice.
  */
 static bool build_visible_rows(struct kv_call *call, struct branch_op *reader, struct kv_rows *rows)
 {
