@@ -229,6 +229,8 @@ TEST_WITH(the_first_note_shows_at_once_and_the_last_one_later, NULL, catalog_cle
     naming_put(CHECK "register", "{'Name':'c','TTL':'10m'}");
     naming_put(CHECK "fail/c?note=first", "");
     assert_string_equal(naming_pick("/v1/agent/checks?consistent", "c.Output"), "first");
+    naming_put(CHECK "fail/c?note=second", "");
+    expect("c", "critical", "second");
 
     const uint64_t index = cluster_status_number(consul_cluster, 0, "applied_index");
     const uint64_t began_ms = clock_now_ms();

@@ -233,12 +233,14 @@ TEST_WITH(only_the_silent_service_goes, NULL, catalog_clear)
     for (int i = 0; *naming_pick(CATALOG, "ServiceID") != '\0'; i++) {
         const uint64_t now_ms = clock_now_ms();
         assert_in_range(i, 0, WAIT_MS_MAX / 50);
-        naming_put(CHECK "pass/service:db?note=revived", "");
+        naming_put(CHECK "pass/service:db", "");
         was_late = was_late || clock_now_ms() - sent_ms >= 400;
         sent_ms = now_ms;
         test_sleep_ms(50);
     }
-    assert_true(was_late || strcmp(naming_pick("/v1/health/checks/db", "Output"), "revived") != 0);
+    const uint64_t created = strtoull(naming_pick("/v1/health/checks/db", "CreateIndex"), NULL, 10);
+    assert_true(was_late ||
+                strtoull(naming_pick("/v1/health/checks/db", "ModifyIndex"), NULL, 10) == created);
     WAIT_UNTIL(strcmp(naming_pick("/v1/health/state/critical", "Output"), "TTL expired") == 0);
 }
 
