@@ -11,6 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define REPLACE_OR_GET                                                                             \
+    "POST /txn {'if':[{'key':'a/0','exists':true}],"                                               \
+    "'then':[{'delete':'a/','prefix':true},{'put':'a/2','value':'x'}],"                            \
+    "'else':[{'get':'a/','prefix':true}]}"
 #define GET_BOTH "{'then':[{'get':'a/','prefix':true},{'get':'b/','prefix':true}]}"
 
 static struct cluster *cluster;
@@ -67,14 +71,9 @@ TEST_WITH(a_get_returns_a_prefix_with_the_changes_before_it, NULL, cluster_teard
     expect(FIRST, "POST /txn?level=stale {'then':[{'delete':'a/2'}]}", 400, "~for reads");
     expect(FIRST, "POST /txn?max_stale=1s " GET_BOTH, 400, "~needs level=stale");
 
-    static const char replace[] =
-        "'then':[{'delete':'a/','prefix':true},{'put':'a/2','value':'x'}],"
-        "'else':[{'get':'a/','prefix':true}]";
-    expect(FIRST, "POST /txn {'if':[{'key':'a/0','exists':true}],%s}", 200, "{'succeeded':true}",
-           replace);
-    expect(FIRST, "POST /txn {'if':[{'key':'a/0','exists':true}],%s}", 200,
-           "{'succeeded':false,'results':[{'count':1,'keys':[{'key':'a/2','value':'x'}]}]}",
-           replace);
+    expect(FIRST, REPLACE_OR_GET, 200, "{'succeeded':true}");
+    expect(FIRST, REPLACE_OR_GET, 200,
+           "{'succeeded':false,'results':[{'count':1,'keys':[{'key':'a/2','value':'x'}]}]}");
 }
 
 TEST_WITH(a_repeated_get_is_cached_until_its_prefix_changes, NULL, cluster_teardown)

@@ -145,6 +145,21 @@ INDEX_TEST(every_instance_gets_its_turn)
     }
 }
 
+INDEX_TEST(an_instance_with_an_odd_address_is_left_out)
+{
+    static const char *const addresses[] = {"db.example", "a..b", "10.0.0.1:80", "a b", "."};
+
+    node_set("n", "10.0.0.1");
+    for (size_t i = 0; i < sizeof(addresses) / sizeof(addresses[0]); i++) {
+        item_set(
+            (struct naming_item){NAMING_SERVICE, "n", addresses[i], "db", .address = addresses[i]},
+            true);
+    }
+    index_update();
+    assert_int_equal(find((struct dns_question){.name = "db", .type = ns_t_srv}), 1);
+    assert_string_equal(found[0].address, "db.example");
+}
+
 static void random_change(struct random *random)
 {
     static const char *const nodes[] = {"n1", "N1", "n2", "n3", "n4", "n5", "n6", "n7"};
@@ -217,8 +232,10 @@ INDEX_TEST(the_index_finds_what_a_walk_of_the_catalog_finds)
 #ifndef TESTS_SANITIZED
 INDEX_TEST(the_catalog_charges_for_all_memory_of_the_index)
 {
-    char node[64], address[256], tag[255];
-    memset(address, 'a', sizeof(address) - 1);
+    char node[64], address[254], tag[255];
+    for (size_t at = 0; at < sizeof(address); at++) {
+        address[at] = at % 2 == 0 ? 'a' : '.';
+    }
     address[sizeof(address) - 1] = '\0';
     for (unsigned i = 0; i < 200; i++) {
         snprintf(node, sizeof(node), "a.b.c.host%u", i);

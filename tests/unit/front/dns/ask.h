@@ -96,7 +96,7 @@ static inline void data_text(ns_msg message, ns_rr record, char *ret_text, size_
  * left to chance. */
 static inline const char *response_text(const uint8_t *response, size_t n)
 {
-    static char text[1 << 18], lines[2048][512];
+    static char text[1 << 18], lines[4096][512];
     static const char *const prefixes[] = {"", "", "authority: ", "additional: "};
     ns_msg message;
     assert_int_equal(ns_initparse(response, (int)n, &message), 0);
