@@ -220,6 +220,9 @@ static int prefix_delete(struct cli *cli, const char *prefix, size_t n)
     if (in_steps) {
         fprintf(stderr, "tierkv: deleted %" PRIu64 " keys in %" PRIu64 " steps\n", deletion.deleted,
                 deletion.steps);
+    } else if (!cli->json) {
+        fprintf(stderr, "tierkv: deleted %" PRIu64 " key%s\n", deletion.deleted,
+                deletion.deleted == 1 ? "" : "s");
     }
     if (!cli->json) {
         return cli_print_revision(deletion.revision, false);

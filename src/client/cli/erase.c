@@ -52,36 +52,25 @@ static void lagging_tell(const struct tierkv_erasure *erasure)
  * after an erasure, because the history keeps the last change of a key. */
 static bool history_lacks_key(const struct cli *cli, const char *key)
 {
+    if (cli->prefix) {
+        return prefix_history_search(cli, key, SIZE_MAX) == PREFIX_ABSENT;
+    }
     struct tierkv_versions *versions = NULL;
-    json_t *page = NULL;
-    if (!cli->prefix) {
-        const int status =
-            tierkv_history(cli->client, key, strlen(key), TIERKV_LEVEL_DEFAULT, 0, 1, &versions);
-        tierkv_versions_free(versions);
-        return status == TIERKV_NOT_FOUND;
-    }
-    char *target = strdup("/history?limit=1");
-    if (target == NULL) {
-        return false;
-    }
-    target = endpoint_parameter_add(target, "prefix", key, strlen(key));
-    const bool is_empty =
-        target != NULL &&
-        call_write(cli->client, &(struct call){.method = "GET", .target = target}, &page) == 0 &&
-        json_array_size(json_object_get(page, "revisions")) == 0 && row_number(page, "next") == 0;
-    json_decref(page);
-    free(target);
-    return is_empty;
+    const int status =
+        tierkv_history(cli->client, key, strlen(key), TIERKV_LEVEL_DEFAULT, 0, 1, &versions);
+    tierkv_versions_free(versions);
+    return status == TIERKV_NOT_FOUND;
 }
 
 /* Warns if the key, or a key with the prefix, still exists: the user may believe that its current
  * value is erased too. Listing one key is enough, because a key sorts before all other keys that
- * begin with it. */
-static void warn_of_current_values(const struct cli *cli, const char *key)
+ * begin with it. Returns false if neither the store nor its history has such a key. */
+static bool current_values_tell(const struct cli *cli, const char *key)
 {
     const struct tierkv_list_options first = {
         .prefix = key, .prefix_len = strlen(key), .limit = 1, .keys_only = 1};
     struct tierkv_rows *rows = NULL;
+    bool may_be_known = true;
 
     if (tierkv_list(cli->client, &first, &rows) != 0) {
         fputs("tierkv: current values are not erased, and this command could not see whether there "
@@ -95,13 +84,11 @@ static void warn_of_current_values(const struct cli *cli, const char *key)
         fputs("tierkv: the key still exists, and its current value is NOT erased. To erase that, "
               "delete or overwrite the key, then erase again\n",
               stderr);
-    } else if (history_lacks_key(cli, key)) {
-        fprintf(stderr, "tierkv: the history knows no %s\n",
-                cli->prefix ? "recent change below this prefix. Older versions are erased if it "
-                              "has any; else check the spelling"
-                            : "such key: check the spelling, or add --prefix");
+    } else {
+        may_be_known = !history_lacks_key(cli, key);
     }
     tierkv_rows_free(rows);
+    return may_be_known;
 }
 
 /* ---- Waiting until all members have removed the erased bytes ---- */
@@ -222,33 +209,20 @@ static int erasure_send(const struct cli *cli, const char *key, struct tierkv_er
  * which gives a change to a few hosts first, stores copies of the new values there. Most keys never
  * had a rollout, so the history is checked first. If that cannot be read, as without the right to
  * read .rollout/, there may be copies. */
-static int staged_erase(struct cli *cli, const char *key)
+static int staged_erase(struct cli *cli, const char *key, bool *ret_is_found)
 {
     char *staged = stage_key(key);
     if (staged == NULL) {
         return cli_no_memory();
     }
-    char *target = endpoint_key_target("/history?prefix=", staged, strlen(staged), "&limit=1");
-    struct tierkv_erasure *erasure = NULL;
-    json_t *root = NULL;
-    int code = CLI_OK;
-    if (target == NULL) {
-        code = cli_no_memory();
-        goto done;
-    }
-    int status = call_write(cli->client, &(struct call){.method = "GET", .target = target}, &root);
-    if (status == TIERKV_REFUSED || json_array_size(json_object_get(root, "revisions")) > 0) {
-        status = erasure_send(cli, staged, &erasure);
-    }
-    if (status != 0) {
-        code = cli_report(cli, status);
-    }
-done:
-    tierkv_erasure_free(erasure);
-    json_decref(root);
-    free(target);
+    const enum prefix_finding finding = prefix_history_search(cli, staged, SIZE_MAX);
+    const int status = finding != PREFIX_ABSENT ? erasure_send(cli, staged, NULL) : 0;
+    *ret_is_found = finding == PREFIX_FOUND && !history_lacks_key(cli, staged);
     free(staged);
-    return code;
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    return CLI_OK;
 }
 
 int cli_run_erase(struct cli *cli, char **arguments, int n)
@@ -264,7 +238,8 @@ int cli_run_erase(struct cli *cli, char **arguments, int n)
     if (code != CLI_OK) {
         return code;
     }
-    code = staged_erase(cli, key);
+    bool was_staged = false;
+    code = staged_erase(cli, key, &was_staged);
     if (code != CLI_OK) {
         return code;
     }
@@ -274,10 +249,19 @@ int cli_run_erase(struct cli *cli, char **arguments, int n)
     }
     code = erasure_print(cli, erasure);
     lagging_tell(erasure);
-    warn_of_current_values(cli, key);
+    const bool may_be_known = current_values_tell(cli, key) || was_staged;
     if (code == CLI_OK && cli->wait) {
         code = members_wait(cli, erasure->serial);
     }
     tierkv_erasure_free(erasure);
+    if (code == CLI_OK && !may_be_known) {
+        fprintf(
+            stderr,
+            "tierkv: found no %s, now or in the history. Any older version is erased. Check the "
+            "spelling%s\n",
+            cli->prefix ? "key with this prefix" : "such key",
+            cli->prefix ? "" : ", or add --prefix");
+        return CLI_NO;
+    }
     return code;
 }

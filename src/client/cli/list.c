@@ -7,6 +7,7 @@
 #include "client/cli/import/import.h"
 #include "client/cli/options.h"
 #include "client/cli/own_rights.h"
+#include "client/cli/prefix.h"
 #include "client/cli/rows.h"
 
 #include "base/progress.h"
@@ -237,6 +238,9 @@ int cli_run_export(struct cli *cli, char **arguments, int n)
         return cli_no_memory();
     }
     const int code = whole_export(cli, prefix);
+    if (code == CLI_NO && strcmp(prefix, argument) != 0) {
+        prefix_separators_advise(cli, argument);
+    }
     free(prefix);
     return code;
 }

@@ -12,5 +12,14 @@ int prefix_check(const struct cli *cli, const char *prefix);
 int prefix_of_dump_check(const struct cli *cli, const char *prefix);
 /* The same for a prefix of service names, which have no folders. */
 int prefix_of_services_check(const struct cli *cli, const char *prefix);
+/* Names the prefix with each separator that follows it in a present or recently deleted key. */
+void prefix_separators_advise(const struct cli *cli, const char *prefix);
+
+enum prefix_finding { PREFIX_FOUND, PREFIX_ABSENT, PREFIX_UNKNOWN };
+
+/* Looks for a change of a key with the prefix, in at most so many pages of the history. An erasure
+ * does not alter the answer, because the history keeps the last change of a key. */
+enum prefix_finding prefix_history_search(const struct cli *cli, const char *prefix,
+                                          size_t n_pages_max);
 
 #endif

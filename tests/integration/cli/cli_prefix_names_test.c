@@ -43,12 +43,32 @@ TEST(half_a_name_changes_nothing)
 {
     expect(
         "t put shop/a 1; good=$(t put shopping/a 1 | cut -d' ' -f2); t put shopping/a 2\n"
-        "refused del --prefix shop | grep 'write shop/ instead.*--force'\n"
+        "refused del --prefix shop | grep -e --force; grep \"prefix 'shop/'\" said\n"
         "refused erase --prefix shop; refused rollback --prefix shop $good\n"
         "refused rollback --prefix shop $good --dry-run\n"
         "t del --prefix shop/; test $(t get shopping/a) = 2\n"
         "t rollback --prefix shop $good --force; test $(t get shopping/a) = 1\n"
         "t del --prefix shop --force; t erase --prefix shop --force; test -z \"$(t list shop)\"");
+}
+
+TEST(the_advice_fits_present_and_deleted_keys)
+{
+    expect("t put mall/db.password 1; t put mall/db:port 1; t del mall/db.password\n"
+           "for command in del erase 'role add mall read' 'revert --since 1h'; do\n"
+           "  refused $command --prefix mall/db\n"
+           "  test \"$(grep -o \"'.*'\" said | xargs)\" = 'mall/db. mall/db:'\n"
+           "done\n"
+           "t export mall/db --format env 2>&1 | grep \"prefix 'mall/db:'\"");
+}
+
+TEST(a_delete_counts_and_an_erasure_fails_only_without_any_such_key)
+{
+    expect("t put leak/db.password 1; t del --prefix leak/db/ 2>&1 | grep 'deleted 0 keys'\n"
+           "t del --prefix leak/db. 2>&1 | grep 'deleted 1 key$'\n"
+           "for again in 1 2; do t erase --prefix leak/db. --wait; t erase leak/db.password; done\n"
+           "for typo in leak/db '--prefix leak/db/ --wait'; do\n"
+           "  t erase $typo && exit 1; test $? = 1\n"
+           "done");
 }
 
 TEST(digits_and_letters_of_any_script_are_parts_of_a_name)
@@ -62,7 +82,7 @@ TEST(half_a_name_is_granted_only_by_force_and_revoked_without)
 {
     expect("refused role add app read --prefix app/ --prefix shop; t role add app\n"
            "refused role grant app read --prefix shop\n"
-           "refused role grant app read --service-prefix db | grep -e '--service db'\n"
+           "refused role grant app read --service-prefix db | grep -e '--service instead'\n"
            "t role grant app read --prefix shop --force; t role show app | grep 'prefix shop$'\n"
            "t role revoke app --prefix shop; test -z \"$(t role show app | grep shop)\"\n"
            "t role grant app read --prefix '' --service-prefix db- --from a --to b");
@@ -79,7 +99,7 @@ TEST(keys_that_a_proxy_might_clean_keep_their_names)
 TEST(imports_and_exports_do_not_delete_by_half_a_name)
 {
     expect("t put web/a 1; t export web >half.json; t export web/ >whole.json; t put webmail/a 1\n"
-           "refused import half.json --delete | grep 'tierkv export web/'\n"
+           "refused import half.json --delete | grep 'tierkv export'; grep \"'web/'\" said\n"
            "refused import --from-etcd http://$TIERKV_ENDPOINTS --prefix web --delete\n"
            "refused import --from-consul http://$TIERKV_ENDPOINTS --prefix web --delete\n"
            "refused export web --to-etcd http://$TIERKV_ENDPOINTS --delete\n"

@@ -194,7 +194,7 @@ BACKUP_TEST(damaged_records_are_named_and_given_up)
            "PUT /roles/staff {'grants':[{'prefix':'of-the-role/','allow':['read']}]}", 200, "");
     expect(NODE(cluster, 0), "PUT /users/ann {'roles':['staff']}", 200, "");
     expect(NODE(cluster, 0), "PUT /rules/few {'prefix':'of-the-rule/','keys':1}", 200, "");
-    TIERKV(0, "", cluster, "erase", "--prefix", "of-the-erasure/");
+    TIERKV(1, "", cluster, "erase", "--prefix", "of-the-erasure/");
     cluster_wait_logged(cluster, 0, "erased versions have left the files", 1);
     cluster_node_stop(cluster, 0);
     harm(cluster, ttl_ms, sizeof(ttl_ms), 0, DAMAGE_FLIP);
@@ -211,7 +211,7 @@ BACKUP_TEST(damaged_records_are_named_and_given_up)
     expect(NODE(cluster, 0), "GET /key/leased?raw", 200, "=x");
     expect(NODE(cluster, 0), "DELETE /lease/7", 200, "");
     expect(NODE(cluster, 0), "GET /key/leased", 404, "");
-    TIERKV(0, "", cluster, "erase", "--prefix", "other/");
+    TIERKV(1, "", cluster, "erase", "--prefix", "other/");
     eventually(NODE(cluster, 0), "GET /status", 200, "{'erasures':2,'erasures_pending':0}");
     cluster_stop(cluster);
 }

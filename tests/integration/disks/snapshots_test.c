@@ -349,6 +349,7 @@ static void erase_expect(const struct cluster *cluster, int status, const char *
 TEST_WITH(an_erasure_fails_while_a_member_keeps_old_data, NULL, cluster_teardown)
 {
     struct cluster *cluster = start(2);
+    eventually(NODE(cluster, 0, .follow = true), "PUT /key/a 1", 200, "");
     cluster_node_stop(cluster, 1);
     shell(cluster, 1,
           "mkdir $0.cold/set-aside.1 $0.cold/kept.17; cd $0/state/*/warm; touch data.mdb.damaged");

@@ -231,8 +231,8 @@ TEST_WITH(an_erasure_needs_admin_and_is_audited, temp_folder_set_up, tear_down)
     expect_run(TIERKV(cluster, "erase", "--prefix", ""), 2, "not empty");
     expect_run(TIERKV(cluster, "erase", "--before", "2", "app/db"), 2, "takes no --before");
     expect(NODE(cluster, 0), "DELETE /history/app/db {'dry_run':true}", 400, "~takes no body");
-    expect_run(TIERKV(cluster, "erase", "app/d"), 0, "knows no such key");
-    expect_run(TIERKV(cluster, "erase", "--force", "--prefix", "apq"), 0, "knows no recent change");
+    expect_run(TIERKV(cluster, "erase", "app/d"), 1, "found no such key");
+    expect_run(TIERKV(cluster, "erase", "--force", "--prefix", "apq"), 1, "found no key with this");
 
     rights_open(&rights, cluster_address(cluster, 0));
     const char *token = rights_user(
@@ -500,7 +500,7 @@ TEST_WITH(waiting_erasures_are_bounded_and_outlast_a_crash, temp_folder_set_up, 
     cluster_kill(cluster);
     assert_int_equal(rmdir(obstacle), 0);
     cluster_restart(cluster);
-    expect_run(TIERKV(cluster, "erase", "--wait", "other/"), 0, "knows no such key");
+    expect_run(TIERKV(cluster, "erase", "--wait", "other/"), 1, "found no such key");
     wait_finished(cluster, 0, PENDING_MAX + 1);
     assert_false(request_leaks(cluster_address(cluster, 0), "GET /history/app/db"));
     expect(NODE(cluster, 0), "GET /history/other", 200, "~'old'");

@@ -365,7 +365,7 @@ TEST_WITH(a_single_node_reports_what_it_cannot_mend, NULL, teardown)
         NODE(cluster, 0), "GET /status", 200,
         textf("{'damage':{'history_files':1},'history':{'oldest':%" PRIu64 "}}", revisions[1] + 1));
     assert_int_not_equal(TIERKV("health"), 0);
-    assert_int_equal(TIERKV("erase", "--wait", "other"), 0);
+    assert_int_equal(TIERKV("erase", "--wait", "other"), 1);
     expect(NODE(cluster, 0), "GET /key/key?revision=%" PRIu64, 503, "", revisions[1]);
     expect_mark(0, "key", revisions[0], marks[0]);
     expect_mark(0, "key", revisions[2], marks[2]);

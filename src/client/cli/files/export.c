@@ -132,19 +132,14 @@ static int folder_export(struct cli *cli, const char *folder, struct settings *s
     return text_print(format, settings);
 }
 
-int export_files(struct cli *cli, const char *prefix)
+int export_files(struct cli *cli, const char *folder)
 {
     if (cli->format != NULL && cli->to != NULL) {
         return cli_usage_error("--format prints one file and --to fills a directory: choose one",
                                "");
     }
     struct settings settings = {0};
-    char *folder = cli_folder(prefix);
-    if (folder == NULL) {
-        return cli_no_memory();
-    }
     const int code = folder_export(cli, folder, &settings);
     settings_free(&settings);
-    free(folder);
     return code;
 }

@@ -5,7 +5,7 @@
 
 #include "client/cli/cli.h"
 
-/* Exports the keys below `prefix`. Prints any error, and returns an exit code. */
-int export_files(struct cli *cli, const char *prefix);
+/* Exports the keys below `folder`, from cli_folder(). Prints any error, and returns an exit code. */
+int export_files(struct cli *cli, const char *folder);
 
 #endif
