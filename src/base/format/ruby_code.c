@@ -137,6 +137,58 @@ static const char *tag_find(struct tag tag, const char *value, const char *value
     return value;
 }
 
+static bool tag_has_any(struct tag tag, const char *const *words)
+{
+    for (; *words != NULL; words++) {
+        if (memmem(tag.begin, (size_t)(tag.end - tag.begin), *words, strlen(*words)) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the code shows that it prints several lines, which it must indent to fit the file. In a
+ * block, any work with lines counts. */
+static bool fits_its_column(struct tag tag, yaml_scalar_style_t style)
+{
+    static const char *const indenting[] = {"\\n ",    "\\n#{",   "\\n\" + \" ", "/^/",
+                                            ".indent", "indent(", "to_yaml",     "YAML.dump",
+                                            "\" \" *", "' ' *",   NULL};
+    static const char *const of_lines[] = {"\\n",       "$/",     ".chr",    "lines",
+                                           "each_line", "indent", "pretty_", NULL};
+
+    if (tag.begin[2] == '#') {
+        return false;
+    }
+    if (style == YAML_LITERAL_SCALAR_STYLE && !may_join_lines(tag)) {
+        return true;
+    }
+    const bool is_block = style == YAML_LITERAL_SCALAR_STYLE || style == YAML_FOLDED_SCALAR_STYLE;
+    return tag_has_any(tag, indenting) || (is_block && tag_has_any(tag, of_lines));
+}
+
+/* Returns the number of spaces before the first visible character of the text. */
+static size_t indentation_of(const char *text)
+{
+    size_t n = 0;
+
+    for (; *text == ' ' || *text == '\n'; text++) {
+        n = *text == ' ' ? n + 1 : 0;
+    }
+    return n;
+}
+
+/* Whether an export certainly writes the scalar's lines into the columns that they have at `begin`.
+ * It indents a literal block by two spaces for each level. An alias may repeat it at any level. */
+static bool keeps_columns(const struct ruby_code_scan *scan, const yaml_event_t *event,
+                          const char *begin)
+{
+    return event->data.scalar.style == YAML_LITERAL_SCALAR_STYLE &&
+           event->data.scalar.anchor == NULL && scan->anchor_depth == 0 &&
+           indentation_of(begin + strcspn(begin, "\n")) ==
+               2 * scan->depth + indentation_of((const char *)event->data.scalar.value);
+}
+
 /* Checks the scalar of `event`, whose source lies between `begin` and `end`. */
 static bool scalar_check(const struct ruby_code_scan *scan, const yaml_event_t *event,
                          const char *begin, const char *end, struct settings_format_error *error)
@@ -145,11 +197,19 @@ static bool scalar_check(const struct ruby_code_scan *scan, const yaml_event_t *
     const char *value = (const char *)event->data.scalar.value;
     const char *value_end = value + event->data.scalar.length;
     const bool has_lines = event->start_mark.line != event->end_mark.line;
+    const bool stays = keeps_columns(scan, event, begin);
 
     for (struct tag tag = {.end = begin}; tag_next(&tag, end);) {
         if (tag.end > end) {
             return tag_refuse(scan, tag,
                               "YAML ends this value between <% and %>; simplify the code", error);
+        }
+        if (!stays && fits_its_column(tag, style)) {
+            return tag_refuse(scan, tag,
+                              "the output of this Ruby code depends on its column, which an import "
+                              "changes; put it in a block after |, outside of anchors, and indent "
+                              "each level and list item by two spaces",
+                              error);
         }
         if (style == YAML_LITERAL_SCALAR_STYLE) {
             continue;
@@ -169,11 +229,30 @@ static bool scalar_check(const struct ruby_code_scan *scan, const yaml_event_t *
     return true;
 }
 
+static void depth_follow(struct ruby_code_scan *scan, const yaml_event_t *event)
+{
+    if (event->type == YAML_MAPPING_START_EVENT || event->type == YAML_SEQUENCE_START_EVENT) {
+        const yaml_char_t *anchor = event->type == YAML_MAPPING_START_EVENT
+                                        ? event->data.mapping_start.anchor
+                                        : event->data.sequence_start.anchor;
+        scan->depth++;
+        if (anchor != NULL && scan->anchor_depth == 0) {
+            scan->anchor_depth = scan->depth;
+        }
+    } else if (event->type == YAML_MAPPING_END_EVENT || event->type == YAML_SEQUENCE_END_EVENT) {
+        if (scan->anchor_depth == scan->depth) {
+            scan->anchor_depth = 0;
+        }
+        scan->depth--;
+    }
+}
+
 bool ruby_code_check(struct ruby_code_scan *scan, const yaml_event_t *event,
                      struct settings_format_error *error)
 {
     const char *gap = scan->at;
 
+    depth_follow(scan, event);
     if (gap >= scan->end ||
         (event->type != YAML_SCALAR_EVENT && event->type != YAML_STREAM_END_EVENT)) {
         return true;

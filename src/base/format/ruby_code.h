@@ -17,11 +17,13 @@ struct ruby_code_scan {
     size_t index;    /* The number of characters before `at`, as libyaml's marks count them */
     const char *end; /* Behind the last %> of the text. No tag begins later */
     const char *text;
+    size_t depth;        /* The open mappings and sequences */
+    size_t anchor_depth; /* The depth inside the outermost of them that has an anchor, or 0 */
 };
 
 struct ruby_code_scan ruby_code_scan_begin(const char *text);
 /* Takes each event of the parser in turn. Fails if the text up to the event's end has a tag that an
- * import would cut, change or drop. */
+ * import would cut, change or drop, or whose output depends on a column that would change. */
 bool ruby_code_check(struct ruby_code_scan *scan, const yaml_event_t *event,
                      struct settings_format_error *error);
 
