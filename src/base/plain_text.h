@@ -8,7 +8,8 @@
 #include <stdint.h>
 
 /* The one message for bytes that are not plain text. */
-#define PLAIN_TEXT_NOT_UTF8 "this is not UTF-8, or has a NUL byte; save the text as UTF-8"
+#define PLAIN_TEXT_NOT_UTF8                                                                        \
+    "this is not UTF-8, or has a NUL byte; save the text as UTF-8, not UTF-16"
 
 /* Both count from 1. Columns count characters, and a leading byte-order mark takes none. */
 struct plain_text_place {

@@ -4,9 +4,9 @@
  * quoting on which sh and these libraries agree, and backslash escapes only if there is no such
  * quoting.
  *
- * Nothing is expanded. References to other variables are written back as references. Command
- * substitutions become literal text. A $word that the file does not define also becomes literal
- * text, because it may be part of a password.
+ * Nothing is expanded. References to other variables are written back as references. Any other $
+ * that a shell would expand is *doubtful*: it may be meant so, or be part of a password. The reader
+ * keeps it as text, and sets setting->loss.
  */
 #include "base/syntax/syntax.h"
 #include "base/syntax/unicode.h"
@@ -19,7 +19,7 @@
 #define VARIABLE SYNTAX_LETTERS SYNTAX_DIGITS "_"
 
 /* sh starts an expansion if one of these characters follows a $. */
-#define EXPANDED VARIABLE "{(["
+#define EXPANDED VARIABLE "{([$"
 
 /* Counts the $ and ` characters that sh would expand in a value as it is written in the file. */
 static size_t count_expansions(const char *at, const char *end)
@@ -69,7 +69,7 @@ static size_t references_count(const char *value)
 }
 
 /* Sets the bits in setting->shape that say how to write the setting back: whether its name keeps
- * its letter case, and whether its value has references. Puts a warning into setting->loss if a
+ * its letter case, and whether its value has references. Sets setting->loss if a
  * shell would expand anything else. The range from `written` to `end` is the value's source text, with
  * any quotes. */
 static void shape_find(struct setting *setting, const char *written, const char *end)
@@ -83,8 +83,10 @@ static void shape_find(struct setting *setting, const char *written, const char 
     if (n_active > 0 && n_active == references_count(setting->value)) {
         setting->shape |= SETTING_REFERENCES;
     } else if (n_active > 0) {
-        setting->loss = "has a $ or ` that a shell would expand, but stays plain text. If that is "
-                        "right, use 'single quotes'";
+        setting->loss =
+            "has a $ or ` that is no reference, and a shell might expand the value. Put "
+            "text in 'single quotes'. Beside a reference, give such text a variable of "
+            "its own, as in END='$' and A=\"${B}${END}\"";
     }
 }
 
@@ -247,7 +249,7 @@ bool syntax_read_env(struct syntax_cursor *cursor, struct settings *settings)
 }
 
 /* Returns whether the $ at `at` begins a $word without braces that names none of the settings. Such
- * a "loose word" is literal text, not a reference. */
+ * a "loose word" is doubtful in a file, and text in a key with SETTING_LOOSE_WORDS. */
 static bool is_loose_word(const struct settings *settings, const char *at)
 {
     return at[1] != '{' && settings_find(settings, at + 1, strspn(at + 1, VARIABLE)) == NULL;
@@ -257,22 +259,14 @@ void syntax_env_words_judge(struct settings *settings)
 {
     for (size_t i = 0; i < settings->n; i++) {
         struct setting *setting = &settings->list[i];
-        bool refers = false;
         if ((setting->shape & SETTING_REFERENCES) == 0) {
             continue;
         }
         for (const char *at = setting->value; (at = strchr(at, '$')) != NULL; at++) {
-            const bool is_loose = is_loose_word(settings, at);
-            setting->shape |= is_loose ? SETTING_LOOSE_WORDS : 0;
-            refers = refers || !is_loose;
-            if (at[1] == '{' && settings_find(settings, at + 2, strspn(at + 2, VARIABLE)) == NULL) {
-                setting->loss = "refers to a variable that the file does not define, so a shell "
-                                "takes it from its environment. If it is text, use 'single quotes'";
+            if (is_loose_word(settings, at)) {
+                setting->loss = "has a $word that the file does not define. Write ${word} for a "
+                                "reference, or put text in 'single quotes'";
             }
-        }
-        if (!refers) {
-            setting->shape &= ~SETTING_REFERENCES;
-            setting->loss = NULL;
         }
     }
 }

@@ -49,7 +49,8 @@ static bool name_check(const struct syntax_cursor *cursor)
     if (line[0] == '[' && line[strcspn(line, "=\n")] != '=') {
         return syntax_fail(
             cursor->error, cursor->line,
-            "this is a [section] of INI or TOML; such files are stored as whole values");
+            "this is a [section] of INI or TOML; such files are stored as whole values: "
+            "tierkv put KEY < FILE");
     }
     if ((unsigned char)line[0] < ' ') {
         return syntax_fail_at(cursor, "expected a name");

@@ -24,8 +24,8 @@
  *   part was unquoted. */
 #define SETTING_NAME 16u
 /* If this bit is set, a $word in the value is literal text unless `word` is the name of another
- * setting. An example is the password pa$word. Only .env files use this bit. In other formats the
- * same bit is one of those that describe the name (see SETTING_NAME), which .env does not need. */
+ * setting. An example is the password pa$word. Stored keys of .env files may have this bit, though an
+ * import does not set it. In other formats the same bit describes the name (see SETTING_NAME). */
 #define SETTING_LOOSE_WORDS (1u << 23)
 /* The same bit in YAML, for a name that is too short to reach it: the parts of the name that are
  * symbols or placeholders, such as :queues or ${REGION}, were unquoted. */
@@ -42,7 +42,7 @@ struct setting {
     size_t line;    /* The line in the file, counted from 1; 0 if unknown */
     uint32_t shape; /* A set of the SHAPE_ bits above */
     uint32_t place; /* The position in the file's order, counted from 1; 0 if unknown */
-    /* A warning for the user if storing the setting as a key loses some of its meaning, for example
+    /* Why the setting would lose some of its meaning as a key, for example
      * because a shell would have expanded the value. The parser sets it to a static string.
      * Otherwise NULL. */
     const char *loss;

@@ -29,10 +29,8 @@ typedef bool syntax_writer(const struct settings *settings, struct text *out,
 
 syntax_reader syntax_read_env, syntax_read_properties;
 syntax_writer syntax_write_env, syntax_write_properties;
-/* Decides whether each $word in the values of a .env file refers to a variable, or is literal text.
- * It is literal if the file defines no setting named `word`. Records the result in setting->shape:
- * sets SETTING_LOOSE_WORDS if the value has such literal text, and clears SETTING_REFERENCES if the
- * value has no real reference. The settings must be sorted. */
+/* Sets setting->loss for each value of a .env file with a $word that the file does not define. The
+ * settings must be sorted. */
 void syntax_env_words_judge(struct settings *settings);
 bool syntax_env_has_escapes(const struct setting *setting);
 

@@ -53,8 +53,7 @@ static void decode_latin1(const char *bytes, size_t n, struct text *out)
 }
 
 /* Whether bytes that are not UTF-8 can be Latin-1. They cannot if they have a NUL, or a multi-byte
- * sequence of UTF-8. Nor if they begin with two bytes above 0xfd, as the byte-order mark of UTF-16
- * does: a shell or curl may have dropped the NULs of that encoding. */
+ * sequence of UTF-8. */
 static bool is_latin1(const char *bytes, size_t n)
 {
     const unsigned char *byte = (const unsigned char *)bytes;
@@ -65,7 +64,7 @@ static bool is_latin1(const char *bytes, size_t n)
             return false;
         }
     }
-    return n < 2 || byte[0] < 0xfe || byte[1] < 0xfe;
+    return true;
 }
 
 bool unicode_decode(const char *bytes, size_t n, bool may_be_latin1, struct text *out,
@@ -74,6 +73,12 @@ bool unicode_decode(const char *bytes, size_t n, bool may_be_latin1, struct text
     const size_t mark = utf8_mark_bytes(bytes, n);
     struct plain_text_place place;
 
+    if (text_begins(bytes, n, "\xff\xfe") || text_begins(bytes, n, "\xfe\xff")) {
+        syntax_fail(error, 1,
+                    "this is not UTF-8 but UTF-16; convert it with iconv -f UTF-16 -t UTF-8");
+        error->column = 1;
+        return false;
+    }
     if (!plain_text_check(bytes, n, &place)) {
         if (!may_be_latin1 || !is_latin1(bytes, n)) {
             return syntax_fail_encoding(error, place);

@@ -45,7 +45,7 @@ static int file_print(void *context, const struct tierkv_row *own, const struct 
 {
     const struct diff *diff = context;
     if (own != NULL && stored != NULL && diff->input.has_shapes &&
-        import_flags_lack_only_place(&diff->input, own, stored)) {
+        import_flags_lack_only_place(own, stored)) {
         return CLI_OK;
     }
     return difference_print(context, own, stored);
@@ -74,8 +74,10 @@ int cli_run_diff(struct cli *cli, char **arguments, int n)
         return cli_usage_error(
             "diff takes --into and --format only with a file, not with two prefixes", "");
     }
-    if (n == 2 && (cli_copy_options.skip || cli_item(cli, "include-hidden") != NULL)) {
-        return cli_usage_error("diff takes --skip and --include-hidden only with a directory", "");
+    if (n == 2 && (cli_copy_options.skip || cli_item(cli, "include-hidden") != NULL ||
+                   cli_item(cli, "include-links") != NULL)) {
+        return cli_usage_error(
+            "diff takes --skip, --include-hidden and --include-links only with a directory", "");
     }
     if (n == 2) {
         return prefix_diff(cli, arguments[0], arguments[1]);

@@ -58,13 +58,13 @@ static const struct exclusion {
     {"list", "count", "keys long delimiter"},
     {"watch", "initial", "after"},
     {"history", "prefix", "show-secrets"},
-    {"diff", "revision", "into format include-hidden skip"},
+    {"diff", "revision", "into format include-hidden include-links skip"},
     {"backup", "check", NULL},
     {"backup", "history revision", "no-history"},
     {"import", "abort", NULL},
     {"import", SOURCES,
-     "into format in-steps allow-empty keep-ttl include-hidden include-transient need-write "
-     "context show-secrets rollout hosts wait"},
+     "into format in-steps allow-empty keep-ttl include-hidden include-links include-transient "
+     "need-write context show-secrets rollout hosts wait"},
     {"export", "to-etcd", "format to revision level stale"},
 };
 

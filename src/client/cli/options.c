@@ -282,7 +282,9 @@ static const struct cli_option options[] = {
     {"include-transient", 0, NULL, KIND_FLAG, AT(include_transient), "backup",
      "With --revision: keys whose lease has ended since then are restored as permanent keys."},
     {"include-hidden", 0, NULL, ITEM, "import diff",
-     "In a directory: also read dot files, except git's own, and follow links."},
+     "In a directory: also read dot files, except those of git and macOS."},
+    {"include-links", 0, NULL, ITEM, "import diff",
+     "In a directory: also follow links, wherever they lead."},
     {"show-secrets", 0, NULL, KIND_FLAG, AT(show_secrets), "import diff revert rollback history",
      "Also print values that a rule marks as secret. For diff, --dry-run and the history of one "
      "key."},

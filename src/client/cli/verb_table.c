@@ -89,7 +89,7 @@ static const char edit_details[] =
 #define PREFIX_DETAILS                                                                             \
     "\n"                                                                                           \
     "A prefix that ends with a letter or a digit needs --force, because shop also matches\n"       \
-    "shopping/. For the folder alone, write shop/.\n"
+    "shopping/. End it with the separator of your keys, as in 'shop/' or 'shop.'.\n"
 
 static const char del_details[] =
     "--prefix deletes any number of keys. Up to 65,536 keys, or 16 MiB of key names, go in one\n"
@@ -103,7 +103,8 @@ static const char erase_details[] =
     "value stays: to remove a leaked secret, first delete or overwrite the key. No API returns "
     "the\n"
     "versions afterwards, and their bytes leave the files in the background. Earlier backups keep\n"
-    "them. Needs the right admin, and for --wait also monitor.\n" PREFIX_DETAILS;
+    "them. Needs the right admin, and for --wait also monitor. Exits with 1 if neither the\n"
+    "store nor its history has such a key.\n" PREFIX_DETAILS;
 
 static const char list_details[] =
     "PREFIX is the beginning of the keys; without it all are listed. With -o json the output is\n"
@@ -237,7 +238,7 @@ static const char rollback_details[] =
 static const char import_details[] =
     "FILE is .env, .properties, JSON or YAML; - reads standard input. Nested names are joined by "
     "/.\n"
-    "In a directory each file is one value; dot files and links need --include-hidden or --skip.\n"
+    "In a directory each file is one value; a mounted ConfigMap or Secret needs no option.\n"
     "What differs is written in one transaction. Other keys stay, unless you add --delete.\n"
     "\n"
     "  tierkv import config/ --into shop/ --delete --dry-run\n"

@@ -337,14 +337,50 @@ TEST(a_folder_is_imported_whole_or_not_at_all)
            "t import site --into site || t get site/new",
            1, "site/.htaccess is a dot file");
     expect("t diff site --into site", 6, "site/tls is a link");
-    expect("t import site --into site --include-hidden; t list site/ --keys | xargs", 0,
-           "\nsite/.htaccess site/index site/new site/tls\n");
+    expect("t import site --into site --include-hidden", 6, "only --include-links follows");
+    expect("t import site --into linked --include-links --skip; t list linked/ --keys | xargs", 0,
+           "\nlinked/index linked/new linked/tls\n");
+    expect(
+        "t import site --into site --include-hidden --include-links; t list site/ --keys | xargs",
+        0, "\nsite/.htaccess site/index site/new site/tls\n");
     expect("t import site --into site --skip --delete; t export site --to site.out;"
            "diff -r -x '.git*' site site.out",
            0, "left out: site/tls is a link");
-    expect("ln -s nothing site/broken; t import site --into site --include-hidden", 6,
+    expect("ln -s nothing site/broken; t import site --into site --include-links", 6,
            "site/broken is a link to nothing");
     expect("t put site/.git/config 1; t export site --to site.git", 6, "git's own files");
+}
+
+TEST(a_mounted_volume_gives_a_key_for_each_file)
+{
+    expect("mkdir -p pod/app/..2027_01_09_10_00_00.123/deep/er; cd pod/app; ln -s ..2027* ..data;"
+           "echo 1 >..data/deep/er/file; echo hunter2 >..data/password; ln -s ..data/* .; cd ../..;"
+           "t put pod/app/..data/password copy; t import pod --into pod --delete;"
+           "t diff pod/app --into pod/app --include-hidden --include-links;"
+           "t list pod/ --keys | xargs",
+           0, "\npod/app/deep/er/file pod/app/password\n");
+    expect("t rule set new/password --secret; t import pod/app --into new --dry-run >printed;"
+           "grep new/password printed; ! grep hunter2 printed",
+           0, "new/password");
+    expect("mkdir lookalike; ln -s ../pod/app/..data lookalike; ln -s ..data/password lookalike;"
+           "t import lookalike --into pod",
+           6, "lookalike/password is a link");
+}
+
+TEST(files_of_operating_systems_are_left_out)
+{
+    expect("mkdir -p desk/__MACOSX; touch desk/{a,.DS_Store,._a,Thumbs.db,__MACOSX/b};"
+           "t import desk --into desk; t import desk --into desk --include-hidden;"
+           "test $(t list desk/ --keys) = desk/a",
+           0, "left out: desk/Thumbs.db");
+}
+
+TEST(utf_16_is_named_and_its_advice_works)
+{
+    expect("printf 'A=1\\r\\n' | iconv -t UTF-16 >wide.env; t import wide.env --into wide", 6,
+           "iconv -f UTF-16 -t UTF-8");
+    expect("iconv -f UTF-16 -t UTF-8 wide.env >narrow.env; t import narrow.env --into wide", 0,
+           "1 key, ");
 }
 
 TEST(fields_that_stay_move_into_no_other_document)

@@ -82,7 +82,7 @@ output JAVA_OPTS=-Xmx512m
 output revision N
 
 # The case of names.
-$ printf 'http_port=80\nSECRET=pa$word\n' > lower.env && tierkv import lower.env --into lower/ && variables lower/ && variables lower/ --keep-case
+$ printf '%s\n' http_port=80 "SECRET='pa\$word'" > lower.env && tierkv import lower.env --into lower/ && variables lower/ && variables lower/ --keep-case
 exit 0
 output 2 keys, revision N
 output HTTP_PORT=80

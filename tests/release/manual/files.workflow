@@ -30,7 +30,7 @@ output   "debug": false
 output }
 
 # Values stay as typed. Nothing is expanded or executed.
-$ printf 'API_SECRET=x7$kq9\nPRICE="5$USD"\nRUN=$(id)\nZIP=007\n' > secrets.env && tierkv import secrets.env --into env/ && tierkv list env/
+$ printf '%s\n' "API_SECRET='x7\$kq9'" 'PRICE="5\$USD"' "RUN='\$(id)'" ZIP=007 > secrets.env && tierkv import secrets.env --into env/ && tierkv list env/
 exit 0
 output 4 keys, revision N
 output env/API_SECRET	x7$kq9

@@ -25,7 +25,7 @@ TEXTS = [*BARE, *NAMES, "", " ", "[1]", "[1, 2]", "{}", '{"a":1}', "a: b", "x\n"
 CONDITIONS = ("spring.config.activate.", "spring.profiles")
 # Format flags, as src/base/syntax/format_flags.h and settings.h define them.
 FORMER, COMMON = 0x544B << 32, 0x544B << 32 | 1 << 31
-REFERENCES, LOOSE_WORDS = 4, 1 << 23
+LOOSE_WORDS = 1 << 23
 
 
 def ordered(value: Any) -> Any:
@@ -246,6 +246,20 @@ class RoundTrip(unittest.TestCase):
             self.publish("in.yaml", text + "\n")
             self.assertEqual(meaning(self.export("yaml")), meaning(text))
 
+    def test_ruby_that_indents_its_output_keeps_its_column_or_is_refused(self) -> None:
+        code = '<%= ENV["KEY"].gsub("\\n", "\\n    ") %>'
+        for text in (f"a:\n    b: |\n        {code}", f"a:\n  b: >\n    {code}", f"a:\n- |\n  {code}",
+                     f"a: &a\n  b: |\n    {code}\nc:\n  d: *a", f"a:\n    b: {code}",
+                     "a:\n    <%= x.to_yaml.indent(4) %>", "a: |\n    <%= 'x\n    y' %>"):
+            self.stage.write("in.yaml", text + "\n")
+            self.tierkv("import", "in.yaml", "--into", self.prefix, code=6)
+            self.assertIn("depends on its column", self.said, text)
+        for text in (f"a:\n  b: |\n    {code}\n", f"a:\n  - |\n    x\n      {code}\n",
+                     'a: <%= ENV["A"].split("\\n").first %>\n'):
+            self.publish("in.yaml", text)
+            self.assertEqual(self.export("yaml"), text)
+        self.publish("in.yaml", "a:\n    b: |\n        <%= ENV['A'] %>\n")
+
     def test_properties_come_back_as_they_were(self) -> None:
         text = "a/b/1/c=1\nnothing=null\nlist=[1, 2]\nmap={}\n"
         self.publish("in.properties", text)
@@ -321,8 +335,6 @@ class RoundTrip(unittest.TestCase):
         self.tierkv("render", self.prefix, "--to", "references.json", code=1)
         self.stage.write("template", "{{W}}")
         self.tierkv("render", self.prefix, "--to", "references.txt", "--template", "template", code=1)
-        self.publish("in.env", "H=db\nP=pa$word@${H}\n")
-        self.assertEqual(self.tierkv("exec", self.prefix, "--", "printenv", "P"), "pa$word@db\n")
 
     def test_exec_refuses_references_without_a_fit_value(self) -> None:
         doubling = "A0=xx\n" + "".join(f"A{i + 1}=${{A{i}}}${{A{i}}}\n" for i in range(40))
@@ -336,32 +348,26 @@ class RoundTrip(unittest.TestCase):
         self.render("out.env")
         return self.stage.run("sh", "-ac", 'word=outer; . ./out.env; printenv "$@"', "sh", *names).split()
 
-    def test_a_word_that_the_file_lacks_is_text(self) -> None:
-        text = 'H=db\nP=pa$word\nU="pa$word@${H}/$H/${word}"\n'
-        self.publish("in.env", text)
-        self.assertIn(f"line 2: {self.prefix}P has a $word that the file does not define", self.said)
-        self.assertEqual(self.sourced("P", "U"), ["pa$word", "pa$word@db/db/outer"])
-        keys = self.stored()
-        for name in "PU":  # Stored flags in which each $word is a reference
-            self.store({name: (keys[name][0], keys[name][1] & ~LOOSE_WORDS | REFERENCES)})
-        self.assertEqual(self.publish("in.env", text)["keys"], 0)
-        self.assertEqual(self.sourced("P", "U"), ["paouter", "paouter@db/db/outer"])
-        self.publish("in.env", text.replace("P=pa", "P=new"))
-        self.assertEqual(self.sourced("P"), ["new$word"])
+    def test_a_doubtful_dollar_is_refused_and_the_advice_works(self) -> None:
+        for value in ('"^${H}$"', "$HOME/bin", "pa$word@${H}", "$2b$10$x", "a$$", "$(id)", "a`id`",
+                      '"${H}\\$x"', "${H%b}", "$((1))"):
+            self.stage.write("in.env", f"H=db\nA={value}\n")
+            self.tierkv("import", "in.env", "--into", self.prefix, code=6)
+            self.assertRegex(self.said, "line 2: A has a \\$.*'single quotes'")
+            self.publish("in.env", f"H=db\nA='{value}'\n")
+            self.assertEqual(self.tierkv("exec", self.prefix, "--", "printenv", "A"), value + "\n")
+        self.publish("in.env", "H=db\nEND='$'\nA=\"^${H}${END}\"\nB=5$\n")
+        self.assertEqual(self.tierkv("exec", self.prefix, "--", "printenv", "A", "B"), "^db$\n5$\n")
 
-    def test_an_unchanged_value_keeps_its_meaning(self) -> None:
-        text = "P=a${word}b\nA=1\nB=2\n"
-        self.store({"P": ("a${word}b", 0), "A": ("1", 0), "B": ("2", 0)})
-        self.stage.write("in.env", text)
-        self.tierkv("diff", "in.env", "--into", self.prefix)
-        text += "low=1\nQ=pa$LATER\n"
-        self.publish("in.env", text)
-        self.assertIn("P is stored as text, and stays text", self.said)
-        self.assertEqual(self.publish("in.env", text)["keys"], 0)
-        self.publish("in.env", "LATER=1\n" + text + "N=${word}\n")
-        self.assertRegex(self.said, "N refers to a variable that the file does not define.*single quotes")
-        self.assertEqual(self.sourced("P", "Q", "N"), ["a${word}b", "pa$LATER", "outer"])
-        for quote, meaning in (("'", "${word}"), ('"', "outer")):
+    def test_stored_loose_words_stay_text(self) -> None:
+        self.publish("in.env", "H=db\nU=${H}\n")
+        self.store({"U": ("pa$word@${H}/$H", self.stored()["U"][1] | LOOSE_WORDS)})
+        self.assertEqual(self.sourced("U"), ["pa$word@db/db"])
+        self.assertEqual(self.tierkv("exec", self.prefix, "--", "printenv", "U"), "pa$word@db/db\n")
+
+    def test_the_file_alone_decides_what_is_a_reference(self) -> None:
+        self.store({"N": ("${word}", 0)})
+        for quote, meaning in (("", "outer"), ("'", "${word}"), ('"', "outer")):
             self.publish("in.env", f"N={quote}${{word}}{quote}\n")
             self.assertEqual(self.sourced("N"), [meaning])
 
@@ -704,8 +710,7 @@ class RoundTrip(unittest.TestCase):
         self.tierkv("diff", "skipping", "--into", self.prefix, "--skip")
 
     def test_no_command_in_a_value_runs(self) -> None:
-        self.publish("in.env", 'A=1\nB="${A} $(echo ran)"\nC=${A}\n')
-        self.assertIn("in.env: line 2: B has a $", self.said)
+        self.publish("in.env", "A=1\nB='${A} $(echo ran)'\nC=${A}\n")
         self.tierkv("put", self.prefix + "C", "${A:-`echo ran`}")
         self.render("out.env")
         self.assertEqual(self.stage.run("sh", "-c", '. ./out.env; echo "$B" "$C"'),

@@ -10,9 +10,8 @@
  * position that the flags of the cluster's keys under the same prefix record. Prints errors and
  * warnings, and returns an exit code. */
 int import_flags_set(const struct input *input, uint32_t highest);
-/* Whether the cluster's key `stored` has the value, type and nesting of the key `own` of `input`,
+/* Whether the cluster's key `stored` has the value, type and nesting of a file's key `own`,
  * and its flags record no position. */
-bool import_flags_lack_only_place(const struct input *input, const struct tierkv_row *own,
-                                  const struct tierkv_row *stored);
+bool import_flags_lack_only_place(const struct tierkv_row *own, const struct tierkv_row *stored);
 
 #endif

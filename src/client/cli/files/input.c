@@ -31,7 +31,7 @@
 /* The magic number in the first page of a bbolt file, by which a snapshot of etcd is recognized. */
 #define SNAPSHOT_MAGIC    "\xed\xda\x0c\xed"
 #define SNAPSHOT_MAGIC_AT 16
-#define WARNINGS_MAX      10
+#define LOSSES_NAMED_MAX  10
 /* A broken dump up to this size goes to the parser of settings, which explains the fault better. */
 #define EXPLAINED_BYTES_MAX (1u << 20)
 #define LARGE_BLOCK_BYTES   (2 << 20)
@@ -58,20 +58,6 @@ static int format_fail(const char *path, const struct settings_format_error *err
 {
     char description[SYNTAX_DESCRIPTION_BYTES];
     return cli_file_fail(path, "%s", syntax_error_describe(error, description));
-}
-
-void input_warn(const char *path, size_t line, const char *name, const char *loss,
-                size_t *n_warnings)
-{
-    if (++*n_warnings <= WARNINGS_MAX) {
-        fprintf(stderr,
-                "tierkv: warning: %s: line %zu: ", strcmp(path, "-") == 0 ? "standard input" : path,
-                line);
-        cli_write_line(stderr, name, strlen(name), 200);
-        fprintf(stderr, " %s\n", loss);
-    } else if (*n_warnings == WARNINGS_MAX + 1) {
-        fputs("tierkv: further warnings are omitted\n", stderr);
-    }
 }
 
 /* Takes over what the first pass has found in a dump. Returns an error message, or NULL. */
@@ -198,26 +184,21 @@ static const char *unpacker_of(const char *bytes, size_t n)
     return NULL;
 }
 
-/* Refuses a file that would mean something else as keys. A $ in a .env file only gets a warning:
- * its text is stored as typed, and the readers of such files disagree on its meaning. */
-static int losses_judge(const struct input *input, const struct settings *settings)
+/* Refuses a file that would mean something else as keys, and names the first few causes. */
+static int losses_judge(const char *path, const struct settings *settings)
 {
-    size_t n_warnings = 0;
+    size_t n_losses = 0;
     for (size_t i = 0; i < settings->n; i++) {
         const struct setting *setting = &settings->list[i];
-        /* import_flags.c judges references, since it knows the stored key. */
-        if (setting->loss == NULL || (setting->shape & SETTING_REFERENCES) != 0) {
-            continue;
-        }
-        if (!input->is_env) {
-            (void)cli_file_fail(input->path, "cannot be split into keys. Change it, or store it as "
-                                             "one value: tierkv put KEY < FILE");
+        if (setting->loss != NULL && ++n_losses <= LOSSES_NAMED_MAX) {
             fprintf(stderr, "tierkv: line %zu: ", setting->line);
             cli_write_line(stderr, setting->name, setting->name_len, 200);
             fprintf(stderr, " %s\n", setting->loss);
-            return CLI_FAILED;
         }
-        input_warn(input->path, setting->line, setting->name, setting->loss, &n_warnings);
+    }
+    if (n_losses > 0) {
+        return cli_file_fail(path, "cannot be split into keys. Change it, or store it as one "
+                                   "value: tierkv put KEY < FILE");
     }
     return CLI_OK;
 }
@@ -246,8 +227,7 @@ static int file_parse(const char *path, const struct format *format, const char 
     }
     *settings = read;
     input->has_shapes = true;
-    input->is_env = format == format_named("env");
-    return losses_judge(input, settings);
+    return losses_judge(path, settings);
 }
 
 /* Reads all of input->file into `bytes`, unless it has too many names. A file of an unknown format
@@ -313,8 +293,11 @@ static int binary_refuse(const char *path, struct input *input)
     }
     const char *unpacker = unpacker_of(bytes, n);
     if (unpacker != NULL) {
-        return cli_file_fail(path, "is compressed. Pipe it in, as in: %s FILE | tierkv import -",
-                             unpacker);
+        return cli_file_fail(
+            path,
+            "is compressed. Pipe it in, as in: %s FILE | tierkv import - OPTIONS. Keep "
+            "your options, such as --into, and add --format unless it is JSON",
+            unpacker);
     }
     if (n < sizeof(bytes) ||
         backup_head_decode((const unsigned char *)bytes, &(struct backup_head){0}) != NULL) {
@@ -337,6 +320,7 @@ static int path_read(const struct cli *cli, const char *path, struct settings *s
                                    path);
         }
         const struct tree_choice choice = {.takes_hidden = cli_item(cli, "include-hidden") != NULL,
+                                           .follows_links = cli_item(cli, "include-links") != NULL,
                                            .skips = cli_copy_options.skip};
         return tree_list(path, choice, settings, &input->skipped);
     }
@@ -387,10 +371,8 @@ static bool settings_take(const struct settings *settings, struct input *input)
     bool good = input->rows != NULL && input->origins != NULL;
     while (good && input->n < settings->n) {
         const struct setting *setting = &settings->list[input->n];
-        input->origins[input->n] = (struct input_origin){.line = setting->line,
-                                                         .position = setting->place - 1,
-                                                         .shape = setting->shape,
-                                                         .loss = setting->loss};
+        input->origins[input->n] = (struct input_origin){
+            .line = setting->line, .position = setting->place - 1, .shape = setting->shape};
         struct tierkv_row *row = &input->rows[input->n++];
         *row = (struct tierkv_row){.key = joined(folder, setting->name, setting->name_len),
                                    .key_len = strlen(folder) + setting->name_len,
@@ -650,8 +632,6 @@ static int part_survey(struct part_list *list, size_t first, const struct part *
         if (i < part->end && row_compare(&input->rows[i], stored) == 0) {
             origins[i].stored_flags = stored->flags;
             origins[i].is_stored = true;
-            origins[i].has_stored_value =
-                input->is_env && row_equal(&input->rows[i], stored, false);
         } else if (i == part->end && !part->is_whole) {
             /* Stop after the last row if `part` is only a slice from part_next(). For the whole
              * input, read on, so that *highest covers all stored keys of the prefix. */
@@ -666,7 +646,7 @@ static int flags_give(struct cli *cli, const struct input *input)
 {
     char prefix[TIERKV_LONG_KEY_BYTES_MAX + 1];
     struct input_cursor cursor;
-    struct part_list list = {.cli = cli, .input = input, .keys_only = !input->is_env};
+    struct part_list list = {.cli = cli, .input = input, .keys_only = true};
     uint32_t highest = 0;
     int code = CLI_OK;
     input_cursor_open(&cursor, input);

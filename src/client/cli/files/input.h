@@ -17,12 +17,8 @@ struct input_origin {
     size_t line;
     uint32_t position; /* The row's index in the file's order, from 0 */
     uint32_t shape;
-    /* A warning about what is lost when this entry of the file becomes a key, or NULL. */
-    const char *loss;
     uint64_t stored_flags;
     bool is_stored;
-    /* The cluster already has the same value for the key. Set only for a .env file. */
-    bool has_stored_value;
 };
 
 /* Consecutive rows of an input. A span of zeros is empty. */
@@ -63,7 +59,7 @@ struct input {
     /* The input is a configuration file. Its keys get format flags, which replace the format flags
      * of the keys in the cluster. */
     bool has_shapes;
-    bool is_env, is_folder;
+    bool is_folder;
     struct input_origin *origins; /* One entry for each row; valid if has_shapes */
     const char *path;
     char *document; /* The bytes of the file; set if has_shapes */
@@ -109,11 +105,6 @@ struct rival_scope input_scope(struct input *input);
 /* Whether a stored key corresponds to a skipped file, or lies in a skipped folder. Such a key is
  * neither compared nor deleted. */
 bool input_skips(const struct input *input, const struct tierkv_row *stored);
-
-/* Prints the warning `loss` about the key `name`, with file and line, to standard error. Counts the
- * warnings in *n_warnings, and prints only the first few. */
-void input_warn(const char *path, size_t line, const char *name, const char *loss,
-                size_t *n_warnings);
 
 /* Returns the flags that an import gives the key `own`. `stored` is the present key, or NULL. */
 uint64_t input_flags(const struct input *input, const struct tierkv_row *own,

@@ -3,12 +3,14 @@
 #include "client/cli/files/tree.h"
 
 #include "base/file.h"
+#include "base/text.h"
 #include "client/cli/input_file.h"
 #include "client/cli/output_filter.h"
 #include "client/cli/rows.h"
 
 #include <dirent.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <fts.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -121,15 +123,51 @@ bool tree_belongs_to_git(const char *name)
     return false;
 }
 
+/* Whether macOS, Windows or the file system has put the entry into its folder. */
+static bool belongs_to_system(const char *name)
+{
+    static const char *const patterns[] = {
+        ".DS_Store",       "._*",         ".AppleDouble", ".fseventsd",        ".localized",
+        ".Spotlight-V100", ".Trashes",    "Icon\r",       "__MACOSX",          "Thumbs.db",
+        "ehthumbs.db",     "desktop.ini", "$RECYCLE.BIN", "*:Zone.Identifier", "lost+found"};
+    for (size_t i = 0; i < sizeof(patterns) / sizeof(*patterns); i++) {
+        if (fnmatch(patterns[i], name, FNM_CASEFOLD) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Kubernetes keeps the files of a volume in a folder ..TIME. The link ..data leads there, and each
+ * file or subfolder has a link NAME to ..data/NAME. Only these last links give keys. */
+static bool is_volume_storage(const char *name)
+{
+    return strcmp(name, "..data") == 0 || strcmp(name, "..data_tmp") == 0 ||
+           fnmatch("..[0-9][0-9][0-9][0-9]_*", name, 0) == 0;
+}
+
+/* Whether the link really ends in a folder ..TIME beside it. Any other link could publish a file
+ * from outside of the tree. */
+static bool is_volume_link(const FTSENT *link)
+{
+    char *parent = strndup(link->fts_path, (size_t)(link->fts_pathlen - link->fts_namelen));
+    char folder[PATH_MAX], target[PATH_MAX];
+    const bool is_resolved = parent != NULL && realpath(parent, folder) != NULL &&
+                             realpath(link->fts_path, target) != NULL;
+    free(parent);
+    return is_resolved && text_begins(target, strlen(target), folder) &&
+           target[strlen(folder)] == '/' && is_volume_storage(target + strlen(folder) + 1);
+}
+
 /* Returns why the entry is not read, or NULL if it is. */
 static const char *obstacle_of(const FTSENT *entry, struct tree_choice choice)
 {
-    if (entry->fts_level > 0 && entry->fts_name[0] == '.' && !choice.takes_hidden) {
-        return "is a dot file";
+    if (entry->fts_name[0] == '.' && !choice.takes_hidden) {
+        return "is a dot file, which only --include-hidden reads";
     }
     switch (entry->fts_info) {
     case FTS_SL:
-        return "is a link";
+        return "is a link, which only --include-links follows";
     case FTS_SLNONE:
         return "is a link to nothing";
     case FTS_DC:
@@ -141,25 +179,39 @@ static const char *obstacle_of(const FTSENT *entry, struct tree_choice choice)
     }
 }
 
-static void obstacle_tell(const FTSENT *entry, const char *obstacle, struct tree_choice choice)
+static void obstacle_tell(const FTSENT *entry, const char *obstacle, bool is_left_out)
 {
-    fputs(choice.skips ? "tierkv: left out: " : "tierkv: ", stderr);
+    fputs(is_left_out ? "tierkv: left out: " : "tierkv: ", stderr);
     cli_write_line(stderr, entry->fts_path, strlen(entry->fts_path), SIZE_MAX);
     fprintf(stderr, " %s\n", obstacle);
 }
 
-static int obstacles_refuse(const char *path, size_t n, struct tree_choice choice)
+/* Whether the entry is left out, which is then said. Counts in *n_obstacles each entry that needs
+ * choice.skips for that. */
+static bool leave_out(const FTSENT *entry, struct tree_choice choice, size_t *n_obstacles)
 {
-    return cli_file_fail(
-        path, "%zu of its files would be missing. Add --skip to leave them out%s", n,
-        choice.takes_hidden ? "" : ", or --include-hidden to read dot files and follow links");
+    if (entry->fts_level == 0) {
+        return false;
+    }
+    if (tree_belongs_to_git(entry->fts_name)) {
+        return true;
+    }
+    if (belongs_to_system(entry->fts_name)) {
+        obstacle_tell(entry, "belongs to an operating system", true);
+        return true;
+    }
+    const char *obstacle = obstacle_of(entry, choice);
+    if (obstacle != NULL && ++*n_obstacles <= NAMED_MAX) {
+        obstacle_tell(entry, obstacle, choice.skips);
+    }
+    return obstacle != NULL;
 }
 
 int tree_list(const char *path, struct tree_choice choice, struct settings *files,
               struct settings *skipped)
 {
     char *roots[] = {(char *)(uintptr_t)path, NULL};
-    const int links = choice.takes_hidden ? FTS_LOGICAL : FTS_PHYSICAL;
+    const int links = choice.follows_links ? FTS_LOGICAL : FTS_PHYSICAL;
     FTS *walk = fts_open(roots, links | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
     if (walk == NULL) {
         return cli_report_errno(path);
@@ -172,12 +224,11 @@ int tree_list(const char *path, struct tree_choice choice, struct settings *file
         if (kind == FTS_DP) {
             continue;
         }
-        const bool is_gits = entry->fts_level > 0 && tree_belongs_to_git(entry->fts_name);
-        const char *obstacle = is_gits ? NULL : obstacle_of(entry, choice);
-        if (obstacle != NULL && ++n_obstacles <= NAMED_MAX) {
-            obstacle_tell(entry, obstacle, choice);
-        }
-        if (is_gits || obstacle != NULL) {
+        if (entry->fts_level > 0 && is_volume_storage(entry->fts_name)) {
+            fts_set(walk, entry, FTS_SKIP);
+        } else if (kind == FTS_SL && is_volume_link(entry)) {
+            fts_set(walk, entry, FTS_FOLLOW);
+        } else if (leave_out(entry, choice, &n_obstacles)) {
             fts_set(walk, entry, FTS_SKIP);
             code = skipped_add(entry->fts_path + name_at, skipped);
         } else if (kind == FTS_F) {
@@ -196,7 +247,8 @@ int tree_list(const char *path, struct tree_choice choice, struct settings *file
     fts_close(walk);
     settings_sort(skipped);
     if (code == CLI_OK && n_obstacles > 0 && !choice.skips) {
-        return obstacles_refuse(path, n_obstacles, choice);
+        return cli_file_fail(
+            path, "%zu of its files would be missing. Add --skip to leave them out", n_obstacles);
     }
     return code;
 }

@@ -10,13 +10,14 @@
 
 /* What to do with the entries of a tree that are not ordinary files or folders. */
 struct tree_choice {
-    bool takes_hidden; /* Read dot files, and follow symbolic links */
-    bool skips;        /* Leave out what is not read, instead of failing */
+    bool takes_hidden;  /* Read dot files */
+    bool follows_links; /* Follow all symbolic links, not only those of a Kubernetes volume */
+    bool skips;         /* Leave out what is not read, instead of failing */
 };
 
 /* Adds the names of the files below `path` to `files`, unsorted, and reads none of them. Each name's
  * value is a "stamp" for tree_file_read(). Adds the names of the entries that are left out to
- * `skipped`, sorted. Only git's own files are left out without choice.skips. */
+ * `skipped`, sorted. Only the files of git and of operating systems are left out without choice.skips. */
 int tree_list(const char *path, struct tree_choice choice, struct settings *files,
               struct settings *skipped);
 /* Reads a file that tree_list() has found below `root`. Fails if it has changed since. The caller
