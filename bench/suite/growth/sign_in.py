@@ -15,7 +15,7 @@ def add_issuer(rig: Rig) -> Sign:
     rig.ask("PUT", "/issuers/ci", {"url": provider.url, "audience": "tierkv",
                                    "keys": provider.documents["/keys"]})
     rig.ask("PUT", "/roles/reader", {"grants": [{"prefix": "app/", "allow": ["read"]}]})
-    claims = {"iss": provider.url, "aud": "tierkv", "team": "web"}
+    claims = {"iss": provider.url, "aud": "tierkv", "groups": "web"}
     return lambda subject: provider.sign({**claims, "sub": subject})
 
 
@@ -81,7 +81,7 @@ def all_trusts(rig: Rig, size: int) -> None:
 
 def all_users(rig: Rig, size: int) -> None:
     sign = add_issuer(rig)
-    add_trust(rig, team="web")
+    add_trust(rig, groups="web")
     id_tokens = [sign(f"job{i}") for i in range(size)]
     with rig.timed():
         sign_in(rig, id_tokens)

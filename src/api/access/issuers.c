@@ -349,6 +349,70 @@ static bool has_nested_claim(json_t *claims)
     return false;
 }
 
+/* Whether a claim is known to name a person, a group or an account that no stranger can name alike.
+ * This decides only about new trusts, so the list may change between releases. */
+static bool has_owner_claim(json_t *claims)
+{
+    static const char *const names[] = {
+        /* Of people and their groups */
+        "sub", "email", "groups", "roles", "hd", "oid", "tid", "cognito:groups",
+        "realm_access/roles",
+        /* Of GitHub Actions and GitLab CI */
+        "repository", "repository_id", "repository_owner", "repository_owner_id", "workflow_ref",
+        "namespace_id", "namespace_path", "project_id", "project_path",
+        /* Of Buildkite, Bitbucket, CircleCI, HCP Terraform and Kubernetes */
+        "organization_id", "organization_slug", "repositoryUuid", "workspaceUuid",
+        "oidc.circleci.com/project-id", "terraform_organization_id", "terraform_workspace_id",
+        "kubernetes.io/namespace"};
+    for (void *at = json_object_iter(claims); at != NULL; at = json_object_iter_next(claims, at)) {
+        const char *name = json_object_iter_key(at);
+        for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+            if (strcmp(name + (*name == '/'), names[i]) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool is_stored(const struct grants_issuer *issuer, const char *role, json_t *claims)
+{
+    json_t *wanted = json_pack("{ss sO so*}", "role", role, "claims", claims, "nested",
+                               has_nested_claim(claims) ? json_true() : NULL);
+    bool is_found = false;
+    for (size_t i = 0; i < json_array_size(issuer->trusts) && !is_found; i++) {
+        is_found = json_equal(json_array_get(issuer->trusts, i), wanted);
+    }
+    json_decref(wanted);
+    return is_found;
+}
+
+/* Checks that a trust admits no strangers. With "force", the administrator says that one of its
+ * claims names an owner. Returns false if it has sent an error response. */
+static bool owner_check(h2o_req_t *req, struct loop *loop, const struct grants_change *change,
+                        const json_t *body)
+{
+    const struct grants_issuer *issuer = grants_issuer(loop_grants(loop), change->issuer);
+    const json_t *force = json_object_get(body, "force");
+    json_t *claims = json_object_get(body, "claims");
+    if (force != NULL && !json_is_boolean(force)) {
+        return form_refuse(req, loop, "force must be true or false");
+    }
+    if (issuer == NULL) {
+        return true; /* The change itself fails. */
+    }
+    if (issuer_claims_are_common(issuer, claims)) {
+        return form_refuse(req, loop, COMMON_TRUST_TEXT);
+    }
+    if (json_is_true(force) || has_owner_claim(claims) || is_stored(issuer, change->name, claims)) {
+        return true;
+    }
+    return form_refuse(req, loop,
+                       "none of these claims is known to name you: add one, such as sub, "
+                       "repository or groups. If no other customer of the provider can get them, "
+                       "add --force (\"force\":true)");
+}
+
 static void trust_change(const struct write_request *write, enum grants_verb verb)
 {
     h2o_req_t *req = write->req;
@@ -358,7 +422,7 @@ static void trust_change(const struct write_request *write, enum grants_verb ver
         return;
     }
     const json_t *body = form_body(
-        req, loop, verb == GRANTS_ROLE_TRUST ? "issuer, claims, nested" : "issuer, claims");
+        req, loop, verb == GRANTS_ROLE_TRUST ? "issuer, claims, nested, force" : "issuer, claims");
     if (body == NULL) {
         return;
     }
@@ -389,10 +453,7 @@ static void trust_change(const struct write_request *write, enum grants_verb ver
         submission.change.settings = "{\"nested\":true}";
     }
     if (verb == GRANTS_ROLE_TRUST) {
-        const struct grants_issuer *issuer =
-            grants_issuer(loop_grants(loop), submission.change.issuer);
-        if (issuer != NULL && issuer_claims_are_common(issuer, claims)) {
-            form_refuse(req, loop, COMMON_TRUST_TEXT);
+        if (!owner_check(req, loop, &submission.change, body)) {
             return;
         }
         submission.warnings = form_keep(req, issuer_warnings_of_trust(claims));

@@ -81,7 +81,7 @@ static const struct write {
     {"DELETE /users/ann/tokens/3eb1bd439947eb76", 200, "version", NULL},
     {"DELETE /users/ann", 200, "version", "PUT /users/ann {}"},
     {"PUT /issuers/ci {'url':'https://ci.test','audience':'a'}", 200, "version", NULL},
-    {"POST /roles/r/trust {'issuer':'ci','claims':{'a':'b'}}", 200, "version", NULL},
+    {"POST /roles/r/trust {'issuer':'ci','claims':{'sub':'b'}}", 200, "version", NULL},
     {"POST /roles/r/distrust {'issuer':'ci'}", 200, "version", NULL},
     {"DELETE /issuers/ci", 200, "version", NULL},
     {"DELETE /roles/r", 200, "version", "PUT /roles/r {}"},

@@ -120,7 +120,7 @@ TEST(an_administrator_adds_issuers_and_trusts)
     expect("issue --keys keys.json", 0, "");
     expect("root role add shop read,write,watch,lock --prefix shop/ --prefix .rollout/shop/ "
            "--prefix locks/ && "
-           "root role trust shop --issuer ci --claim team=shop && root role show shop",
+           "root role trust shop --issuer ci --claim team=shop -f && root role show shop",
            0, "shop  trust                  --issuer ci --claim team=shop\n");
     expect(
         "t certificates init >/dev/null && echo hunter2 | root issuer set corp --url "
@@ -153,7 +153,7 @@ TEST(options_are_listed_and_kept_and_a_wide_trust_is_refused)
            "  audit-claim    /a/b\n"
            "  longest-session 90m\n"
            "  accept-unverified-email yes\n");
-    expect("root role trust shop --issuer more --claim /a~2=b", 0, "no valid JSON Pointer");
+    expect("root role trust shop --issuer more --claim /a~2=b --force", 0, "no valid JSON Pointer");
     expect("root issuer set more --name-claim /a~", 0, "no valid JSON Pointer");
     expect("root issuer set more --unset accept-unverified-email --unset name-claim && root issuer "
            "list",
@@ -292,7 +292,7 @@ TEST(a_wait_for_a_lock_fails_without_a_new_id_token)
 
 TEST(other_roles_are_named_beside_the_table)
 {
-    expect("root role add bank && root role trust bank --issuer ci --claim team=bank", 0, "");
+    expect("root role add bank && root role trust bank --issuer ci --claim team=bank -f", 0, "");
     token_write("both", "bank", VALID_S);
     expect("t --id-token-file both.jwt whoami", 0, "");
     token_write("both", "shop", VALID_S);

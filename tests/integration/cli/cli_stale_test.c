@@ -73,7 +73,7 @@ static int set_up(void **state)
            "t user grant admin root; "
            "root issuer set pods --url " ISSUER " --audience tierkv --keys keys.json; "
            "root role add web read,watch --prefix web/; "
-           "root role trust web --issuer pods --claim team=web",
+           "root role trust web --issuer pods --claim team=web --force",
            0, "");
     return 0;
 }

@@ -129,7 +129,9 @@ static void raw_expect(const char *claims, long status, const char *wanted)
 TEST(a_big_integer_matches_by_all_its_digits)
 {
     corp_set("'audience':'kv'");
-    expect(ROOT, "POST /roles/boss/trust {'issuer':'corp','claims':{'n':'18446744073709551617'}}",
+    expect(ROOT,
+           "POST /roles/boss/trust "
+           "{'issuer':'corp','claims':{'n':'18446744073709551617'},'force':true}",
            200, "");
     raw_expect("'n':18446744073709551617,'text':'a 18446744073709551617'", 200, "");
     raw_expect("'n':18446744073709551616", 403, "~no_trust");
@@ -196,7 +198,8 @@ TEST(a_trust_that_any_customer_could_match_admits_nobody)
 
     /* This trust is stored, and loses its worth when its client becomes the audience. */
     const char *token = "{'iss':'https://corp.test','aud':['kv','job'],'sub':'4','azp':'job'}";
-    expect(ROOT, "POST /roles/boss/trust {'issuer':'corp','claims':{'azp':'job'}}", 200, "");
+    expect(ROOT, "POST /roles/boss/trust {'issuer':'corp','claims':{'azp':'job'},'force':true}",
+           200, "");
     claims_expect(token, 200, "");
     corp_set("'audience':'job'");
     claims_expect(token, 403, "~is disabled");
@@ -205,12 +208,33 @@ TEST(a_trust_that_any_customer_could_match_admits_nobody)
     expect(ROOT, "POST /roles/boss/distrust {'issuer':'corp','claims':{'azp':'job'}}", 200, "");
 }
 
+#define TRUST(role, members) "POST /roles/" role "/trust {'issuer':'corp'," members "}"
+
+TEST(a_new_trust_needs_a_claim_that_names_an_owner_or_the_word_of_the_administrator)
+{
+    static const char token[] = "{'iss':'https://corp.test','aud':'kv','sub':'5','tenant':'acme'}";
+    corp_set("'audience':'kv'");
+    expect(ROOT, TRUST("boss", "'claims':{'branch_name':'main','ref':'main'}"), 400, "~--force");
+    expect(ROOT, TRUST("boss", "'claims':{'/build/sub':'main'},'force':false"), 400, "~--force");
+    expect(ROOT, TRUST("boss", "'claims':{'ref':'main'},'force':true"), 400, "~any customer");
+    expect(ROOT, TRUST("boss", "'claims':{'/tenant':'acme'}"), 400, "~--force");
+    claims_expect(token, 403, "");
+
+    expect(ROOT, TRUST("boss", "'claims':{'/tenant':'acme'},'force':true"), 200, "");
+    claims_expect(token, 200, "");
+    /* A stored trust may be set again. For another role it is a new one. */
+    expect(ROOT, TRUST("boss", "'claims':{'/tenant':'acme'}"), 200, "");
+    expect(ROOT, TRUST("shop", "'claims':{'/tenant':'acme'}"), 400, "~--force");
+}
+
 TEST(a_trust_that_admits_nobody_gets_a_warning)
 {
     expect(ROOT, "POST /roles/boss/trust {'issuer':'corp','claims':{'sub':'repo:acme/*'}}", 200,
            "~no wildcard");
-    expect(ROOT, "POST /roles/boss/trust {'issuer':'corp','claims':{'realm_access.roles':'a'}}",
-           200, "~top-level claim");
+    expect(
+        ROOT,
+        "POST /roles/boss/trust {'issuer':'corp','claims':{'realm_access.roles':'a'},'force':true}",
+        200, "~top-level claim");
     expect(ROOT,
            "POST /roles/boss/trust {'issuer':'corp','claims':{'ref':'main','repository':'a'}}", 200,
            "");

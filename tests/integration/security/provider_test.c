@@ -383,7 +383,8 @@ TEST(email_verified_stays_with_its_address)
 TEST(a_failing_user_info_shuts_out_only_those_who_need_it)
 {
     issuer_set("ca");
-    expect(ROOT, "POST /roles/root/trust {'issuer':'corp','claims':{'team':'a'}}", 200, "");
+    expect(ROOT, "POST /roles/root/trust {'issuer':'corp','claims':{'team':'a'},'force':true}", 200,
+           "");
     claims_expect("'email':'a@b','email_verified':true,'groups':'ops'", "<html>", 200,
                   "{'user':'corp:a@b'}");
     assert_int_equal(provider.n_user_infos, 1);
@@ -399,7 +400,8 @@ TEST(a_failing_user_info_ends_no_session_with_more_roles)
 {
     issuer_set("ca");
     expect(ROOT, "PUT /roles/team {'grants':[]}", 200, "");
-    expect(ROOT, "POST /roles/team/trust {'issuer':'corp','claims':{'team':'a'}}", 200, "");
+    expect(ROOT, "POST /roles/team/trust {'issuer':'corp','claims':{'team':'a'},'force':true}", 200,
+           "");
     claims_expect("'email':'a@b','email_verified':true,'groups':'ops'", "{'sub':'1','team':'a'}",
                   200, "");
     char *session = strdup(answered_text("token"));

@@ -242,7 +242,8 @@ static int trust_fill(const struct cli *cli, json_t *body)
         return code;
     }
     json_t *claims = json_object();
-    if (json_object_set_new(body, "claims", claims) != 0) {
+    if (json_object_set_new(body, "claims", claims) != 0 ||
+        (cli->force && json_object_set_new(body, "force", json_true()) != 0)) {
         return cli_no_memory();
     }
     for (size_t i = 0; i < cli->n_items && code == CLI_OK; i++) {
@@ -343,7 +344,7 @@ int cli_run_role(struct cli *cli, char **arguments, int n)
         {"remove", "NAME", 1, 1, true, role_remove},
         {"grant", "NAME RIGHTS " RANGES " [--force]", 2, 2, true, role_grant},
         {"revoke", "NAME [RIGHTS] " RANGES, 1, 2, true, role_revoke},
-        {"trust", "NAME --issuer ISSUER --claim NAME=VALUE...", 1, 1, true, role_trust},
+        {"trust", "NAME --issuer ISSUER --claim NAME=VALUE... [--force]", 1, 1, true, role_trust},
         {"distrust", "NAME --issuer ISSUER [--claim NAME=VALUE]...", 1, 1, true, role_distrust},
         {0},
     };
