@@ -147,6 +147,7 @@ static const struct route rows[] = {
     {ROUTE_AT("/readyz"),                  .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = probe_readyz_endpoint, .reads_query = true},
     {ROUTE_AT("/leader"),                  .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = probe_leader_endpoint},
     {ROUTE_AT("/status"),                  .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = status_report, .reads_query = true},
+    {ROUTE_AT("/status/identity"),         .methods = READS,    .rights = ROUTE_RIGHTS_PUBLIC,  .handler = status_identity_endpoint},
     {ROUTE_AT("/status/series"),           .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = timeline_series_report, .reads_query = true},
     {ROUTE_AT("/status/events"),           .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .report = timeline_events_report},
     {ROUTE_AT("/status/health"),           .methods = READS,    .rights = GRANTS_RIGHT_MONITOR, .handler = health_endpoint},

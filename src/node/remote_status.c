@@ -36,9 +36,9 @@ static bool is_too_old(const json_t *status)
            json_integer_value(json_object_get(status, "cluster_version")) < CLUSTER_VERSION_OLDEST;
 }
 
-static bool status_parse(const char *text, struct remote_status *ret_neighbour)
+/* Reads a status, which may be NULL, and frees it. */
+static bool status_take(json_t *status, struct remote_status *ret_neighbour)
 {
-    json_t *status = json_loads(text, 0, NULL);
     const char *name = json_string_value(json_object_get(status, "id"));
     const bool valid = name != NULL && json_object_get(status, "incarnation") != NULL;
     if (valid) {
@@ -81,7 +81,7 @@ enum node_client_result remote_status_ask(struct node_client *node_client, const
     char *text = NULL;
     enum node_client_result result =
         node_client_judge(node_client, address, client, tierkv_status(client, &text));
-    if (result == NODE_CLIENT_ANSWERED && !status_parse(text, ret_neighbour)) {
+    if (result == NODE_CLIENT_ANSWERED && !status_take(json_loads(text, 0, NULL), ret_neighbour)) {
         result = NODE_CLIENT_SILENCE;
     }
     free(text);
@@ -95,6 +95,33 @@ static uint64_t header_id_get(const json_t *answer, const char *name)
     return text != NULL ? strtoull(text, NULL, 10) : 0;
 }
 
+/* Sends a request that needs no right. Returns the JSON of the response, or NULL. */
+static json_t *public_ask(struct node_client *node_client, const char *address, uint32_t timeout_ms,
+                          const struct call *call)
+{
+    struct tierkv_client *client;
+    struct exchange_answer answer;
+    json_t *json = NULL;
+    if (node_client_open(node_client, address, timeout_ms, &client) != 0) {
+        return NULL;
+    }
+    if (call_run(client, call, &answer) == 0) {
+        if (answer.body != NULL) {
+            json = json_loads(answer.body, 0, NULL);
+        }
+        exchange_answer_free(&answer);
+    }
+    tierkv_client_close(client);
+    return json;
+}
+
+bool remote_status_ask_identity(struct node_client *node_client, const char *address,
+                                uint32_t timeout_ms, struct remote_status *ret_neighbour)
+{
+    const struct call call = {.method = "GET", .target = "/status/identity", .anywhere = true};
+    return status_take(public_ask(node_client, address, timeout_ms, &call), ret_neighbour);
+}
+
 bool remote_status_ask_ids(struct node_client *node_client, const char *address,
                            uint32_t timeout_ms, uint64_t *ret_cluster_id, uint64_t *ret_raft_id)
 {
@@ -104,24 +131,14 @@ bool remote_status_ask_ids(struct node_client *node_client, const char *address,
                               .body_len = 2,
                               .content_type = "application/json",
                               .anywhere = true};
-    struct tierkv_client *client;
-    struct exchange_answer answer;
-    if (node_client_open(node_client, address, timeout_ms, &client) != 0) {
+    json_t *list = public_ask(node_client, address, timeout_ms, &call);
+    if (list == NULL) {
         return false;
     }
-    const bool answers = call_run(client, &call, &answer) == 0;
-    if (answers) {
-        json_t *list = NULL;
-        if (answer.body != NULL) {
-            list = json_loads(answer.body, 0, NULL);
-        }
-        *ret_cluster_id = header_id_get(list, "cluster_id");
-        *ret_raft_id = header_id_get(list, "member_id");
-        json_decref(list);
-        exchange_answer_free(&answer);
-    }
-    tierkv_client_close(client);
-    return answers;
+    *ret_cluster_id = header_id_get(list, "cluster_id");
+    *ret_raft_id = header_id_get(list, "member_id");
+    json_decref(list);
+    return true;
 }
 
 bool remote_status_list_next(const char **list, char *ret_address, size_t size)

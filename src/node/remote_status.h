@@ -42,6 +42,11 @@ struct remote_status {
 enum node_client_result remote_status_ask(struct node_client *node_client, const char *address,
                                           uint32_t timeout_ms, struct remote_status *ret_neighbour);
 
+/* Asks a node that has refused remote_status_ask for the part of its status that needs no right.
+ * That sets the fields from `name` to `run`, and `raft_address`. Returns false if it fails. */
+bool remote_status_ask_identity(struct node_client *node_client, const char *address,
+                                uint32_t timeout_ms, struct remote_status *ret_neighbour);
+
 /* Gets a node's cluster ID and Raft ID through etcd's member list call, which needs no permission.
  * Use it if the node refuses neighbour_ask. Returns false if this request fails too. */
 bool remote_status_ask_ids(struct node_client *node_client, const char *address,

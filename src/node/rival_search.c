@@ -92,9 +92,16 @@ static void shut(struct rival_search *rival_search, struct standing_proof proof,
 static bool status_ask(const struct rival_search *rival_search, const char *address,
                        struct remote_status *ret_other)
 {
-    return !rival_search->thread.stopping &&
-           remote_status_ask(rival_search->options.node_client, address, ASK_TIMEOUT_MS,
-                             ret_other) == NODE_CLIENT_ANSWERED;
+    struct node_client *node_client = rival_search->options.node_client;
+    if (rival_search->thread.stopping) {
+        return false;
+    }
+    const enum node_client_result result =
+        remote_status_ask(node_client, address, ASK_TIMEOUT_MS, ret_other);
+    if (result == NODE_CLIENT_BARRED) {
+        return remote_status_ask_identity(node_client, address, ASK_TIMEOUT_MS, ret_other);
+    }
+    return result == NODE_CLIENT_ANSWERED;
 }
 
 /* Returns true if a rival answers at `address`. `member` has that address, or is NULL. */

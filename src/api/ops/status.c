@@ -87,10 +87,20 @@ static json_t *disk_json(enum metrics_disk disk)
                      (json_int_t)space.size_bytes);
 }
 
-static void agreement_add(json_t *object, const struct replica_status *status)
+/* Returns the fields that say who this node is, and to which cluster it belongs. Anybody may read
+ * them, because a node without credentials must recognize its cluster's successor. */
+static json_t *identity_json(const struct front_server *server, const struct replica_status *status)
 {
-    json_object_set_new(object, "clock_skew_ms", json_integer(status->clock_skew_ms));
-    json_object_set_new(object, "state_differs", json_boolean(status->state_differs));
+    json_t *object = json_object();
+
+    json_object_set_new(object, "id", json_string(server->options.name));
+    json_object_set_new(object, "incarnation", hex(replica_incarnation(server->options.replica)));
+    json_object_set_new(object, "run", hex(status->run));
+    json_object_set_new(object, "cluster_id", hex(status->cluster_id));
+    json_object_set_new(object, "raft_address", json_string(status->raft_address));
+    json_object_set_new(object, "leader", json_string(status->leader_http_address));
+    json_object_set_new(object, "members", json_integer(status->n_members));
+    readiness_add(object, status);
     if (status->origin_id != 0) {
         json_object_set_new(object, "origin_id", hex(status->origin_id));
     }
@@ -99,6 +109,15 @@ static void agreement_add(json_t *object, const struct replica_status *status)
                             json_pack("{so ss}", "cluster_id", hex(status->rival.cluster_id),
                                       "address", status->rival.address));
     }
+    return object;
+}
+
+void status_identity_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    struct replica_status status;
+
+    replica_status(loop->server->options.replica, &status);
+    respond_object(req, loop, identity_json(loop->server, &status), JSON_INDENT(2));
 }
 
 /* Returns the object "history" of /status, or NULL if this node keeps no history. */
@@ -154,34 +173,27 @@ static json_t *status_json(const struct report *report)
     struct tiers_stats stats;
     struct replica_status status;
     struct tiers_position applied, durable;
-    json_t *object = json_object();
 
     replica_status(server->options.replica, &status);
     tiers_stats(server->options.tiers, &stats);
     tiers_position_applied(server->options.tiers, &applied);
     tiers_position_durable(server->options.tiers, &durable);
-    json_object_set_new(object, "id", json_string(server->options.name));
+    json_t *object = identity_json(server, &status);
     json_object_set_new(object, "version", json_string(TIERKV_VERSION));
     json_object_set_new(object, "cluster_version", json_integer(status.cluster_version));
-    json_object_set_new(object, "incarnation", hex(replica_incarnation(server->options.replica)));
-    json_object_set_new(object, "run", hex(status.run));
-    json_object_set_new(object, "cluster_id", hex(status.cluster_id));
     json_object_set_new(object, "empty", json_boolean(status.empty));
     json_object_set_new(object, "founder", json_string(status.founder));
     json_object_set_new(object, "joins_as_observer", json_boolean(status.joins_as_observer));
     json_object_set_new(object, "awaits_restore", json_boolean(status.awaits_restore));
-    json_object_set_new(object, "raft_address", json_string(status.raft_address));
     json_object_set_new(object, "role", json_string(replica_role_name(status.role)));
     json_object_set_new(object, "term", json_integer(status.term));
-    json_object_set_new(object, "leader", json_string(status.leader_http_address));
-    json_object_set_new(object, "members", json_integer(status.n_members));
     json_object_set_new(object, "uptime_ms", json_integer(clock_now_ms() - server->started_ms));
     json_object_set_new(object, "revision", json_integer(applied.revision));
     json_object_set_new(object, "applied_index", json_integer(applied.index));
     json_object_set_new(object, "state_hash", hex(applied.state_hash));
     json_object_set_new(object, "durable_index", json_integer(durable.index));
-    readiness_add(object, &status);
-    agreement_add(object, &status);
+    json_object_set_new(object, "clock_skew_ms", json_integer(status.clock_skew_ms));
+    json_object_set_new(object, "state_differs", json_boolean(status.state_differs));
     import_add(object, &status);
     leftovers_add(object);
     replica_copies(server->options.replica, copy_add, object);

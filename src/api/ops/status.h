@@ -6,6 +6,8 @@
 #include "runtime/metrics.h"
 
 void status_report(struct report *report);
+/* Serves GET /status/identity, the part of the status that needs no right. */
+void status_identity_endpoint(h2o_req_t *req, struct loop *loop);
 /* Returns the response to GET /status?metrics for this caller, or NULL if out of memory. */
 json_t *status_with_metrics(struct loop *loop, const struct caller *caller);
 void status_metrics_endpoint(h2o_req_t *req, struct loop *loop);

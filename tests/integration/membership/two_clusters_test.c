@@ -11,6 +11,7 @@
 #include <string.h>
 
 #define LOGGED      "two clusters of one origin run"
+#define TOKEN       "0123456789abcdef0123456789abcdef"
 #define BATCHES     20
 #define BATCH_KEYS  2000
 #define UNAVAILABLE 14 /* The status of gRPC after which a client tries another node */
@@ -162,6 +163,30 @@ TEST_WITH(a_replaced_cluster_serves_nobody_until_it_removes_the_forced_member, N
     expect(NODE(cluster, 0), "GET /readyz", 503, "~and start its nodes only empty");
     eventually(NODE(cluster, 0), "DELETE /members/n2", 200, "");
     eventually(NODE(cluster, 1), "PUT /key/a\ntierkv-forward: true\n\n1", 200, "");
+    cluster_stop(cluster);
+}
+
+/* The nodes have neither certificates nor a join token, so none may ask another for its status. */
+TEST_WITH(a_replaced_cluster_with_users_serves_nobody, NULL, cluster_teardown)
+{
+    struct cluster *cluster = cluster_start(3, flags);
+    const struct http_request leader = NODE(cluster, 0, .follow = true);
+    eventually(leader, "PUT /users/root {}", 200, "");
+    eventually(leader, "POST /users/root/tokens {'secret':'" TOKEN "'}", 200, "");
+    eventually(leader, "PUT /users/root/roles/root", 200, "");
+    for (size_t node = 0; node < 3; node++) {
+        eventually(NODE(cluster, node), "GET /status", 401, "");
+    }
+    cluster_kill(cluster);
+    cluster_node_flag(cluster, 2, "--force-new-cluster");
+    cluster_node_run(cluster, 2);
+    cluster_node_start(cluster, 0);
+    cluster_node_start(cluster, 1);
+    for (size_t node = 0; node < 2; node++) {
+        eventually(NODE(cluster, node), "GET /readyz", 503, "~was replaced by a new one");
+        expect(NODE(cluster, node, .token = TOKEN), "PUT /key/a\n\n1", 503, "~was replaced");
+    }
+    eventually(NODE(cluster, 2, .token = TOKEN), "PUT /key/a\n\n1", 200, "");
     cluster_stop(cluster);
 }
 

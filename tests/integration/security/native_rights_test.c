@@ -123,6 +123,7 @@ static const struct rights_probe routes[] = {
     {.path = "/livez"},
     {.path = "/readyz"},
     {.path = "/leader"},
+    {.path = "/status/identity"},
     {.path = "/status", MONITOR},
     {.path = "/metrics", MONITOR},
     {.path = "/members", MONITOR},

@@ -259,7 +259,7 @@ class OpenApi(unittest.TestCase):
         self.call("POST /import", {"step": "abort"})
         for target in ("leader livez readyz metrics backup status/series status/events status/health "
                        "tiers tiers/curve tiers/cost?quantile=0.9&hot_bytes=9999999 tiers/top "
-                       "backup/history?revision=1").split():
+                       "status/identity backup/history?revision=1").split():
             self.call(f"GET /{target}")
         self.use_members()
         self.assertEqual(self.answered, {operation["operationId"] for operation in OPERATIONS.values()})

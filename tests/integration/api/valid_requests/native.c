@@ -73,7 +73,7 @@ const struct generator native_generators[] = {
     {3, "DELETE /lock/$lock?lease=$own_lease"},
 
     {3, "^(GET|HEAD) /(livez|readyz|readyz?exclude=no_space|leader|status|status/health|metrics|members|tiers|tiers/curve)"},
-    {1, "GET /(status/events|status/series~(?after=(0|1800000000000))|tiers/top~(?by=(key|prefix)))"},
+    {1, "GET /(status/(events|identity)|status/series~(?after=(0|1800000000000))|tiers/top~(?by=(key|prefix)))"},
     {1, "^(GET|HEAD) /rollouts"},
     {1, "^DELETE /rollouts?prefix=a/&lease=7"},
     {1, "^(GET|HEAD) /watchers?(key=$key|prefix=$prefix)~(&node=n0)"},
