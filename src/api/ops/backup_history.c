@@ -68,7 +68,7 @@ static void piece_send(struct runner *runner)
 
     if (runner->call.error == KV_REPLICA && runner->call.status == REPLICA_BUSY) {
         respond_unavailable(request_take(runner->request), loop, "backup_waits",
-                            "erased versions have yet to leave this node's files",
+                            "this node is busy, or still writes or erases versions in its history",
                             RESPOND_OUTCOME_NONE);
         return;
     }

@@ -492,13 +492,16 @@ void health_check(struct replica *replica)
     defragment_if_short(replica);
     fetch_state_if_stuck(replica);
     if (hangs != replica->health->disk_hangs) {
-        if (hangs) {
+        if (log_hangs || replica->health->preload_hangs) {
             log_error(replica->health->preload_hangs
                           ? "the disk of the warm tier does not complete reads"
                           : "the disk of the raft log does not complete writes",
                       LOG_TEXT("directory", replica->options.directory));
+        } else if (hangs) {
+            log_error("writes wait for a flush of the tiers: a disk or the processor is too slow",
+                      LOG_TEXT("directory", replica->options.directory));
         } else {
-            log_info("the disk of the raft log completes writes again");
+            log_info("writes no longer stand still");
         }
     }
     replica->health->disk_hangs = hangs;
