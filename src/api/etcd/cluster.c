@@ -144,6 +144,8 @@ static enum kv_step changed(struct kv_call *call)
         return etcd_call_fail(call, ETCD_NOT_LEADER);
     case REPLICA_NO_MEMBER:
         return etcd_call_fail(call, ETCD_NO_MEMBER);
+    case REPLICA_REFUSED:
+        return etcd_call_fail(call, ETCD_HISTORY_NEEDED);
     case REPLICA_CONFLICT:
         return etcd_call_fail(call, type == REPLICA_REMOVE    ? ETCD_TOO_FEW_MEMBERS
                                     : type == REPLICA_PROMOTE ? ETCD_LEARNER_BEHIND

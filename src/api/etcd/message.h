@@ -45,6 +45,9 @@
     X(ETCD_NO_MEMBER, 5, "etcdserver: member not found")                                           \
     X(ETCD_TOO_FEW_MEMBERS, 9,                                                                     \
       "etcdserver: re-configuration failed due to not enough started members")                     \
+    X(ETCD_HISTORY_NEEDED, 9,                                                                      \
+      "etcdserver: the member may have history that no other has copied yet: let it run until "    \
+      "tierkv health says healthy. tierkv members remove --force gives that history up")           \
     X(ETCD_NO_LEARNER, 9, "etcdserver: can only promote a learner member")                         \
     X(ETCD_LEARNER_BEHIND, 9,                                                                      \
       "etcdserver: can only promote a learner member which is in sync with leader")                \

@@ -31,6 +31,7 @@ static void failure_answer(struct request *request, const struct replica_operati
 
     switch (operation->status) {
     case REPLICA_CONFLICT:
+    case REPLICA_REFUSED:
         respond_error(request_take(request), loop, 409, "conflict", reason, RESPOND_OUTCOME_NONE);
         break;
     case REPLICA_NO_MEMBER:

@@ -74,7 +74,7 @@ enum weight {
       "until a running backup ends.")                                                              \
     X(DISK_SHORT, "disk_short", NOTICE, "Add space, or delete keys.")                              \
     X(DISK_HANGS, "disk_hangs", OUTAGE,                                                            \
-      "Check the disk of data-dir. Replace the node if this lasts.")                               \
+      "Check the disk of data-dir and the load. Replace the node if this lasts.")                  \
     X(COLD_DISK, "cold_disk", CAUTION, "Check the disk of cold-dir, and the node's log.")          \
     X(HISTORY, "history_incomplete", CAUTION,                                                      \
       "Wait until it has the history before you replace or remove another member.")                \
@@ -642,17 +642,17 @@ static void hash_judge(struct judge *judge, const json_t *status)
 }
 
 /* Warns if the member is still copying the history (the earlier versions of keys) from other
- * members, and another member's history goes further back. The older part would be lost if the last
- * member that has it were replaced. */
+ * members, and another member has one. Even a history that reaches as far back may lack the
+ * versions of rarely changed keys until the copy ends. */
 static void history_judge(struct judge *judge, const json_t *history)
 {
     const struct health_survey *survey = judge->survey;
     const char *furthest = NULL;
-    uint64_t least = number_of(history, "oldest");
+    uint64_t least = UINT64_MAX;
     for (size_t i = 0; i < survey->n_members; i++) {
         const json_t *status = survey->members[i].node->status;
         const uint64_t oldest = number_of(json_object_get(status, "history"), "oldest");
-        if (oldest != 0 && oldest < least &&
+        if (oldest != 0 && oldest < least && !says(status, "id", judge->name) &&
             ids_equal(status, "cluster_id", survey->view->status, "cluster_id")) {
             furthest = text_of(status, "id");
             least = oldest;

@@ -202,7 +202,7 @@ static const struct cli_option options[] = {
      "All members, one after the other, and the leader last."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "members",
      "For remove and demote: go on even if the cluster loses its majority. For replace: go on even "
-     "if the old member is alive."},
+     "if the old member is alive. For remove and replace: give up its history."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "import",
      "Skip the safety checks that are listed below."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "export",

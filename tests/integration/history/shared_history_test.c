@@ -192,16 +192,57 @@ TEST_WITH(replace_waits_for_the_copy_on_a_node_that_the_client_cannot_reach, NUL
     cluster_stop(cluster);
 }
 
+/* Empties the node, and lets it return with a copy of the history that does not end. */
+static void endless_copy_begin(size_t node)
+{
+    disk_lose(node);
+    cluster_node_flag(cluster, node, "--rejoin=true");
+    cluster_node_flag(cluster, node, "--transfer-bytes-per-second-max=1");
+    cluster_node_run(cluster, node);
+    cluster_wait_logged(cluster, node, "event=\"history is being copied\"", 1);
+}
+
+TEST_WITH(the_only_member_with_the_history_stays_until_another_has_copied_it, NULL, teardown)
+{
+    static const char refusal[] = "~tierkv members remove --force";
+    cluster = cluster_start(NODES, flags);
+    const uint64_t good = accident_make();
+    logs_push_out();
+    endless_copy_begin(1);
+    endless_copy_begin(2);
+    eventually(NODE(cluster, 1, .follow = true), "DELETE /members/n0", 409, refusal);
+    expect(NODE(cluster, 0), "POST /v3/cluster/member/list {}", 200, "");
+    char id[24] = "";
+    for (size_t i = 0; i < NODES; i++) {
+        if (strcmp(answered_text(textf("members.%zu.name", i)), "n0") == 0) {
+            snprintf(id, sizeof(id), "%s", answered_text(textf("members.%zu.ID", i)));
+        }
+    }
+    eventually(NODE(cluster, 1), "POST /v3/cluster/member/remove {'ID':'%s'}", 400, refusal, id);
+
+    /* Its silence does not prove that its history is gone. */
+    cluster_node_stop(cluster, 0);
+    eventually(NODE(cluster, 1, .follow = true), "DELETE /members/n0", 409, refusal);
+    cluster_node_run(cluster, 0);
+
+    cluster_node_stop(cluster, 1);
+    cluster_node_drop_flags(cluster, 1, "--transfer-bytes-per-second-max");
+    cluster_node_run(cluster, 1);
+    eventually(NODE(cluster, 1, .follow = true), "DELETE /members/n0", 200, "");
+    cluster_node_stop(cluster, 0);
+    expect_past(1, good);
+
+    eventually(NODE(cluster, 2, .follow = true), "DELETE /members/n1", 409, refusal);
+    eventually(NODE(cluster, 2, .follow = true), "DELETE /members/n1?force=true", 200, "");
+    cluster_stop(cluster);
+}
+
 TEST_WITH(a_replaced_leader_answers_before_its_copy_has_ended, NULL, teardown)
 {
     cluster = cluster_start(NODES, flags);
     const uint64_t good = accident_make();
     logs_push_out();
-    disk_lose(2);
-    cluster_node_flag(cluster, 2, "--rejoin=true");
-    cluster_node_flag(cluster, 2, "--transfer-bytes-per-second-max=1");
-    cluster_node_run(cluster, 2);
-    cluster_wait_logged(cluster, 2, "event=\"history is being copied\"", 1);
+    endless_copy_begin(2);
     WAIT_UNTIL(TIERKV("members", "transfer", "n2") == 0);
     expect_past(2, good);
     WAIT_UNTIL(http_metric(cluster_address(cluster, 2), "tierkv_history_received_bytes_total") >

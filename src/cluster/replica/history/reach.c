@@ -84,7 +84,7 @@ void history_reach_doubt(struct replica *replica, raft_id id)
     }
 }
 
-void history_reach_tell(struct replica *replica, raft_id to, uint64_t run)
+static struct history_reach own_reach(const struct replica *replica)
 {
     struct history_status own = {0};
     bool is_in_trouble = false;
@@ -93,7 +93,20 @@ void history_reach_tell(struct replica *replica, raft_id to, uint64_t run)
         is_in_trouble = own.oldest == 0 || own.failing || history_lookup_is_hopeless(replica) ||
                         replica->catch_up->too_far_behind;
     }
-    const uint64_t words[] = {is_in_trouble ? 0 : own.oldest, own.wanted, is_in_trouble};
+    /* After a state transfer, the status shows the gap before the history has noticed it. */
+    const bool has_unseen_gap = own.wanted == 0 && replica->status.published.history_copying;
+    return (struct history_reach){.id = replica->identity.raft_id,
+                                  .state = SHARING_REACH_KNOWN,
+                                  .oldest = is_in_trouble ? 0 : own.oldest,
+                                  .wanted = has_unseen_gap ? history_moment_now(replica).revision
+                                                           : own.wanted,
+                                  .is_in_trouble = is_in_trouble};
+}
+
+void history_reach_tell(struct replica *replica, raft_id to, uint64_t run)
+{
+    const struct history_reach own = own_reach(replica);
+    const uint64_t words[] = {own.oldest, own.wanted, own.is_in_trouble};
     history_sharing_send(replica, FORWARD_REACH, to, run, 0, words, 3, NULL, 0);
 }
 
@@ -130,4 +143,63 @@ void history_reach_tick(struct replica *replica)
             reach_ask(replica, reach);
         }
     }
+}
+
+/* ---- Whether the cluster still needs the history of a member ---- */
+
+static bool has_history(const struct history_reach *reach)
+{
+    return reach->state == SHARING_REACH_KNOWN && reach->oldest != 0;
+}
+
+static bool is_whole(const struct history_reach *reach)
+{
+    return has_history(reach) && reach->wanted == 0;
+}
+
+/* Whether the member keeps a history, but it is unknown how far that reaches. */
+static bool is_in_doubt(const struct history_reach *reach)
+{
+    return reach->state != SHARING_REACH_KNOWN || reach->is_in_trouble;
+}
+
+/* Whether `other` has the history of `leaving`. A member that still copies may lack the versions of
+ * rarely changed keys, however far it reaches. If `leaving` is in doubt, any whole history counts,
+ * so that a dead member can be removed. */
+static bool covers(const struct history_reach *other, const struct history_reach *leaving)
+{
+    if (is_in_doubt(leaving)) {
+        return is_whole(other);
+    }
+    return has_history(other) && other->oldest <= leaving->oldest &&
+           (is_whole(other) || !is_whole(leaving));
+}
+
+enum history_need history_reach_need(struct replica *replica, raft_id id)
+{
+    struct history_sharing *sharing = replica->sharing;
+    history_reach_survey(replica);
+    const struct history_reach own = own_reach(replica);
+    const struct history_reach *leaving = id == own.id ? &own : reach_find(sharing, id);
+    if (leaving == NULL || (!has_history(leaving) && !is_in_doubt(leaving))) {
+        return HISTORY_NEED_NONE;
+    }
+    bool is_covered = false, one_copies = false, one_is_whole = false, one_is_in_doubt = false;
+    for (size_t i = 0; i <= sharing->n_reaches; i++) {
+        const struct history_reach *reach = i < sharing->n_reaches ? &sharing->reaches[i] : &own;
+        if (reach->state == SHARING_REACH_AWAITED &&
+            (driver_peer_answers(&replica->driver, reach->id) ||
+             driver_newly_elected(&replica->driver))) {
+            return HISTORY_NEED_UNKNOWN;
+        }
+        if (reach != leaving) {
+            is_covered |= covers(reach, leaving);
+            one_copies |= reach->state == SHARING_REACH_KNOWN && reach->wanted != 0;
+            one_is_whole |= is_whole(reach);
+            one_is_in_doubt |= is_in_doubt(reach);
+        }
+    }
+    /* Whole histories differ in length, because each member trims its own. That is no loss. */
+    const bool is_needed = !is_covered && (one_copies || (one_is_in_doubt && !one_is_whole));
+    return is_needed ? HISTORY_NEED_SURE : HISTORY_NEED_NONE;
 }

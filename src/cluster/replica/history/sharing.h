@@ -88,6 +88,11 @@ void history_reach_receive(struct replica *replica, raft_id from, struct bytes_r
 /* Asks again those members that have not reported, and marks them as silent after a timeout. */
 void history_reach_tick(struct replica *replica);
 
+enum history_need { HISTORY_NEED_NONE, HISTORY_NEED_SURE, HISTORY_NEED_UNKNOWN };
+/* On the leader: whether the member `id` may have history that the others have yet to copy. The
+ * result is HISTORY_NEED_UNKNOWN while a living member's report is awaited, for at most 2 s. */
+enum history_need history_reach_need(struct replica *replica, raft_id id);
+
 /* ---- Sending a query to one member and fetching its answer: ask.c ---- */
 
 /* One request to another member. The owner embeds this struct in its own, and sets the fields above

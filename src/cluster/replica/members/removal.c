@@ -9,9 +9,11 @@
  *
  * Unless the request is forced, a vote is taken only if a quorum of the remaining voters answers.
  * Without that quorum the change itself might still be committed, but no later entry would.
+ * Likewise, a member is removed only if the others no longer need its history.
  */
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/replica/history/sharing.h"
 #include "cluster/replica/members/change.h"
 #include "cluster/replica/members/farewell.h"
 #include "cluster/replica/truncate.h"
@@ -21,6 +23,8 @@
 /* Voters may leave at their own request only while there are more than this many. Without this
  * limit, stopping all nodes would leave the only copy of the data with the last node. */
 #define STAYING_VOTERS 3
+/* A removal waits this long for a copy of the history, so that a short copy causes no refusal. */
+#define COPY_WAIT_MS 3000
 
 /* Whether a majority of the voters other than `leaving` answers. With `force`, it is enough that
  * one voter remains. Stores an explanation if the result is false. */
@@ -104,13 +108,49 @@ int change_demotion_step(struct replica *replica, struct change *change, const c
                                        driver_server_assign(driver, server->id, RAFT_STANDBY));
 }
 
+/* Whether the member makes room for a node of its own name, which has an empty data directory. */
+static bool has_lost_data(const struct replica_operation *operation)
+{
+    const struct replica_change *request = operation->change;
+    if (operation->type == REPLICA_REPLACE) {
+        return strcmp(request->join.name, request->name) == 0;
+    }
+    return request->is_own && request->join.incarnation == 0;
+}
+
+/* Checks that the removal of the member loses no history. Returns 0, CHANGE_WAITS or
+ * REPLICA_REFUSED. */
+static int check_history(struct replica *replica, struct change *change, const char *name)
+{
+    if (change->operation->change->force || has_lost_data(change->operation)) {
+        return 0;
+    }
+    const enum history_need need = history_reach_need(replica, identity_raft_id(name));
+    if (need == HISTORY_NEED_NONE) {
+        return 0;
+    }
+    if (need == HISTORY_NEED_UNKNOWN || replica_now_ms(replica) - change->began_ms < COPY_WAIT_MS) {
+        return CHANGE_WAITS;
+    }
+    change_explain(change,
+                   "%s may have history that no other member has copied yet: let it run until "
+                   "tierkv health says healthy. tierkv members remove --force (force=true) gives "
+                   "that history up",
+                   name);
+    return REPLICA_REFUSED;
+}
+
 int change_removal_step(struct replica *replica, struct change *change, const char *name)
 {
     uint64_t raft_id = identity_raft_id(name);
     const struct raft_server *server = driver_server_find(&replica->driver, raft_id);
     if (server != NULL) {
         change->found = true;
-        const int result = prepare_to_take_vote(replica, change, server, name);
+        int result = check_history(replica, change, name);
+        if (result != 0) {
+            return result;
+        }
+        result = prepare_to_take_vote(replica, change, server, name);
         if (result != 0) {
             return result;
         }

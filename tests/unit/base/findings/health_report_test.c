@@ -53,7 +53,10 @@ static const struct story {
      .metrics = "# HELP tierkv_history_failing 0\ntierkv_history_failing 1"},
     {"b", "warning 1 b:history_incomplete",
      .status = "{\"history\":{\"oldest\":6,\"copying\":true}}"},
-    {"b", "healthy 1", .status = "{\"history\":{\"oldest\":5,\"copying\":true}}"},
+    {"b", "warning 1 b:history_incomplete",
+     .status = "{\"history\":{\"oldest\":5,\"copying\":true}}"},
+    {"b", "warning 1 b:history_incomplete",
+     .status = "{\"history\":{\"oldest\":0,\"copying\":true}}"},
     {"b", "healthy 1", .status = "{\"history\":{\"oldest\":6,\"copying\":false}}"},
     {"b", "healthy 1",
      .status =
