@@ -53,6 +53,11 @@ int cli_report(const struct cli *cli, int error)
     if (is_misplaced_jwt(cli)) {
         fputs("tierkv: the token looks like a JWT; sign in with --id-token-file FILE instead\n",
               stderr);
+    } else if (cli->client != NULL && cli->client->status == 401 && cli->client->session == NULL &&
+               cli->client->credentials.authorization == NULL) {
+        fputs("tierkv: to send a token, set TIERKV_TOKEN_FILE. Hooks and the command of exec do "
+              "not inherit TIERKV_TOKEN or TIERKV_PASSWORD\n",
+              stderr);
     }
     return cli_exit_of(error);
 }

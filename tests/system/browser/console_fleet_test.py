@@ -255,7 +255,7 @@ class FleetTest(KeysCase):
         assert_cause("--gate has failed")
         plan = {"format": 1, "id": "0123456789abcdef", "steps": ["1"], "step": 1, "changes": []}
         self.put(".rollout/shop/", json.dumps(plan).encode(), "ttl=1s")
-        assert_cause("the import died")
+        assert_cause("the import stopped renewing it")
         self.start_driver("shop/", {"mode": "deadly"}, "--rollout=1")
         assert_cause("shop1: --reload failed")
         self.see("It is not back on the base", ".hosts")

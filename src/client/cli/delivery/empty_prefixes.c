@@ -74,7 +74,8 @@ bool empty_prefixes_admit(const struct empty_prefixes *empty_prefixes,
     const char *lacking = empty_prefixes_lacking(empty_prefixes, snapshot);
     if (lacking != NULL) {
         fprintf(stderr,
-                "tierkv: there is no key below \"%s\". If it may be empty, add --optional '%s'\n",
+                "tierkv: there is no key below \"%s\". If it may be empty, add --optional '%s'. "
+                "For dotted names, end the prefix with the dot\n",
                 lacking, lacking);
     }
     return lacking == NULL;

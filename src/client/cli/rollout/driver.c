@@ -409,7 +409,7 @@ static int round_run(struct driver *driver)
         return abort_for(driver,
                          ending.outcome == ENDING_ABORTED && *ending.cause != '\0'
                              ? ending.cause
-                             : "somebody has aborted the rollout, or its lease has run out");
+                             : "somebody has aborted the rollout, or its lease has ended");
     }
     if (status == TIERKV_CHANGED) {
         return abort_for(driver, "another client has changed one of the keys");

@@ -41,7 +41,7 @@ static bool change_find(struct tierkv_client *client, const char *prefix, size_t
  * plan key in the history, and `last` is the version before it.
  *
  * An explicit abort has its cause in the note of `end`. A deletion that has a time but no note or
- * author means that the lease expired.
+ * author means that the lease has ended. The history does not say whether it was revoked.
  */
 static const char *cause_of(const json_t *end, const json_t *last)
 {
@@ -53,10 +53,10 @@ static const char *cause_of(const json_t *end, const json_t *last)
     /* Parse the plan. The result may be NULL, because the server omits a value from the history if
      * the key is configured as secret. */
     json_t *plan = row_json_load(value, strlen(value));
-    const char *cause = plan == NULL ? "its lease ran out: the import died, or --hold passed"
+    const char *cause = plan == NULL ? "its lease was revoked or ran out"
                         : json_object_get(plan, "steps") == NULL
-                            ? "nobody promoted it within --hold"
-                            : "the import died or lost the cluster";
+                            ? "its lease was revoked, or nobody promoted it within --hold"
+                            : "its lease was revoked, or the import stopped renewing it";
     json_decref(plan);
     return cause;
 }

@@ -178,7 +178,10 @@ static int rollouts_read(struct rivals *rivals)
         }
     }
     const int status = outlines_read(rivals);
-    return status == 0 ? CLI_OK : cli_report(cli, status);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    return CLI_OK;
 }
 
 int rivals_read(struct rivals *rivals)
@@ -384,7 +387,7 @@ static int rival_end(struct cli *cli, const struct rival *rival, enum rival_conf
         rival_tell("cannot abort", rival, rivalry, "");
         fprintf(stderr,
                 "tierkv: get the right, and repeat the command: tierkv role grant ROLE write "
-                "--prefix " STAGE_FOLDER "%s\n",
+                "--prefix '" STAGE_FOLDER "%s'\n",
                 rival->prefix);
         return RIVAL_STAYS;
     }

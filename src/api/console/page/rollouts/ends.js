@@ -35,8 +35,8 @@ async function causeOf(prefix, {revision, time, user, from, note = ''}) {
   if (note || user || from || !time) return note;
   // The earlier plan may be secret, or gone from the history.
   const plan = await readPlan(prefix, revision - 1).catch(() => undefined);
-  if (!plan) return 'its lease ran out: the import died, or --hold passed';
-  return plan.hosts ? 'nobody promoted it within --hold' : 'the import died or lost the cluster';
+  if (!plan) return 'its lease was revoked or ran out';
+  return `its lease was revoked, or ${plan.hosts ? 'nobody promoted it within --hold' : 'the import stopped renewing it'}`;
 }
 
 /**
