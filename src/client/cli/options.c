@@ -300,10 +300,9 @@ static const struct cli_option options[] = {
     {"settle", 0, "TIME", KIND_WAIT, OWN(delivery, settle_ms), "sync render exec",
      "With --follow: wait so long after the first change (200ms)."},
     {"check", 0, "COMMAND", KIND_TEXT, OWN(delivery, check_command), "sync render exec",
-     "Run this first, with the new state in $TIERKV_CANDIDATE. If it fails, or does not read that, "
-     "the old state stays."},
+     "Run this first, with the new state in $TIERKV_CANDIDATE. If it fails, the old state stays."},
     {"reload", 0, "COMMAND", KIND_TEXT, OWN(delivery, reload), "sync render exec",
-     "Run this after each switch. If it fails, the old files come back."},
+     "Run this after each switch. If the change makes it fail, the old files come back."},
     {"reload-url", 0, "URL", ITEM, "sync render exec",
      "Instead of --reload: send a POST to this URL, and expect a status of 2xx."},
     {"command-timeout", 0, "TIME", ITEM, "sync render exec",

@@ -316,34 +316,19 @@ TEST(no_helper_file_reads_as_configuration)
         "TMPDIR=absent " TIERKV "render y --to y2.yml --check 'cat $TIERKV_CANDIDATE'");
 }
 
-TEST(only_a_check_that_cannot_see_the_candidate_runs_again)
+TEST(a_check_that_cannot_see_the_mirror_gets_advice_that_works)
 {
     /* Like a check in a container, this one finds only what lies in the target's folder. */
-    whole_file_write_text("blind", "echo run >>runs; grep -q good far/${TIERKV_CANDIDATE##*/}\n");
+    whole_file_write_text("blind", "grep -q good far/${TIERKV_CANDIDATE##*/}\n");
     put("far/a", "good");
-    run(0, "runs again with the candidate beside far/a.yml",
+    run(1, "add --candidate-beside",
         "mkdir far; " TIERKV "render far --to far/a.yml --check 'sh blind'");
+    run(0, "", TIERKV "render far --to far/a.yml --check 'sh blind' --candidate-beside");
     put("far/a", "bad");
-    run(1, "is not delivered", TIERKV "render far --to far/a.yml --check 'sh blind'");
-    expect("runs", "run\nrun\nrun\nrun\n");
     run(1, "is not delivered",
-        TIERKV "render far --to far/a.yml --check 'echo run >>reads; grep good $TIERKV_CANDIDATE'");
-    expect("reads", "run\n");
+        TIERKV "render far --to far/a.yml --check 'sh blind' --candidate-beside");
     expect("far/a.yml", "a: good\n");
     run(0, "", "test $(find far -name '*.yml') = far/a.yml");
-}
-
-TEST(a_check_that_the_mirror_may_mislead_gets_a_warning)
-{
-    put("told/a", "1");
-    run(0, "which find and grep -r skip",
-        TIERKV "render told --to told1.yml --check 'grep -r a: ${TIERKV_CANDIDATE%/*}'");
-    run(0, "has written report into",
-        TIERKV
-        "render told --to told2.yml --check 'cp $TIERKV_CANDIDATE ${TIERKV_CANDIDATE%/*}/report'");
-    run(0, "",
-        TIERKV
-        "render told --to told4.yml --check 'grep -q a: $TIERKV_CANDIDATE' 2>said; test ! -s said");
 }
 
 TEST(the_files_of_an_older_release_are_taken_over)

@@ -39,9 +39,11 @@ output 3 keys, revision N
 output zone: b,version: "1.20",added: 2
 output 3 keys, revision N
 
-# A file that was put back has passed a reload. So it is put back again, although a reload is owed.
-$ unpack 0.9.0/events/put_back && tierkv put web/port 82 > /dev/null && tierkv render web/ --to put_back/web.yaml --reload false > /dev/null; \
-    echo $? && cat put_back/web.yaml
+# A file that was put back still owes its reload. The application is down, so the next change stays.
+$ unpack 0.9.0/events/put_back && for port in 80 82; do tierkv put web/port $port > /dev/null && \
+    tierkv render web/ --to put_back/web.yaml --reload false > /dev/null; echo $? && cat put_back/web.yaml; done
 exit 0
 output 6
 output port: 80
+output 6
+output port: 82

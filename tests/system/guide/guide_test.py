@@ -232,10 +232,12 @@ class Guide(unittest.TestCase):
         address = self.cluster.stage.free_address()
 
         # At a boot, the first unit writes the file while nginx is not running.
-        self.shell(f"tierkv put unit/greeting hello && tierkv put unit/http/listen {address}")
-        self.assertEqual(self.shell(first), "6")
+        for greeting in "yesterday", "hello":
+            self.shell(f"tierkv put unit/greeting {greeting} && tierkv put unit/http/listen {address}")
+            self.assertEqual(self.shell(first), "6")
         self.start(f"nginx -c {folder}/nginx.conf")
-        self.cluster.stage.wait("nginx serves", lambda: ask(address, "GET", "/"))
+        served = self.cluster.stage.wait("nginx serves", lambda: ask(address, "GET", "/"))
+        self.assertEqual(served, b"hello\n")
         follower = self.start(unit_command("tierkv-render.service", folder))
         self.await_host("unit/", '"applied": [1-9]')
         self.shell("tierkv put unit/greeting welcome --wait")

@@ -1223,6 +1223,16 @@ class Urls(Fixture):
                          {"--reload-url failed: status 302"})
         self.assertIn("status 302: see elsewhere", application.log())
 
+    def test_a_mended_file_reaches_an_application_that_has_crashed(self) -> None:
+        self.tierkv(0, "", "put", "crashed/v", "broken")
+        file = self.stage.folder / "crashed.env"
+        render = "render", "crashed", f"--to={file}"
+        self.tierkv(0, "", *render)
+        self.start(*render, "--follow", f"--reload-url=http://{self.stage.free_address()}")
+        wait(lambda: any(report["applied"] for report in self.reports("prefix=crashed/")))
+        self.tierkv(1, "cannot connect", "put", "crashed/v", "mended", "--wait")
+        self.assertEqual(file.read_text(), "V=mended\n")
+
     def test_a_slow_url_fails_with_its_cause(self) -> None:
         self.tierkv(0, "", "put", "mute/v", "1")
         address = self.stage.free_address()

@@ -7,14 +7,14 @@
  * 3. Write the cache and the stamp, a file that records the delivered revision (stamp.h). Both come
  *    before the switch, so after kill -9 neither is older than the output. Only `exec --follow`
  *    delays the cache, until the command has run with the keys for a while (the "trial").
- * 4. Switch to the new output, and run --reload. If that fails, put back the last output that the
- *    application has taken, with its cache and its stamp.
+ * 4. Switch to the new output, and run --reload. If that fails, try the old files. They stay if they
+ *    make a difference, with their cache and their stamp: see reload_undo().
  *
  * With --follow, watch threads then wait for a change, which starts the next round. --settle counts
  * from the first change, so later changes cannot postpone a switch.
  *
- * Keys that the output cannot represent stay undelivered until they change. Every other failure is
- * retried with backoff (retry_pause.h).
+ * Keys that the output cannot represent, or that have killed the application, stay undelivered until
+ * they change. Every other failure is retried with backoff (retry_pause.h).
  *
  * A rollout tests a set of changes (the "candidate") on some hosts, which its "plan" key selects:
  * see canary.h. Such a host gets the real keys (the "base") with the candidate applied. The host
@@ -25,7 +25,6 @@
 #include "base/number.h"
 #include "client/cli/delivery/cache.h"
 #include "client/cli/delivery/canary.h"
-#include "client/cli/delivery/check.h"
 #include "client/cli/delivery/empty_prefixes.h"
 #include "client/cli/delivery/hook.h"
 #include "client/cli/delivery/ledger.h"
@@ -34,6 +33,7 @@
 #include "client/cli/delivery/stale.h"
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/delivery/watch_thread.h"
+#include "client/cli/formats/warning.h"
 #include "client/cli/options.h"
 #include "client/cli/own_rights.h"
 #include "client/library/call.h"
@@ -46,6 +46,8 @@
 #define COMMAND_TIMEOUT_MS 30000
 #define OUTAGE_RETRY_MS    1000
 #define SHRINK_PAUSE_MS    1000
+#define RESTART_MS         5000 /* How long a killed application gets to return with the old files */
+#define RESTART_PAUSE_MS   1000
 #define KEY_COLUMNS        200
 
 struct delivery {
@@ -73,6 +75,9 @@ struct delivery {
     bool has_changed; /* The output has changed since this run's first delivery */
     /* The last --check failed. The round is retried, because its result depends on more than the keys. */
     bool is_rejected;
+    bool is_put_back; /* The last delivery has ended with the old files */
+    /* The `revision_tried` of the change that has killed the application, until SIGHUP; or 0. */
+    uint64_t revision_deadly;
     uint64_t revision_read;  /* Revision of the last read; 0 if that read failed */
     uint64_t revision_tried; /* The revision of the change that tierkv last tried to deliver */
     /* The value that `revision_tried` had when the present output was made. */
@@ -154,6 +159,30 @@ static int record_output_failure(struct delivery *delivery, int code)
     return code;
 }
 
+/* Runs --check on the prepared output, and returns as hook_call() does. */
+static int check_run(const struct delivery_output *output, struct hook_failure *ret_failure)
+{
+    /* --check gets an absolute path, because some programs, such as nginx, do not resolve a
+     * relative path from the working directory. */
+    char path[PATH_MAX];
+    const bool has_path = output->path != NULL && realpath(output->candidate, path) != NULL;
+    const struct supervisor_hook check = {.option = "--check",
+                                          .command = cli_delivery_options.check_command,
+                                          .candidate = has_path ? path : output->candidate,
+                                          .variables = output->variables,
+                                          .timeout_ms = output->command_timeout_ms,
+                                          .limit = "--command-timeout"};
+    const int verdict = hook_call(&check, ret_failure);
+    if (verdict == CLI_NO && output->check_advice != NULL) {
+        fputs(output->check_advice, stderr);
+    }
+    if (verdict == CLI_OK && has_path && strstr(check.command, "TIERKV_CANDIDATE") == NULL) {
+        warning_print_once("--check does not name $TIERKV_CANDIDATE. Unless its program reads that "
+                           "variable, it tests the old state");
+    }
+    return verdict;
+}
+
 /* Prepares the new output without switching to it, and runs --check if it differs from the present
  * output. */
 static int candidate_make(struct delivery *delivery, const struct snapshot *snapshot,
@@ -168,8 +197,15 @@ static int candidate_make(struct delivery *delivery, const struct snapshot *snap
     }
     const int code =
         record_output_failure(delivery, output->prepare(output, snapshot, ret_differs));
-    if (code != CLI_OK || !*ret_differs || cli_delivery_options.check_command == NULL) {
+    if (code != CLI_OK || !*ret_differs) {
         return code;
+    }
+    if (delivery->revision_tried == delivery->revision_deadly &&
+        output->sum == delivery->ledger.blamed_sum && !delivery->has_candidate) {
+        return CLI_NO;
+    }
+    if (cli_delivery_options.check_command == NULL) {
+        return CLI_OK;
     }
     struct hook_failure failure;
     const int verdict = check_run(output, &failure);
@@ -204,46 +240,84 @@ static int reload_call(const struct delivery *delivery, struct hook_failure *ret
     return hook_call(&reload, ret_failure);
 }
 
-static int reload_run(struct delivery *delivery)
+static int reload_run(struct delivery *delivery, struct hook_failure *ret_failure)
 {
     if (!delivery->ledger.owes_reload || !has_reload(delivery)) {
         return CLI_OK;
     }
     const bool was_quiet = delivery->awaits_application;
-    struct hook_failure failure;
-    delivery->ledger.owes_reload = reload_call(delivery, &failure) != CLI_OK;
-    delivery->has_reached_application |= !failure.is_unreached;
+    delivery->ledger.owes_reload = reload_call(delivery, ret_failure) != CLI_OK;
+    delivery->has_reached_application |= !ret_failure->is_unreached;
     delivery->awaits_application = may_be_starting(delivery);
     if (!delivery->ledger.owes_reload) {
         return record_output_failure(delivery, ledger_save(&delivery->ledger));
     }
     if (!delivery->awaits_application) {
-        host_status_fail(&delivery->host_status, delivery->revision_tried, "%s", failure.message);
+        host_status_fail(&delivery->host_status, delivery->revision_tried, "%s",
+                         ret_failure->message);
     }
     if (delivery->awaits_application && !was_quiet) {
         fputs("tierkv: waiting for the application to start\n", stderr);
     } else if (!delivery->awaits_application && was_quiet) {
-        hook_failure_print(&failure);
+        hook_failure_print(ret_failure);
     }
     return CLI_FAILED;
 }
 
-/* After a failed reload, returns to the last output that the application has taken, so that it can
- * restart. Then reloads that one, since the failure may have stopped the application. Returns
- * whether the output was put back. */
-static bool reload_undo(struct delivery *delivery)
+/* Repeats a failed --reload until it passes, for at most the time of a restart. */
+static bool restart_await(const struct delivery *delivery)
 {
+    const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + RESTART_MS;
+    struct hook_failure failure;
+    do {
+        call_sleep(delivery->cli->client, RESTART_PAUSE_MS);
+        if (supervisor_end() < 0 && reload_call(delivery, &failure) == CLI_OK) {
+            return true;
+        }
+    } while (supervisor_end() < 0 && cli_now_ms(CLOCK_MONOTONIC) < until_ms);
+    return false;
+}
+
+/* Decides which files stay after the reload of a change has failed, and returns true for the old
+ * ones. They stay if they make a difference to the reload:
+ *
+ *   with the old files, it    so the application           the files that stay
+ *   passes                    has refused the change       old
+ *   fails in another way      was killed by the change     old
+ *   fails in the same way     was down before the change   new
+ *
+ * A reload may fail alike whether it kills the application or finds none. So an application that
+ * `was_running` at its last reload gets time to return with the old files. A change that `is_blamed`
+ * already is not excused by an application that is down now.
+ */
+static bool reload_undo(struct delivery *delivery, const struct hook_failure *with_new,
+                        bool was_running, bool is_blamed)
+{
+    struct delivery_output *output = delivery->output;
     struct ledger *ledger = &delivery->ledger;
-    if (!ledger->owes_reload || delivery->awaits_application || !ledger_put_back(ledger)) {
+    /* A request that found no application cannot have harmed one. */
+    if (output->swap == NULL || (with_new->is_unreached && !is_blamed) || !output->swap(output)) {
         return false;
     }
-    fprintf(stderr, "tierkv: revision %" PRIu64 " is not delivered; %s is put back\n",
-            delivery->revision_tried, delivery->output->path);
-    struct hook_failure failure;
-    if (supervisor_end() < 0 && reload_call(delivery, &failure) == CLI_OK) {
-        ledger->owes_reload = false;
-        (void)ledger_save(ledger);
+    if (supervisor_end() < 0) {
+        fputs("tierkv: reloading the old files\n", stderr);
+        struct hook_failure with_old;
+        ledger->owes_reload = reload_call(delivery, &with_old) != CLI_OK;
+        is_blamed |= supervisor_end() < 0 && strcmp(with_old.message, with_new->message) != 0;
     }
+    if (!is_blamed && was_running && restart_await(delivery)) {
+        ledger->owes_reload = false;
+    } else if (!is_blamed && supervisor_end() < 0 && output->swap(output)) {
+        fprintf(stderr, "tierkv: the reload fails with the old files too, so %s keeps the change\n",
+                output->path);
+        return false;
+    }
+    ledger->blamed_sum = is_blamed ? output->sum : 0;
+    delivery->revision_deadly = ledger->owes_reload ? delivery->revision_tried : 0;
+    delivery->is_put_back = true;
+    ledger_put_back(ledger);
+    fprintf(stderr, "tierkv: revision %" PRIu64 " is not delivered; %s is put back\n",
+            delivery->revision_tried, output->path);
     return true;
 }
 
@@ -308,8 +382,13 @@ static int output_update(struct delivery *delivery, struct snapshot *snapshot, b
     if (code != CLI_OK) {
         return code;
     }
-    if (differs) {
-        ledger_leave(&delivery->ledger, has_reload(delivery) && !delivery->has_candidate);
+    /* A rollout's candidate must never come back, so the files from before it stay remembered. */
+    if ((differs || is_candidate) && !delivery->has_candidate && has_reload(delivery) &&
+        output->keep != NULL) {
+        ledger_keep(&delivery->ledger);
+    }
+    if (differs && !is_candidate) {
+        delivery->ledger.blamed_sum = 0;
     }
     /* Decide whether the snapshot may be cached. With --signal, a running command is not restarted,
      * and keeps its old environment. It never runs with a later snapshot, so that snapshot is not
@@ -351,7 +430,11 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot, bool is
 {
     const struct cli *cli = delivery->cli;
     struct delivery_output *output = delivery->output;
+    const bool was_running = delivery->host_status.applied != 0 && !delivery->ledger.owes_reload &&
+                             !delivery->has_candidate;
+    const uint32_t blamed_sum = delivery->ledger.blamed_sum;
     bool differs = false;
+    delivery->is_put_back = false;
     delivery->revision_tried =
         is_candidate ? delivery->canary.offered.revision : revision_to_report(delivery, snapshot);
     int code = output_update(delivery, snapshot, is_candidate, &differs);
@@ -363,8 +446,11 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot, bool is
         goto done;
     }
     output->has_state = true;
-    code = reload_run(delivery);
-    if (code != CLI_OK && !is_candidate && reload_undo(delivery)) {
+    struct hook_failure failure = {0};
+    code = reload_run(delivery, &failure);
+    if (delivery->ledger.owes_reload && differs && !is_candidate && has_reload(delivery) &&
+        reload_undo(delivery, &failure, was_running,
+                    blamed_sum != 0 && blamed_sum == output->sum)) {
         goto done;
     }
     if (differs && output->path != NULL) {
@@ -672,6 +758,7 @@ static bool renewal_take(struct delivery *delivery)
         return false;
     }
     delivery->renewals = renewals;
+    delivery->revision_deadly = 0;
     fprintf(stderr, "tierkv: SIGHUP: delivering %s again\n", delivery->output->path);
     if (delivery->output->renew != NULL) {
         delivery->output->renew(delivery->output);
@@ -681,11 +768,10 @@ static bool renewal_take(struct delivery *delivery)
 
 static enum retry_pause_cause retry_cause(const struct delivery *delivery)
 {
-    if (delivery->awaits_application) {
-        return RETRY_PAUSE_STARTING;
+    if (delivery->is_put_back) {
+        return RETRY_PAUSE_REFUSED;
     }
-    const bool runs_old_output = delivery->ledger.is_put_back && !delivery->ledger.owes_reload;
-    return runs_old_output && !delivery->is_rejected ? RETRY_PAUSE_REFUSED : RETRY_PAUSE_OTHER;
+    return delivery->awaits_application ? RETRY_PAUSE_STARTING : RETRY_PAUSE_OTHER;
 }
 
 /* Starts the watch threads, and runs a round after each change until the delivery ends. `code` is

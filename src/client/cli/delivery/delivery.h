@@ -10,13 +10,6 @@
 #include <limits.h>
 #include <sys/types.h>
 
-/* What an output has seen of a run of --check. */
-enum delivery_review {
-    DELIVERY_REVIEW_STANDS, /* The check's result counts */
-    DELIVERY_REVIEW_AGAIN,  /* It could not see the candidate, which now has another path */
-    DELIVERY_REVIEW_BLIND,  /* It has passed without opening the candidate */
-};
-
 /* The interface that sync, render and exec implement. Each embeds it as the first field of its own
  * struct. The "candidate" is the new output that is prepared, but not yet in use. */
 struct delivery_output {
@@ -28,14 +21,12 @@ struct delivery_output {
      * does not fit the output. */
     bool (*is_same)(struct delivery_output *output, const struct snapshot *a,
                     const struct snapshot *b);
-    /* Learns the result of --check. May be NULL. */
-    enum delivery_review (*review_check)(struct delivery_output *output, bool has_passed);
     /* Replaces the present output with the candidate that prepare() has built. */
     int (*commit)(struct delivery_output *output);
-    /* keep() remembers the present output. put_back() returns to it, and says whether that has
-     * changed the output. Both are NULL for exec. */
+    /* keep() remembers the present output. swap() exchanges the present and the remembered one, and
+     * says whether that has changed the output. Both are NULL for exec. */
     void (*keep)(struct delivery_output *output);
-    bool (*put_back)(struct delivery_output *output);
+    bool (*swap)(struct delivery_output *output);
     /* Cleans up after each attempt, whether or not the candidate was committed. */
     void (*clean)(struct delivery_output *output);
     /* Rereads local input, such as a template, after SIGHUP. May be NULL. */
@@ -48,6 +39,8 @@ struct delivery_output {
     bool has_state;
     /* Path of the prepared file or folder. The --check command gets it as $TIERKV_CANDIDATE. */
     char candidate[PATH_MAX];
+    uint32_t sum; /* A hash of the prepared file or folder, to recognize it in a later attempt */
+    const char *check_advice;         /* Printed after a failed --check; may be NULL */
     const struct settings *variables; /* Environment variables for --check; may be NULL */
     mode_t mode; /* The value of --mode. delivery_run() sets the fields from here on */
     uint64_t command_timeout_ms;

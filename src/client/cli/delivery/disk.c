@@ -31,10 +31,10 @@ bool disk_name_beside(const char *path, const char *role, char ret_path[PATH_MAX
            snprintf(ret_path, PATH_MAX, "%s~", alike) < PATH_MAX;
 }
 
-uint32_t disk_name_hash(uint32_t hash, const char *name)
+uint32_t disk_hash(uint32_t hash, const char *bytes, size_t n)
 {
-    for (const char *at = name; *at != '\0'; at++) {
-        hash = (hash ^ (unsigned char)*at) * UINT32_C(16777619);
+    for (size_t i = 0; i < n; i++) {
+        hash = (hash ^ (unsigned char)bytes[i]) * UINT32_C(16777619);
     }
     return hash + 1;
 }

@@ -15,9 +15,9 @@ bool disk_name_alike(const char *path, const char *role, char ret_path[PATH_MAX]
 /* Turns the path FOLDER/NAME into FOLDER/.tierkv-ROLE.NAME~. Use this in a folder that an
  * application reads: patterns such as *.yml do not match the result. */
 bool disk_name_beside(const char *path, const char *role, char ret_path[PATH_MAX]);
-/* Adds a name to a hash; start with 0. The result is stored and compared by later runs, so the
+/* Adds bytes to a hash; start with 0. The result is stored and compared by later runs, so the
  * algorithm must not change. */
-uint32_t disk_name_hash(uint32_t hash, const char *name);
+uint32_t disk_hash(uint32_t hash, const char *bytes, size_t n);
 /* Whether `path` is a regular file with exactly these bytes and this mode. Mode 0 matches any mode.
  * `folder` is a descriptor, as for openat(). */
 bool disk_file_is(int folder, const char *path, const char *bytes, size_t n, mode_t mode);

@@ -11,7 +11,7 @@ static uint32_t prefixes_sum(const struct snapshot_prefixes *prefixes)
 {
     uint32_t sum = 0;
     for (size_t i = 0; i < prefixes->n; i++) {
-        sum = disk_name_hash(sum, prefixes->texts[i]);
+        sum = disk_hash(sum, prefixes->texts[i], strlen(prefixes->texts[i]));
     }
     return sum;
 }
@@ -31,7 +31,7 @@ int ledger_load(struct ledger *ledger)
     }
     ledger->position = stamp.position;
     ledger->owes_reload = stamp.owes_reload;
-    ledger->is_put_back = stamp.is_put_back;
+    ledger->blamed_sum = stamp.blamed_sum;
     if (stamp.prefixes_sum == prefixes_sum(ledger->output->prefixes)) {
         memcpy(ledger->empty_prefixes->n_keys, stamp.n_keys, sizeof(stamp.n_keys));
     }
@@ -42,7 +42,7 @@ int ledger_save(const struct ledger *ledger)
 {
     struct stamp stamp = {.position = ledger->position,
                           .owes_reload = ledger->owes_reload,
-                          .is_put_back = ledger->is_put_back,
+                          .blamed_sum = ledger->blamed_sum,
                           .prefixes_sum = prefixes_sum(ledger->output->prefixes)};
     memcpy(stamp.n_keys, ledger->empty_prefixes->n_keys, sizeof(stamp.n_keys));
     if (ledger->stamp >= 0 && !stamp_write(ledger->stamp, &stamp)) {
@@ -51,29 +51,19 @@ int ledger_save(const struct ledger *ledger)
     return CLI_OK;
 }
 
-void ledger_leave(struct ledger *ledger, bool may_return)
+void ledger_keep(struct ledger *ledger)
 {
-    struct delivery_output *output = ledger->output;
-    const bool is_taken = output->has_state && (!ledger->owes_reload || ledger->is_put_back);
-    if (may_return && is_taken && output->keep != NULL) {
-        output->keep(output);
-        ledger->taken = ledger->position;
-        snapshot_free(&ledger->taken_cache);
-        (void)cache_load(ledger->cache, &ledger->taken_cache);
-    }
-    ledger->is_put_back = false;
+    ledger->output->keep(ledger->output);
+    ledger->kept = ledger->position;
+    snapshot_free(&ledger->kept_cache);
+    (void)cache_load(ledger->cache, &ledger->kept_cache);
 }
 
-bool ledger_put_back(struct ledger *ledger)
+void ledger_put_back(struct ledger *ledger)
 {
-    if (ledger->taken.revision == 0 || !ledger->output->put_back(ledger->output)) {
-        return false;
-    }
-    cache_put_back(ledger->cache, &ledger->taken_cache);
-    ledger->position = ledger->taken;
-    ledger->is_put_back = true;
+    cache_put_back(ledger->cache, &ledger->kept_cache);
+    ledger->position = ledger->kept;
     (void)ledger_save(ledger);
-    return true;
 }
 
 void ledger_close(struct ledger *ledger)
@@ -81,5 +71,5 @@ void ledger_close(struct ledger *ledger)
     if (ledger->stamp >= 0) {
         close(ledger->stamp);
     }
-    snapshot_free(&ledger->taken_cache);
+    snapshot_free(&ledger->kept_cache);
 }

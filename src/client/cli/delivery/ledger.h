@@ -1,7 +1,6 @@
-/* The "ledger" of a delivery says which revision the output has, and whether the application has
- * "taken" it, which means that no --reload is owed for it. For sync and render, the stamp file
- * carries this to the next run. The ledger also remembers the last output that was taken, in memory,
- * so that a failed reload can be undone.
+/* The "ledger" of a delivery says which revision the output has, and whether a --reload is owed for
+ * it. For sync and render, the stamp file carries this to the next run. The ledger also remembers
+ * the state before the last switch, in memory, so that the switch can be undone.
  *
  * Functions print their errors, and those with an `int` return an exit code.
  */
@@ -21,23 +20,21 @@ struct ledger {
     int stamp;                             /* Descriptor of the stamp file, or -1 */
     struct snapshot_position position;     /* Cluster and revision of the last accepted snapshot */
     bool owes_reload;
-    bool is_put_back; /* As in struct stamp */
-    /* The position and the cache of the output that ledger_put_back() returns to. The revision is 0
-     * if there is none, as for a file that tierkv has not written. */
-    struct snapshot_position taken;
-    struct snapshot taken_cache;
+    /* The `sum` of the output that was put back because it made --reload fail, or 0. */
+    uint32_t blamed_sum;
+    /* The position and the cache of the output that keep() has remembered. */
+    struct snapshot_position kept;
+    struct snapshot kept_cache;
 };
 
 /* Locks and reads the stamp of an output that has a path. */
 int ledger_load(struct ledger *ledger);
 /* Writes the stamp, if one was loaded. */
 int ledger_save(const struct ledger *ledger);
-/* Call this before the output and the cache change. If `may_return`, and the application has taken
- * the present output, remembers both. */
-void ledger_leave(struct ledger *ledger, bool may_return);
-/* Returns to the remembered output, with its cache and its stamp. Returns false if nothing has
- * changed. */
-bool ledger_put_back(struct ledger *ledger);
+/* Remembers the present output and its cache. Call this before they change. */
+void ledger_keep(struct ledger *ledger);
+/* Returns the cache and the stamp to the remembered output. Call this once that is in place. */
+void ledger_put_back(struct ledger *ledger);
 void ledger_close(struct ledger *ledger);
 
 #endif

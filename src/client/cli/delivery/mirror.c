@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <unistd.h>
 
 #define STEM_BYTES 64
@@ -31,23 +30,18 @@ static bool path_join(const char *folder, const char *name, char ret_path[PATH_M
            PATH_MAX;
 }
 
-static void folder_of(const char *path, char ret_folder[PATH_MAX])
-{
-    snprintf(ret_folder, PATH_MAX, "%.*s.", (int)(basename(path) - path), path);
-}
-
 /* Resolves the real path of the target's folder, and builds the name prefix of its mirrors. */
 static bool target_locate(const char *target, char ret_folder[PATH_MAX], char ret_stem[STEM_BYTES])
 {
     const char *name = basename(target);
     char folder[PATH_MAX];
     struct stat status;
-    folder_of(target, folder);
+    snprintf(folder, sizeof(folder), "%.*s.", (int)(name - target), target);
     if (realpath(folder, ret_folder) == NULL || stat(ret_folder, &status) != 0) {
         return false;
     }
     snprintf(ret_stem, STEM_BYTES, "tierkv-check-%jx-%jx-%" PRIx32 ".", (uintmax_t)status.st_dev,
-             (uintmax_t)status.st_ino, disk_name_hash(0, name));
+             (uintmax_t)status.st_ino, disk_hash(0, name, strlen(name)));
     return true;
 }
 
@@ -107,66 +101,6 @@ bool mirror_make(const char *target, char ret_candidate[PATH_MAX])
     }
     return folder_mirror(real, copy) && path_join(copy, basename(target), next) &&
            disk_name_alike(next, "new", ret_candidate);
-}
-
-/* ---- Observing what a check does in the mirror ---- */
-
-int mirror_observe(const char *candidate)
-{
-    char folder[PATH_MAX];
-    folder_of(candidate, folder);
-    const int observer = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-    /* The candidate has a watch of its own, because a container may mount the file alone. */
-    if (observer >= 0 && (inotify_add_watch(observer, candidate, IN_ALL_EVENTS | IN_ONESHOT) < 0 ||
-                          inotify_add_watch(observer, folder, IN_ACCESS) < 0)) {
-        close(observer);
-        return -1;
-    }
-    return observer;
-}
-
-/* Finds an entry of the candidate's folder that is neither a link nor the candidate. */
-static void created_find(const char *candidate, char ret_name[NAME_MAX + 1])
-{
-    char folder[PATH_MAX];
-    folder_of(candidate, folder);
-    DIR *entries = opendir(folder);
-    if (entries == NULL) {
-        return;
-    }
-    for (const struct dirent *entry; (entry = readdir(entries)) != NULL;) {
-        const char *name = entry->d_name;
-        struct stat status;
-        if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0 &&
-            strcmp(name, basename(candidate)) != 0 &&
-            fstatat(dirfd(entries), name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
-            !S_ISLNK(status.st_mode)) {
-            memcpy(ret_name, name, strlen(name) + 1);
-            break;
-        }
-    }
-    closedir(entries);
-}
-
-struct mirror_use mirror_use_read(int observer, const char *candidate)
-{
-    struct mirror_use use = {0};
-    char events[sizeof(struct inotify_event) + NAME_MAX + 1];
-    for (ssize_t n; (n = read(observer, events, sizeof(events))) > 0;) {
-        struct inotify_event event;
-        for (size_t at = 0; at < (size_t)n; at += sizeof(event) + event.len) {
-            memcpy(&event, events + at, sizeof(event));
-            /* An event with a name is about an entry of the folder. The report of lost events has
-             * no name, and so counts as a use of the candidate. */
-            if (event.len == 0 && (event.mask & IN_ISDIR) != 0) {
-                use.has_listed_folder = true;
-            } else if (event.len == 0) {
-                use.has_touched_candidate = true;
-            }
-        }
-    }
-    created_find(candidate, use.created);
-    return use;
 }
 
 /* ---- Removing mirrors ---- */

@@ -20,18 +20,6 @@
  * sets errno on failure. Call mirrors_remove() even after a failure. */
 bool mirror_make(const char *target, char ret_candidate[PATH_MAX]);
 
-/* What has happened in the candidate's folder of a mirror. */
-struct mirror_use {
-    bool has_touched_candidate; /* The candidate was opened, changed or renamed */
-    bool has_listed_folder;
-    char created[NAME_MAX + 1]; /* The name of a file that was left there; empty if there is none */
-};
-/* Begins to observe the written candidate and its folder. Returns a descriptor, which the caller
- * closes, or -1 if the system has no inotify instance to spare. */
-int mirror_observe(const char *candidate);
-/* Returns what has happened since mirror_observe() has returned `observer`. */
-struct mirror_use mirror_use_read(int observer, const char *candidate);
-
 /* Removes this user's mirrors of the target, including leftovers of a killed process. Does not
  * follow symbolic links. */
 void mirrors_remove(const char *target);

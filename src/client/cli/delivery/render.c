@@ -1,9 +1,7 @@
 /* tierkv render: writes the keys into one file (the "target"), in a standard format or through a
  * template. The "candidate" is the new file before it replaces the target. For --check it is
  * normally written to a "mirror": a temporary copy of the target's folders, made of symbolic links,
- * where the application does not see it. A check that fails there without having opened the
- * candidate, as in a container with its own /tmp, runs again with the candidate beside the target.
- * A check that passes without having opened it counts as failed. */
+ * where the application does not see it. */
 #include "base/file.h"
 #include "client/cli/delivery/delivery.h"
 #include "client/cli/delivery/disk.h"
@@ -39,12 +37,8 @@ struct render {
     char alike[PATH_MAX];
     bool is_mirrored;      /* The candidate is in a mirror, not beside the target */
     struct stat unchecked; /* The mirrored candidate's status before --check ran */
-    int observer;          /* Tells what --check does with the candidate; or -1 */
-    /* A --check of this process has opened a mirrored candidate, so it can see the mirror. */
-    bool is_mirror_visible;
-    char *kept; /* The text that render_keep() has read, or NULL */
+    char *kept;            /* The text that render_keep() has read, or NULL */
     size_t kept_len;
-    bool has_advised_beside;
 };
 
 /* Merges the keys of all prefixes into the empty `settings`; later prefixes win. The caller frees
@@ -114,6 +108,7 @@ static bool candidate_write(struct render *render, const char *text, size_t n)
         render->is_mirrored = mirror_make(output->path, output->candidate) &&
                               successor_write(render, output->candidate, text, n) &&
                               stat(output->candidate, &render->unchecked) == 0;
+        output->check_advice = render->is_mirrored ? BESIDE_ADVICE : NULL;
         if (render->is_mirrored) {
             return true;
         }
@@ -151,71 +146,6 @@ static int candidate_fetch(const struct render *render, const char *path)
     }
     free(text);
     return code;
-}
-
-/* Warns once if a check may have missed or lost something because it ran in the mirror. */
-static void mirror_use_warn(struct render *render, const struct mirror_use *use)
-{
-    if (render->has_advised_beside) {
-        return;
-    }
-    if (*use->created != '\0') {
-        fprintf(stderr,
-                "tierkv: warning: --check has written %s into the candidate's temporary folder, "
-                "which is deleted. To keep such files, add --candidate-beside\n",
-                use->created);
-    } else if (use->has_listed_folder) {
-        fputs("tierkv: warning: --check has listed the candidate's temporary folder. Its other "
-              "entries are symbolic links, which find and grep -r skip. If the check must read "
-              "them so, add --candidate-beside\n",
-              stderr);
-    } else {
-        return;
-    }
-    render->has_advised_beside = true;
-}
-
-static enum delivery_review render_review_check(struct delivery_output *output, bool has_passed)
-{
-    struct render *render = (struct render *)output;
-    if (render->observer < 0) {
-        /* The check may have read and refused the candidate, so it must not run again. */
-        if (!has_passed && render->is_mirrored) {
-            fputs(BESIDE_ADVICE, stderr);
-        }
-        return DELIVERY_REVIEW_STANDS;
-    }
-    const struct mirror_use use = mirror_use_read(render->observer, output->candidate);
-    if (has_passed && !use.has_touched_candidate) {
-        if (render->is_mirrored) {
-            fputs(BESIDE_ADVICE, stderr);
-        }
-        return DELIVERY_REVIEW_BLIND;
-    }
-    if (!render->is_mirrored) {
-        return DELIVERY_REVIEW_STANDS;
-    }
-    render->is_mirror_visible |= use.has_touched_candidate;
-    const bool has_used_folder = use.has_listed_folder || *use.created != '\0';
-    if (has_passed || has_used_folder) {
-        mirror_use_warn(render, &use);
-        return DELIVERY_REVIEW_STANDS;
-    }
-    if (render->is_mirror_visible) {
-        return DELIVERY_REVIEW_STANDS;
-    }
-    fprintf(stderr,
-            "tierkv: warning: --check has not opened $TIERKV_CANDIDATE, so it runs again with the "
-            "candidate beside %s. If it cannot see $TMPDIR or /tmp, add --candidate-beside\n",
-            output->path);
-    if (candidate_fetch(render, render->alike) != CLI_OK) {
-        return DELIVERY_REVIEW_STANDS;
-    }
-    memcpy(output->candidate, render->alike, PATH_MAX);
-    render->is_mirrored = false;
-    close(render->observer);
-    render->observer = mirror_observe(output->candidate);
-    return DELIVERY_REVIEW_AGAIN;
 }
 
 static bool render_is_same(struct delivery_output *output, const struct snapshot *a,
@@ -299,10 +229,9 @@ static int render_prepare(struct delivery_output *output, const struct snapshot 
     *ret_differs =
         code == CLI_OK && !disk_file_is(AT_FDCWD, output->path, text, n,
                                         cli_delivery_options.mode != NULL ? output->mode : 0);
+    output->sum = *ret_differs ? disk_hash(0, text, n) : 0;
     if (*ret_differs && !candidate_write(render, text, n)) {
         code = cli_report_errno(output->candidate);
-    } else if (*ret_differs && cli_delivery_options.check_command != NULL) {
-        render->observer = mirror_observe(output->candidate);
     }
     free(text);
     return code;
@@ -351,15 +280,19 @@ static void render_keep(struct delivery_output *output)
     }
 }
 
-static bool render_put_back(struct delivery_output *output)
+static bool render_swap(struct delivery_output *output)
 {
-    const struct render *render = (struct render *)output;
+    struct render *render = (struct render *)output;
     if (render->kept == NULL ||
         disk_file_is(AT_FDCWD, output->path, render->kept, render->kept_len, 0)) {
         return false;
     }
-    if (!successor_write(render, render->draft, render->kept, render->kept_len) ||
-        file_publish(render->draft, output->path) != 0) {
+    if (!successor_write(render, render->draft, render->kept, render->kept_len)) {
+        cli_report_errno(output->path);
+        return false;
+    }
+    render_keep(output);
+    if (file_publish(render->draft, output->path) != 0) {
         cli_report_errno(output->path);
         return false;
     }
@@ -368,11 +301,7 @@ static bool render_put_back(struct delivery_output *output)
 
 static void render_clean(struct delivery_output *output)
 {
-    struct render *render = (struct render *)output;
-    if (render->observer >= 0) {
-        close(render->observer);
-        render->observer = -1;
-    }
+    const struct render *render = (struct render *)output;
     file_unlink(AT_FDCWD, render->draft);
     file_unlink(AT_FDCWD, render->alike);
     mirrors_remove(output->path);
@@ -386,17 +315,15 @@ int cli_run_render(struct cli *cli, char **arguments, int n)
     struct stat status;
     struct render render = {.output = {.prepare = render_prepare,
                                        .is_same = render_is_same,
-                                       .review_check = render_review_check,
                                        .commit = render_commit,
                                        .keep = render_keep,
-                                       .put_back = render_put_back,
+                                       .swap = render_swap,
                                        .clean = render_clean,
                                        .renew = render_renew,
                                        .cli = cli,
                                        .command = "render",
                                        .path = cli->to,
                                        .has_state = lstat(cli->to, &status) == 0},
-                            .observer = -1,
                             .format = cli->format != NULL ? format_named(cli->format)
                                       : cli_delivery_options.template == NULL
                                           ? format_of_path(cli->to)

@@ -1,8 +1,8 @@
 /* Reads and writes the "stamp" file, which records what sync or render has last written. It has one
- * line, "#CLUSTER REVISION reload|back|done SUM COUNT...". "reload" means that --reload still has to
- * run, and "back" says the same of an output that was put back. SUM is a hash of the prefixes, and
- * each COUNT is the number of keys below one prefix. The line has a fixed length, so one write
- * replaces it. */
+ * line, "#CLUSTER REVISION reload|done SUM COUNT... BLAMED". "reload" means that --reload still has
+ * to run. SUM is a hash of the prefixes, and each COUNT is the number of keys below one prefix.
+ * BLAMED is the hash of an output that has made --reload fail, or 0. The line has a fixed length, so
+ * one write replaces it. */
 #include "client/cli/delivery/stamp.h"
 
 #include "base/file.h"
@@ -31,8 +31,8 @@ static int locked_open(const char *path, bool creates)
     return fd;
 }
 
-/* Parses the file into `stamp`; an empty file leaves `stamp` unchanged. Older releases write only
- * the first three fields, without the #. */
+/* Parses the file into `stamp`; an empty file leaves `stamp` unchanged. Older releases write fewer
+ * fields, some no #, and 0.9 may write "back" for "reload". */
 static void stamp_read(int fd, struct stamp *stamp)
 {
     char text[STAMP_BYTES] = "";
@@ -42,27 +42,26 @@ static void stamp_read(int fd, struct stamp *stamp)
     char *at = text + strspn(text, "#");
     stamp->position.cluster_id = strtoull(at, &at, 16);
     stamp->position.revision = strtoull(at, &at, 10);
-    stamp->is_put_back = strstr(at, "back") != NULL;
-    stamp->owes_reload = stamp->is_put_back || strstr(at, "reload") != NULL;
+    stamp->owes_reload = strstr(at, "reload") != NULL || strstr(at, "back") != NULL;
     at += strspn(at, " ");
     at += strcspn(at, " ");
     stamp->prefixes_sum = (uint32_t)strtoul(at, &at, 16);
     for (size_t i = 0; i < SNAPSHOT_PREFIXES_MAX; i++) {
         stamp->n_keys[i] = strtoul(at, &at, 10);
     }
+    stamp->blamed_sum = (uint32_t)strtoul(at, NULL, 16);
 }
 
 bool stamp_write(int fd, const struct stamp *stamp)
 {
-    const char *owed = stamp->is_put_back ? "back" : "reload";
     char text[STAMP_BYTES];
     size_t n = (size_t)snprintf(text, sizeof(text), "#%016" PRIx64 " %20" PRIu64 " %6s %08" PRIx32,
                                 stamp->position.cluster_id, stamp->position.revision,
-                                stamp->owes_reload ? owed : "done", stamp->prefixes_sum);
+                                stamp->owes_reload ? "reload" : "done", stamp->prefixes_sum);
     for (size_t i = 0; i < SNAPSHOT_PREFIXES_MAX; i++) {
         n += (size_t)snprintf(text + n, sizeof(text) - n, " %10zu", stamp->n_keys[i]);
     }
-    text[n++] = '\n';
+    n += (size_t)snprintf(text + n, sizeof(text) - n, " %08" PRIx32 "\n", stamp->blamed_sum);
     return file_write(fd, text, n, 0) == 0;
 }
 

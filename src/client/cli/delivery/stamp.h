@@ -13,9 +13,9 @@
 struct stamp {
     struct snapshot_position position;
     bool owes_reload;
-    bool is_put_back;      /* The output has passed an earlier reload, although one is owed */
-    uint32_t prefixes_sum; /* Hash of the prefixes that n_keys refers to */
+    uint32_t prefixes_sum;                /* Hash of the prefixes that n_keys refers to */
     size_t n_keys[SNAPSHOT_PREFIXES_MAX]; /* As in struct empty_prefixes */
+    uint32_t blamed_sum;                  /* As in struct ledger */
 };
 
 /* Opens, locks and reads the stamp of this output. Migrates a stamp of release 0.6 or earlier. A

@@ -20,7 +20,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -29,9 +28,7 @@ struct sync {
     const char *prefix; /* The PREFIX argument, as the user typed it */
     char trees[PATH_MAX];
     char previous[PATH_MAX]; /* Name of the tree before the last switch; empty if unknown */
-    char kept[PATH_MAX];     /* Name of the tree that sync_put_back() returns to; may be empty */
-    /* Tell whether --check opens something in the candidate, and in the present tree; or -1. */
-    int candidate_observer, present_observer;
+    char kept[PATH_MAX];     /* Name of the tree that sync_swap() returns to; may be empty */
     /* A struct stat for each path in the last tree, so that a file that someone has deleted is
      * restored with its owner and mode. */
     struct settings seen;
@@ -141,8 +138,11 @@ static int candidate_fill(struct delivery_output *output, const struct settings 
         return cli_report_errno(output->candidate);
     }
     int code = CLI_OK;
+    output->sum = 0;
     for (size_t i = 0; i < settings->n && code == CLI_OK; i++) {
         struct setting *setting = &settings->list[i];
+        output->sum = disk_hash(output->sum, setting->name, setting->name_len);
+        output->sum = disk_hash(output->sum, setting->value, setting->value_len);
         if (!is_in(present, setting, output) ||
             linkat(present, setting->name, fresh, setting->name, 0) != 0) {
             code = tree_write(output->candidate, &(struct settings){.list = setting, .n = 1},
@@ -248,49 +248,6 @@ static int secrecy_check(const struct sync *sync, int tree, const struct snapsho
     return CLI_OK;
 }
 
-static bool folder_observe(const FTSENT *entry, const void *context)
-{
-    const int *observer = context;
-    return entry->fts_info != FTS_DP || inotify_add_watch(*observer, entry->fts_path, IN_OPEN) >= 0;
-}
-
-static void observer_close(int *observer)
-{
-    if (*observer >= 0) {
-        close(*observer);
-    }
-    *observer = -1;
-}
-
-/* Returns an observer of the tree, or -1 if the system has no inotify watches to spare. The walk
- * visits a folder after it has opened it, and after its subfolders, so it causes no event itself. */
-static int observer_open(char *tree)
-{
-    int observer = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-    if (walk(tree, folder_observe, &observer) < 0) {
-        observer_close(&observer);
-    }
-    return observer;
-}
-
-static bool observer_has_seen(int observer)
-{
-    char event[sizeof(struct inotify_event) + NAME_MAX + 1];
-    return observer >= 0 && read(observer, event, sizeof(event)) > 0;
-}
-
-/* A check of a folder need not open anything: it may only test that files exist. But one that has
- * read the present tree instead of the candidate has judged the wrong state. */
-static enum delivery_review sync_review_check(struct delivery_output *output, bool has_passed)
-{
-    const struct sync *sync = (struct sync *)output;
-    if (has_passed && sync->candidate_observer >= 0 &&
-        !observer_has_seen(sync->candidate_observer) && observer_has_seen(sync->present_observer)) {
-        return DELIVERY_REVIEW_BLIND;
-    }
-    return DELIVERY_REVIEW_STANDS;
-}
-
 static bool sync_is_same(struct delivery_output *output, const struct snapshot *a,
                          const struct snapshot *b)
 {
@@ -346,12 +303,6 @@ static int sync_prepare(struct delivery_output *output, const struct snapshot *s
         (void)walk(tree, entry_remember, &(struct heritage){tree, strlen(tree), &sync->seen});
         settings_sort(&sync->seen);
     }
-    if (*ret_differs && cli_delivery_options.check_command != NULL) {
-        sync->candidate_observer = observer_open(output->candidate);
-        if (present >= 0) {
-            sync->present_observer = observer_open(path);
-        }
-    }
 done:
     if (present >= 0) {
         close(present);
@@ -391,7 +342,7 @@ static void sync_keep(struct delivery_output *output)
     present_name(sync, sync->kept);
 }
 
-static bool sync_put_back(struct delivery_output *output)
+static bool sync_swap(struct delivery_output *output)
 {
     struct sync *sync = (struct sync *)output;
     char present[PATH_MAX], tree[PATH_MAX], link[PATH_MAX];
@@ -406,14 +357,13 @@ static bool sync_put_back(struct delivery_output *output)
         return false;
     }
     memcpy(sync->previous, present, PATH_MAX);
+    memcpy(sync->kept, present, PATH_MAX);
     return true;
 }
 
 static void sync_clean(struct delivery_output *output)
 {
     struct sync *sync = (struct sync *)output;
-    observer_close(&sync->candidate_observer);
-    observer_close(&sync->present_observer);
     DIR *trees = trees_open(sync);
     if (trees == NULL) {
         return;
@@ -446,18 +396,15 @@ int cli_run_sync(struct cli *cli, char **arguments, int n)
     }
     struct sync sync = {.output = {.prepare = sync_prepare,
                                    .is_same = sync_is_same,
-                                   .review_check = sync_review_check,
                                    .commit = sync_commit,
                                    .keep = sync_keep,
-                                   .put_back = sync_put_back,
+                                   .swap = sync_swap,
                                    .clean = sync_clean,
                                    .cli = cli,
                                    .command = "sync",
                                    .path = path,
                                    .has_state = exists && S_ISLNK(status.st_mode)},
-                        .prefix = arguments[0],
-                        .candidate_observer = -1,
-                        .present_observer = -1};
+                        .prefix = arguments[0]};
     if (!disk_name_alike(path, "trees", sync.trees)) {
         return cli_report_errno(path);
     }
