@@ -16,39 +16,30 @@ beside etcd and etcdctl from PATH. All other parts count the elections under a h
 The last four have 200 puts a second during every other minute. Parts that are named together run together.
 """
 import argparse
-import json
+import os
+import shutil
 import signal
 import statistics
 import subprocess
 import sys
-import tempfile
 import threading
 import time
-import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from typing import IO, Any
+from typing import Any
 
 ROOT = Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT / "tests/lib"))
 from far_hosts import FarHosts, Link  # noqa: E402
+from harness import Node, Refused, Stage, ask, wait  # noqa: E402
 
 CLIENT = "10.0.1.1"
 HOSTS = ("10.0.0.1", "10.0.0.2", "10.0.0.3")
 LINKS = {"far": Link(round_trip_ms=120, jitter_ms=40), "lossy": Link(loss_percent=1)}
 HARDSHIPS = ("idle", "puts", "busy", "far", "lossy", "throttled")
-WAIT_S_MAX = 60
-DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-
-
-def wait_until(holds: Callable[[], object]) -> None:
-    end = time.monotonic() + WAIT_S_MAX
-    while not holds():
-        if time.monotonic() > end:
-            raise TimeoutError(f"a condition has not come true within {WAIT_S_MAX} s")
-        time.sleep(0.01)
+WATCH_POLL_S = 2
 
 
 class Cluster(ExitStack):
@@ -58,40 +49,41 @@ class Cluster(ExitStack):
     def __init__(self, build: Path | None, link: Link | None) -> None:
         super().__init__()
         self.build = build
-        self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="tierkv-silence.")))
+        self.stage = self.enter_context(Stage("silence"))
         self.hosts = FarHosts([CLIENT, *HOSTS], lambda *ends: link if link and CLIENT not in ends else Link())
         self.enter_context(self.hosts.on(CLIENT))
         self.addresses = HOSTS if link else 3 * (CLIENT,)
         self.endpoints = [f"{address}:{8091 + 10 * n}" for n, address in enumerate(self.addresses)]
         self.peers = [f"{address}:{8089 + 10 * n}" for n, address in enumerate(self.addresses)]
-        self.nodes: dict[int, subprocess.Popen[bytes]] = {}
 
-    def start(self, words: list[str], output: IO[str] | int = subprocess.DEVNULL) -> subprocess.Popen[bytes]:
-        process = subprocess.Popen(words, cwd=self.folder, stdout=output, stderr=subprocess.DEVNULL)
-        self.callback(process.wait)
-        self.callback(process.kill)
-        return process
+    def start(self, name: str, *words: str) -> None:
+        self.stage.start(name, shutil.which(words[0]) or words[0], *words[1:])
 
-    def server(self, n: int) -> list[str]:
+    def launch(self, n: int) -> None:
+        name, client, peer = f"n{n}", self.endpoints[n], self.peers[n]
         if self.build:
-            return [str(self.build / "src/tierkvd"), "--insecure", f"--node-id=n{n}", f"--data-dir=n{n}",
-                    f"--http-listen={self.endpoints[n]}", f"--raft-listen={self.peers[n]}",
-                    "--memory-bytes=512MiB", f"--initial-cluster={','.join(self.endpoints)}"]
-        members = ",".join(f"n{k}=http://{peer}" for k, peer in enumerate(self.peers))
-        return ["etcd", f"--name=n{n}", f"--data-dir=n{n}", f"--initial-cluster={members}",
-                *(f"--{kind}-client-urls=http://{self.endpoints[n]}" for kind in ("listen", "advertise")),
-                *(f"--{kind}-peer-urls=http://{self.peers[n]}" for kind in ("listen", "initial-advertise"))]
+            command = [str(self.build / "src/tierkvd"), "--insecure", "--memory-bytes=512MiB",
+                       f"--initial-cluster={','.join(self.endpoints)}"]
+            Node(self.stage, name, command, {"http": client, "raft": peer}).launch()
+            return
+        members = ",".join(f"n{k}=http://{each}" for k, each in enumerate(self.peers))
+        self.start(name, "etcd", f"--name={name}", f"--data-dir={name}", f"--initial-cluster={members}",
+                   *(f"--{kind}-client-urls=http://{client}" for kind in ("listen", "advertise")),
+                   *(f"--{kind}-peer-urls=http://{peer}" for kind in ("listen", "initial-advertise")))
 
     def start_nodes(self, *numbers: int) -> None:
         for n in numbers:
             with self.hosts.on(self.addresses[n]):
-                self.nodes[n] = self.start(self.server(n))
-        wait_until(lambda: all(self.ask(n, "kv/put", '{"key":"YQ=="}') for n in range(3)))
+                self.launch(n)
+        wait(lambda: all(self.ask(n, "kv/put", {"key": "YQ=="}) for n in range(3)))
 
-    def ask(self, n: int, path: str, body: str = "{}") -> dict[str, Any]:
+    def pids(self) -> list[int]:
+        return [self.stage.processes[f"n{n}"].pid for n in range(3)]
+
+    def ask(self, n: int, path: str, body: dict[str, str] | None = None) -> dict[str, Any]:
         """The answer of etcd's JSON API, or nothing."""
-        with suppress(OSError), DIRECT.open(f"http://{self.endpoints[n]}/v3/{path}", body.encode(), 5) as got:
-            return dict(json.load(got))
+        with suppress(OSError, Refused):
+            return dict(ask(self.endpoints[n], "POST", f"/v3/{path}", body or {}))
         return {}
 
     def statuses(self) -> list[dict[str, Any]]:
@@ -114,29 +106,28 @@ class Cluster(ExitStack):
 
 # ---- A lost machine ----
 
-def lose_leader(cluster: Cluster) -> dict[str, float]:
-    """One round. Returns its times in ms, and the number of failed commands."""
-    outputs = [cluster.folder / f"watch{n}" for n in range(3)]
+def lose_leader(cluster: Cluster, phase: float) -> dict[str, float]:
+    """One round. `phase`, from 0 to 1, shifts the loss within the polls of the watches."""
+    watches = [f"watch{n}" for n in range(3)]
 
     def all_saw(value: str) -> bool:
-        return all(value in output.read_text() for output in outputs)
+        return all(any(value in line for line in cluster.stage.log(name)) for name in watches)
 
-    watches = []
-    for n, output in enumerate(outputs):
-        with output.open("w") as file:
-            watches.append(cluster.start(cluster.command(n, "watch", "flag"), file))
-    wait_until(lambda: cluster.run(0, "put", "flag", "before") and all_saw("before"))
-    time.sleep(5)
+    for n, name in enumerate(watches):
+        cluster.stage.write(f"{name}.log", "")
+        cluster.start(name, *cluster.command(n, "watch", "flag"))
+    wait(lambda: cluster.run(0, "put", "flag", "before") and all_saw("before"))
+    time.sleep(5 + phase * WATCH_POLL_S)
     leader = cluster.leader()
     seen_after: list[float] = []
 
     def lose() -> None:
         time.sleep(1)
         cluster.hosts.lost.add(cluster.addresses[leader])
-        cluster.nodes[leader].send_signal(signal.SIGSTOP)
+        os.kill(cluster.pids()[leader], signal.SIGSTOP)
         lost = time.monotonic()
-        wait_until(lambda: cluster.run((leader + 1) % 3, "put", "flag", "after"))
-        wait_until(lambda: all_saw("after"))
+        wait(lambda: cluster.run((leader + 1) % 3, "put", "flag", "after"))
+        wait(lambda: all_saw("after"))
         seen_after.append(time.monotonic() - lost)
 
     loss = threading.Thread(target=lose)
@@ -150,9 +141,8 @@ def lose_leader(cluster: Cluster) -> dict[str, float]:
     n_failed += not cluster.run(leader, "get", "a")
     later = time.monotonic() - began
 
-    for process in (*watches, cluster.nodes[leader]):
-        process.kill()
-        process.wait()
+    for name in (*watches, f"n{leader}"):
+        cluster.stage.kill(name)
     cluster.hosts.lost.clear()
     cluster.start_nodes(leader)
     return {"longest pause of put commands, ms": 1000 * pause, "slowest watch, ms": 1000 * seen_after[0],
@@ -162,7 +152,7 @@ def lose_leader(cluster: Cluster) -> dict[str, float]:
 def report_lost(build: Path | None, n_rounds: int) -> None:
     with Cluster(build, Link()) as cluster:
         cluster.start_nodes(0, 1, 2)
-        rounds = [lose_leader(cluster) for _ in range(n_rounds)]
+        rounds = [lose_leader(cluster, n / n_rounds) for n in range(n_rounds)]
     for name in rounds[0]:
         figures = [each[name] for each in rounds]
         print(f"lost, {build or 'etcd'}: {name}: median {statistics.median(figures):.0f}, "
@@ -175,12 +165,12 @@ def report_lost(build: Path | None, n_rounds: int) -> None:
 def throttled(cluster: Cluster) -> Iterator[None]:
     is_version_1 = Path("/sys/fs/cgroup/cpu").is_dir()
     parent = Path("/sys/fs/cgroup/cpu" if is_version_1 else "/sys/fs/cgroup")
-    group = parent / cluster.folder.name
+    group = parent / cluster.stage.folder.name
     group.mkdir()
     try:
         (group / ("cpu.cfs_quota_us" if is_version_1 else "cpu.max")).write_text("20000")
-        for node in cluster.nodes.values():
-            (group / "cgroup.procs").write_text(str(node.pid))
+        for node in cluster.pids():
+            (group / "cgroup.procs").write_text(str(node))
         yield
     finally:
         for pid in (group / "cgroup.procs").read_text().split():
@@ -190,8 +180,7 @@ def throttled(cluster: Cluster) -> Iterator[None]:
 
 def wake_ups(cluster: Cluster) -> int:
     """How often the threads of all nodes have gone to sleep."""
-    statuses = (path for node in cluster.nodes.values()
-                for path in Path(f"/proc/{node.pid}/task").glob("*/status"))
+    statuses = (path for pid in cluster.pids() for path in Path(f"/proc/{pid}/task").glob("*/status"))
     return sum(int(line.split()[1]) for path in statuses for line in path.read_text().splitlines()
                if line.startswith("voluntary_ctxt_switches"))
 
@@ -200,14 +189,14 @@ def endure(cluster: Cluster, hardship: str, load: Path, seconds: int) -> int:
     """Returns the number of elections within that time."""
     term = cluster.term()
     for minute, left_s in enumerate(range(seconds, 0, -60)):
-        writer = None
-        if hardship == "puts" or (hardship != "idle" and minute % 2 == 0):
+        writes = hardship == "puts" or (hardship != "idle" and minute % 2 == 0)
+        if writes:
             rate = [] if hardship == "puts" else ["--rate", "200"]
-            writer = cluster.start([str(load), "--endpoints", ",".join(cluster.endpoints), *rate,
-                                    "--in-flight", "64", "--seconds", "60"])
+            cluster.start("writer", str(load), "--endpoints", ",".join(cluster.endpoints), *rate,
+                          "--in-flight", "64", "--seconds", "120")
         time.sleep(min(left_s, 60))
-        if writer:
-            writer.kill()
+        if writes:
+            cluster.stage.kill("writer")
     return cluster.term() - term
 
 
