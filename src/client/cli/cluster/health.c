@@ -203,13 +203,18 @@ int cli_run_health(struct cli *cli, char **arguments, int n)
     const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + cli->timeout_ms;
     json_t *report = NULL;
     int code;
+    bool may_be_outdated;
     do {
-        poll(NULL, 0, report != NULL ? ELECTION_LOOK_MS : 0);
+        const bool is_first = report == NULL;
+        poll(NULL, 0, is_first ? 0 : ELECTION_LOOK_MS);
         json_decref(report);
         code = survey_take(cli, &survey);
         report = survey_judge(&survey);
         survey_close(&survey);
-    } while ((is_electing(report) || (spare != NULL && is_at_risk(report, n_stopping))) &&
+        /* A survey that waits for a lost leader may mix answers from before and after an election. */
+        may_be_outdated = is_first && code == CLI_OK && row_says(report, "leader", "");
+    } while ((may_be_outdated || is_electing(report) ||
+              (spare != NULL && is_at_risk(report, n_stopping))) &&
              cli_now_ms(CLOCK_MONOTONIC) < until_ms);
     if (report == NULL) {
         return cli_no_memory();
