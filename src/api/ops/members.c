@@ -337,6 +337,10 @@ void members_report(struct report *report)
         report_error(report, 503, "no_leader", "this node belongs to no cluster yet");
         return;
     }
+    if (replica_is_leaving(loop->server->options.replica)) {
+        report_error(report, 503, "no_leader", "this node is leaving the cluster: ask another one");
+        return;
+    }
     replica_status(loop->server->options.replica, &status);
     report_object(report, members_json(&status), JSON_COMPACT);
 }
