@@ -55,6 +55,17 @@ TEST_WITH(five_nodes_with_tls_outlast_two_leaders, NULL, cluster_teardown)
     cluster_stop(cluster);
 }
 
+TEST_WITH(a_transfer_to_a_silent_voter_is_refused, NULL, cluster_teardown)
+{
+    struct cluster *cluster = cluster_start(3, NULL);
+    cluster_node_signal(cluster, 2, SIGSTOP);
+    eventually(NODE(cluster, 0), "GET /metrics", 200,
+               "~tierkv_peer_up{member='n2',role='voter'} 0");
+    expect(NODE(cluster, 0), "POST /transfer {'id':'n2'}", 409, "~n2 does not answer");
+    cluster_node_signal(cluster, 2, SIGCONT);
+    cluster_stop(cluster);
+}
+
 /* Node 0 is stopping, and waits for its successor. Both other nodes are paused. */
 static struct cluster *cluster_in_handover(void)
 {

@@ -80,12 +80,15 @@ TEST_WITH(a_transfer_stands_until_a_preferred_voter_returns, NULL, cluster_teard
 {
     struct cluster *cluster = cluster_with_priorities();
     expect(NODE(cluster, 0, .follow = true), "POST /transfer {'id':'n1'}", 200, "");
-    WAIT_UNTIL(leads(cluster, 1));
-    expect_leader_stays(cluster, 1, TAKEOVER_MS);
+    eventually(NODE(cluster, 0, .follow = true), "POST /transfer {'id':'n0'}", 200, "");
+    WAIT_UNTIL(leads(cluster, 0));
+    expect_leader_stays(cluster, 0, TAKEOVER_MS);
 
-    cluster_node_stop(cluster, 2);
-    cluster_node_run(cluster, 2);
+    const uint64_t term = term_of(cluster, 0);
+    cluster_node_stop(cluster, 1);
+    cluster_node_run(cluster, 1);
     WAIT_UNTIL(leads(cluster, 2));
+    assert_int_equal(term_of(cluster, 2), term + 1);
     cluster_stop(cluster);
 }
 

@@ -74,6 +74,12 @@ static bool another_can_win(const struct driver *driver)
     return n_voters > 1 && n_open > n_voters / 2;
 }
 
+static bool is_silent_voter(const struct driver *driver, raft_id id)
+{
+    const struct raft_server *server = driver_server_find(driver, id);
+    return server != NULL && server->role == RAFT_VOTER && !driver_peer_answers(driver, id);
+}
+
 /* Checks the named successor, or chooses one if `name` is empty, and starts the transfer in the
  * driver. */
 static int handover_begin(struct replica *replica, struct change *change, const char *name)
@@ -91,6 +97,14 @@ static int handover_begin(struct replica *replica, struct change *change, const 
                            ? "it rebuilds its state"
                            : "a disk is short of space, hangs or fails");
         return REPLICA_CONFLICT;
+    }
+    /* Writes would wait for the whole of a transfer that cannot succeed. */
+    if (target != 0 && is_silent_voter(driver, target)) {
+        if (driver_newly_elected(driver)) {
+            return CHANGE_WAITS;
+        }
+        change_explain(change, "%s does not answer the leader", name);
+        return change->handover_to != 0 ? REPLICA_UNKNOWN : REPLICA_CONFLICT;
     }
     /* A voter that has failed to take over is tried again only if there is no other. */
     if (target == 0) {

@@ -99,6 +99,20 @@ static bool is_outbid(const struct replica *replica, unsigned priority)
     return false;
 }
 
+/* Ends the choice of this leader if the bid is of a better voter that has returned since. */
+static void choice_review(struct replica *replica, raft_id from,
+                          const uint64_t bid[static BID_WORDS])
+{
+    struct priority_state *own = replica->priority;
+    const struct raft_server *server = driver_server_find(&replica->driver, from);
+    if (server != NULL && server->role == RAFT_VOTER &&
+        bid[BID_PRIORITY] > replica->options.leader_priority && bid[BID_STEADY_MS] >= STEADY_MS &&
+        bid[BID_PRESENT_MS] < replica_now_ms(replica) - own->chosen_ms &&
+        is_chosen(replica, replica->identity.raft_id)) {
+        own->chosen_ms = 0;
+    }
+}
+
 /* Whether the leader should hand over to the sender of this bid. */
 static bool bid_wins(const struct replica *replica, const uint64_t bid[static BID_WORDS])
 {
@@ -109,8 +123,7 @@ static bool bid_wins(const struct replica *replica, const uint64_t bid[static BI
         now - replica->driver.elected_ms < 2 * BID_INTERVAL_MS) {
         return false;
     }
-    if (is_chosen(replica, replica->identity.raft_id) &&
-        bid[BID_PRESENT_MS] >= now - own->chosen_ms) {
+    if (is_chosen(replica, replica->identity.raft_id) && own->chosen_ms != 0) {
         return false;
     }
     uint64_t needed_ms = STEADY_MS * (uint64_t)number_most(own->n_handovers, 1);
@@ -143,6 +156,7 @@ void priority_bid_receive(struct replica *replica, const struct forward_frame *f
         return;
     }
     row_update(replica, frame->from, (unsigned)bid[BID_PRIORITY]);
+    choice_review(replica, frame->from, bid);
     if (!bid_wins(replica, bid) || driver_transfer(driver, frame->from) != 0) {
         return;
     }

@@ -10,8 +10,8 @@
  *    leader hands over. A node is steady while it is healthy, its state is current, and it hears
  *    its leader without interruption.
  *
- * A leader that an operator's transfer has made is "chosen". It hands over only to a voter that has
- * been away since: one that has restarted, or was out of touch for some election timeouts.
+ * A leader that an operator's transfer has made is "chosen". It stays until a better voter has been
+ * away and is steady again: one that has restarted, or was out of touch for some election timeouts.
  *
  * A bid is one frame (forward/transport.h) of four little-endian u64: the priority, for how many
  * milliseconds the member has been steady, for how many it has not been away, and whether it has
@@ -36,7 +36,8 @@ struct priority_state {
     /* When the next bid is due, and the term of the last one. */
     uint64_t due_ms;
     raft_term term;
-    /* The chosen leader of a term, as far as this node knows, and since when it is chosen. */
+    /* The chosen leader of a term, as far as this node knows, and since when it is chosen. That time
+     * is 0 once the choice has ended. */
     raft_id chosen;
     raft_term chosen_term;
     uint64_t chosen_ms;
