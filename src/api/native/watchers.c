@@ -30,7 +30,7 @@ struct watcher_list {
     size_t total;
     /* ?part=I/N splits the list into N parts, and asks for part I. I counts from 1. */
     unsigned long part, n_parts;
-    bool is_parted; /* ?part= was given, so also list the hosts that have stopped */
+    bool is_parted; /* ?part= was given, so also list the hosts that are gone */
     /* True if the request is about a key .rollout/PREFIX, which describes a rollout, and the caller
      * may read that key and all keys with PREFIX, but may not write that key. Such a caller sees
      * only the hosts that take part in rollouts, without their user names and addresses. */
@@ -137,6 +137,22 @@ static void watcher_write(void *context, const struct watcher_description *descr
     json_object_end(text);
 }
 
+static void left_write(void *context, const struct watcher_description *description,
+                       uint64_t revision)
+{
+    if (description->delivery->is_last) {
+        watcher_write(context, description, revision);
+    }
+}
+
+static void lost_write(void *context, const struct watcher_description *description,
+                       uint64_t revision)
+{
+    if (!description->delivery->is_last) {
+        watcher_write(context, description, revision);
+    }
+}
+
 /* Writes the names of the cluster's members, so that the client can ask each member for its
  * watchers. Nodes that have only asked to join (REPLICA_MEMBER_SPARE) are omitted. */
 static void members_write(struct text *text, const struct replica *replica)
@@ -181,10 +197,15 @@ static void list_send(struct report *report, const struct range_keys *keys,
     if (list.is_parted) {
         list.total = 0;
         json_array_begin(&list.text, "left");
-        watcher_registry_visit_left(report->loop->server->watcher_registry, keys, watcher_write,
+        watcher_registry_visit_left(report->loop->server->watcher_registry, keys, left_write,
                                     &list);
         json_array_end(&list.text);
         json_put_u64(&list.text, "left_total", list.total);
+        list.total = 0;
+        json_array_begin(&list.text, "lost");
+        watcher_registry_visit_left(report->loop->server->watcher_registry, keys, lost_write,
+                                    &list);
+        json_array_end(&list.text);
     }
     json_object_end(&list.text);
     report_text(report, &list.text);

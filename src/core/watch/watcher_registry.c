@@ -13,6 +13,8 @@
 #include <xxhash.h>
 
 #define ROWS 256
+/* How long a lost host is kept: its files have the candidate until it starts again. */
+#define LOST_MS (24 * 3600 * 1000)
 
 struct seat {
     TAILQ_ENTRY(seat) link;
@@ -26,6 +28,7 @@ struct seat {
     /* This long poll is still open, but the client process that sent it has started a newer poll or
      * has exited. */
     bool is_replaced;
+    bool is_lost; /* Its time as a vacant seat is over, but its last report has a candidate. */
     const struct range_set *parts; /* As in struct watcher_description */
     /* Hash of all fields below, and of the report's host and command. Seats with equal hashes count
      * as the same watcher. */
@@ -228,7 +231,12 @@ static void row_sweep(struct watcher_registry *registry, struct row *row, uint64
            (now_ms >= oldest->left_ms + WATCHER_REGISTRY_VACANT_MS ||
             atomic_load(&registry->vacant_bytes) > WATCHER_REGISTRY_VACANT_BYTES_MAX)) {
         struct seat *next = TAILQ_PREV(oldest, seats, link);
-        vacant_free(registry, row, oldest);
+        oldest->is_lost = oldest->delivery != NULL && *oldest->delivery->candidate != '\0' &&
+                          !is_last(oldest) && now_ms < oldest->left_ms + LOST_MS &&
+                          atomic_load(&registry->vacant_bytes) <= WATCHER_REGISTRY_VACANT_BYTES_MAX;
+        if (!oldest->is_lost) {
+            vacant_free(registry, row, oldest);
+        }
         oldest = next;
     }
 }
@@ -291,7 +299,7 @@ static void seats_visit(const struct seats *seats, const struct range_keys *keys
         const struct range_keys own = {seat->texts, seat->texts + seat->from_len, seat->from_len,
                                        seat->to_len};
         const struct range_set whole = {.span = own, .parts = &own, .n = 1};
-        if ((is_last(seat) ? have_left : !have_left && !seat->is_replaced) &&
+        if ((is_last(seat) || seat->is_lost ? have_left : !have_left && !seat->is_replaced) &&
             range_set_overlaps(seat->parts != NULL ? seat->parts : &whole, keys)) {
             const char *client = (const char *)own.to + own.to_len;
             const struct watcher_description description = {

@@ -105,8 +105,8 @@ void watcher_registry_visit(struct watcher_registry *registry, const struct rang
                             void (*visit)(void *context, const struct watcher_description *,
                                           uint64_t revision),
                             void *context);
-/* Like watcher_registry_visit(), for the final reports of processes that have exited cleanly. Such
- * a report is kept for the same time as a vacant seat. */
+/* Like watcher_registry_visit(), for processes that are gone. The final report of a clean exit
+ * (`is_last`) is kept for a minute. A vacant seat that has a candidate comes here for a day. */
 void watcher_registry_visit_left(struct watcher_registry *registry, const struct range_keys *keys,
                                  void (*visit)(void *context, const struct watcher_description *,
                                                uint64_t revision),

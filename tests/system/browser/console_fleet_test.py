@@ -193,6 +193,27 @@ class FleetTest(KeysCase):
         self.see("api/ promoted", "[aria-label=Earlier] tbody tr:nth-child(1)")
         self.see("api/ aborted", "[aria-label=Earlier] tbody tr:nth-child(2)")
 
+    def test_a_killed_host_stays_listed_while_it_has_the_candidate(self) -> None:
+        self.put("dead/mode", b"calm")
+        self.open("rollouts")
+        [file] = self.start_hosts("dead/", 1)
+        driver = self.start_driver("dead/", {"mode": "risky"}, "--rollout=1", "--bake=1h")
+        self.see("1 on the candidate", ".hosts")
+        self.cluster.stage.kill(file.stem)
+        self.go("rules")
+        self.assertEqual(driver.wait(WAIT_S_MAX), 1)
+        # A node drops a silent watcher after a minute.
+        wait(lambda: not any(node.api("GET", "/watchers?key=.rollout/dead/")["total"]
+                             for node in self.cluster.nodes))
+        self.go("rollouts/dead/")
+        self.see("dead1 Silent unknown It has the candidate", ".hosts")
+        self.assertIn("risky", file.read_text())
+        self.cluster.stage.start(file.stem, *self.tierkv(
+            "render", "dead/", "--to", str(file), "--follow", "--rollout", "--instance", file.stem,
+            node=self.cluster.nodes[1]))
+        self.see("1 on the base", ".hosts")
+        self.assertEqual(len(self.texts(".hosts tbody tr")), 1)
+
     def await_metric(self, **wanted: int) -> None:
         def counts() -> dict[str, int]:
             text = "".join(node.api("GET", "/status?metrics")["metrics"] for node in self.cluster.nodes)

@@ -97,6 +97,34 @@ TEST(a_delivery_replaces_only_its_own_report)
     watcher_registry_free(registry);
 }
 
+static size_t gone_after(struct watcher_registry *registry, uint64_t now_ms)
+{
+    struct tally tally = {0};
+    watcher_registry_sweep(registry, now_ms);
+    watcher_registry_visit_left(registry, &KEYS("", ""), count, &tally);
+    return tally.n;
+}
+
+TEST(a_host_that_is_lost_with_a_candidate_is_kept_for_a_day_or_until_it_returns)
+{
+    enum { DAY_MS = 24 * 3600 * 1000 };
+    struct watcher_registry *registry = watcher_registry_new();
+    struct watcher_delivery_report report = {.command = "sync", .run = 1, .candidate = "1f"};
+    const struct watcher_description description = {
+        .client = "", .user = "", .polls = true, .keys = KEYS("b", "d"), .delivery = &report};
+    for (report.host[0] = 'a'; report.host[0] <= 'b'; report.host[0]++) {
+        watcher_registry_leave(registry, watcher_registry_enter(registry, &description, 1), 1);
+    }
+    watcher_registry_leave(registry, delivery_begin(registry, "on the base", 1, 1), 1);
+    assert_int_equal(gone_after(registry, WATCHER_REGISTRY_VACANT_MS), 0);
+    assert_int_equal(gone_after(registry, WATCHER_REGISTRY_VACANT_MS + 1), 2);
+    assert_int_equal(tally_of(registry, "", "").n, 0);
+    watcher_registry_leave(registry, delivery_begin(registry, "a", 2, 1), DAY_MS);
+    assert_int_equal(gone_after(registry, DAY_MS), 1);
+    assert_int_equal(gone_after(registry, DAY_MS + 1), 0);
+    watcher_registry_free(registry);
+}
+
 TEST(a_dismissed_process_is_not_listed)
 {
     struct watcher_registry *registry = watcher_registry_new();

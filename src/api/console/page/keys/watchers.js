@@ -15,7 +15,7 @@ import {drafts} from './drafts.js';
 /**
  * @typedef {{user?: string, from?: string, api: string, kind: string, revision: number, node?: string,
  *   idle_ms?: number, delivery?: import('./deliveries.js').Delivery}} Watcher
- * @typedef {{watchers: Watcher[], total: number, caveat: string}} Audience
+ * @typedef {{watchers: Watcher[], total: number, caveat: string, lost?: Watcher[]}} Audience
  * @typedef {{key: string} | {prefix: string}} Range
  */
 
@@ -53,14 +53,15 @@ function distinct({watchers, total}) {
 
 /** @param {Range} range @param {string} node @param {AbortSignal} signal */
 async function askMember(range, node, signal) {
-  let answer = await get('watchers', {...range, node}, signal);
+  let answer = await get('watchers', {...range, node, part: '1/1'}, signal);
+  const {lost} = answer;
   const hasHosts = answer.watchers.some((/** @type {Watcher} */ one) => one.delivery);
   if (hasHosts && answer.total > answer.watchers.length) {
     const length = Math.min(PARTS_MAX, Math.ceil(answer.total / PART_WATCHERS));
     answer = merged(await Promise.all(
       Array.from({length}, (_, i) => get('watchers', {...range, node, part: `${i + 1}/${length}`}, signal))));
   }
-  return {...answer, watchers: answer.watchers.map((/** @type {Watcher} */ one) => ({...one, node}))};
+  return {...answer, lost, watchers: answer.watchers.map((/** @type {Watcher} */ one) => ({...one, node}))};
 }
 
 /**
@@ -77,7 +78,8 @@ export async function loadWatchers(range, signal) {
   // If all requests have failed, throw the error of the first.
   if (silent.length === members.length) await asked[0];
   const caveat = silent.length ? `No response from ${silent.join(', ')}.` : '';
-  return {...distinct(merged(answers.filter(Boolean))), caveat};
+  const lost = distinct({watchers: answers.flatMap(answer => answer?.lost ?? []), total: 0}).watchers;
+  return {...distinct(merged(answers.filter(Boolean))), caveat, lost};
 }
 
 /** The revision that a watcher has applied, or else the one that it was sent. @param {Watcher} watcher */

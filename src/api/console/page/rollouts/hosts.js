@@ -27,9 +27,12 @@ const STATES = {
 
 /** @param {string} prefix @param {AbortSignal} signal */
 async function loadHosts(prefix, signal) {
-  const {watchers, total, caveat} = await loadWatchers({key: STAGED + prefix}, signal);
+  const {watchers, total, caveat, lost = []} = await loadWatchers({key: STAGED + prefix}, signal);
+  // A lost host may have come back on another member.
+  const present = new Set(watchers.map(({delivery}) => delivery && fieldOf(delivery, 'host')));
+  const missing = lost.filter(({delivery}) => !present.has(fieldOf(delivery, 'host')));
   /** @type {Host[]} */
-  const hosts = watchers.flatMap(({delivery, idle_ms: idleMs = 0}) => {
+  const hosts = [...watchers, ...missing].flatMap(({delivery, idle_ms: idleMs = 0}) => {
     if (!delivery?.rollout) return [];
     const name = fieldOf(delivery, 'host');
     return {...delivery, id: `${delivery.run} ${name}`, name, idle_ms: idleMs};
