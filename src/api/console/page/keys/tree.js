@@ -49,19 +49,16 @@ export class Tree {
 
   /** @param {AbortSignal} signal */
   constructor(signal) {
-    // Refresh only folders of one page. A larger one is costly to reload, and its rows would shift under the
-    // reader.
-    this.#source = new Source(signal, () => this.#reload(this.#inView(), 1), REFRESH_MS);
+    this.#source = new Source(signal, () => this.#reload(this.#inView()), REFRESH_MS);
     this.element = panel(this.#source, 'read', () => {
-      this.#items = this.#folders.items(this.#root, [...this.#shownKey, ...drafts.all.map(draft => draft.key)]);
-      this.#draw();
+      this.#show(this.#folders.items(this.#root, [...this.#shownKey, ...drafts.all.map(draft => draft.key)]));
       return this.#items.length ? this.#list : empty(this.#root ? 'No key has this prefix.' : 'No keys yet.');
     });
     new ResizeObserver(() => this.#draw()).observe(this.#list);
     drafts.addEventListener('change', () => this.#source.redraw(), {signal});
     drafts.addEventListener('published', attempt(async () => {
       this.#folders.expireCounts();
-      await this.#reload(this.#items, Infinity);
+      await this.#reload(this.#items);
       this.#source.redraw();
     }), {signal});
   }
@@ -86,12 +83,25 @@ export class Tree {
     if (this.#active === href) this.#moveTo(this.#activeIndex());
   }
 
-  /** @param {Item[]} items @param {number} pagesMax */
-  async #reload(items, pagesMax) {
-    const open = items.map(item => item.parent).filter(prefix => this.#folders.pages(prefix));
-    for (const prefix of new Set([this.#root, ...open])) {
-      if (this.#folders.pages(prefix) <= pagesMax) await this.#folders.load(prefix);
-    }
+  /** Replaces the items. The rows in view keep their place when others come or go above them. @param {Item[]} items */
+  #show(items) {
+    const {scrollTop} = this.#list;
+    const [first] = this.#window();
+    const shifts = (scrollTop ? this.#inView() : []).map(({href}, i) => {
+      const index = items.findIndex(item => item.href === href);
+      return index < 0 ? undefined : index - first - i;
+    });
+    const shift = shifts.find(rows => rows !== undefined);
+    this.#items = items;
+    this.#list.style.setProperty('--rows', String(items.length));
+    if (shift) this.#list.scrollTop = scrollTop + shift * ROW_PX;
+    this.#draw();
+  }
+
+  /** Loads the folders again that these items are in, or that they have open. @param {Item[]} items */
+  async #reload(items) {
+    const open = items.flatMap(({parent, name}) => [parent, name]).filter(prefix => this.#folders.pages(prefix));
+    for (const prefix of new Set([this.#root, ...open])) await this.#folders.load(prefix);
     return true;
   }
 
@@ -112,7 +122,6 @@ export class Tree {
   #draw() {
     const [first, end] = this.#window(ROWS_SPARE);
     const active = this.#activeIndex();
-    this.#list.style.setProperty('--rows', String(this.#items.length));
     this.#list.setAttribute('aria-activedescendant', this.#items[active]?.href ?? '');
     update(this.#list, this.#items.map((item, i) =>
       (i === active || (i >= first && i < end)) && this.#row(item, i, i === active)));
