@@ -127,6 +127,23 @@ class HealthTest(ConsoleCase):
         pairs = {tuple(pair.split(",")) for pair in self.browser.evaluate("[...pairs]")}
         self.assertEqual(pairs - {("Needs ", "3 of 3")}, {("2 of 3", "2 of 3"), ("3 of 3", "3 of 3")})
 
+    def test_nothing_reassures_at_any_moment_without_a_leader(self) -> None:
+        leader = self.cluster.leader()
+        self.open("cluster")
+        self.other.kill()
+        self.see("Writes go on", "h1")
+        self.browser.evaluate("""{
+            window.reassuring = new Set();
+            const note = () => document.querySelector('.banner')?.textContent.includes('knows no leader')
+                && document.querySelectorAll('h1, .node .good, .node .strong')
+                    .forEach(({textContent}) => reassuring.add(textContent));
+            new MutationObserver(note)
+                .observe(document.body, {subtree: true, childList: true, characterData: true}); }""")
+        leader.kill()
+        self.see("knows no leader", ".banner")
+        self.see("no leader answers", ".findings")
+        self.assertEqual(self.browser.evaluate("[...reassuring]"), ["Writes are not safe"])
+
     def test_many_clients_share_one_survey_of_a_silent_member(self) -> None:
         """A survey for each client would exceed the limit of 64 open questions to a member."""
         process = self.cluster.stage.processes[self.other.name]

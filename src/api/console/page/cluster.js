@@ -9,9 +9,9 @@ import {lockCards} from './ops/locks.js';
 import {changeMember, showBackup, showJoin, transfer} from './ops/members.js';
 import {nodeChoice} from './ops/node_choice.js';
 import {nodeGroups} from './ops/nodes.js';
-import {ask, loadRoster, Removed} from './ops/roster.js';
+import {ask, loadRoster, Removed, withoutLeader} from './ops/roster.js';
 import {panel, Source} from './panel.js';
-import {may, setSession} from './session.js';
+import {may, onSession, session, setSession} from './session.js';
 import {card, icon, table} from './widgets.js';
 
 /** @typedef {import('./ops/hour.js').NodeEvent & {node: string}} Event */
@@ -85,7 +85,9 @@ export default function cluster(signal) {
   const events = new Source(signal, loadEvents, EVENTS_EVERY_MS);
   const changed = () => Promise.all([roster.refresh(), events.refresh()]);
   const tools = h('div.tools');
+  onSession(['leaderless'], signal, () => roster.redraw());
   roster.subscribe(() => {
+    if (session.leaderless) roster.data &&= withoutLeader(roster.data);
     if (roster.error) setSession('health', undefined);
     else if (roster.data) setSession('health', roster.data.health);
     const nodes = roster.data?.nodes;

@@ -46,9 +46,10 @@ function progress({leader, report, stale, working, lag, matchIndex, lastContactM
 }
 
 /** @param {Node} node @param {Roster['health']} health */
-function condition({id, working}, {findings}) {
+function condition({id, working}, {findings, leader, writes_safe}) {
   if (!working) return warning('Not working');
-  return findings.some(({member}) => member === id) ? warning('Needs attention') : success('Ready');
+  if (!leader) return warning('No leader');
+  return writes_safe && !findings.some(({member}) => member === id) ? success('Ready') : warning('Needs attention');
 }
 
 /** @param {Node} node @param {Roster} roster @param {Change} change */

@@ -24,6 +24,16 @@ export const quorum = voters => Math.floor(voters / 2) + 1;
 export const votersOf = nodes => nodes.filter(node => node.role === 'voter');
 
 /**
+ * Takes the leader out of a roster. Every response tells that the leader is gone, but a new roster takes seconds: it
+ * waits for the silent members.
+ * @param {Roster} roster @returns {Roster}
+ */
+export const withoutLeader = ({nodes, health}) => ({
+  nodes: nodes.map(node => ({...node, leader: false, lag: undefined})),
+  health: {...health, leader: null, writes_safe: false},
+});
+
+/**
  * Sends a GET to one member. Returns undefined if it does not answer. The error `busy` says nothing about the member,
  * so it is thrown.
  * @param {string} path @param {Member} member @param {AbortSignal} signal
