@@ -2,9 +2,9 @@
 import json
 from typing import Any
 
-from console import main
+from console import NARROW, main
 from console_keys_test import EDITOR, KeysCase
-from harness import wait
+from harness import ROOT_TOKEN, wait
 
 LAPTOP = {"width": 1280, "height": 720, "deviceScaleFactor": 1, "mobile": False}
 # Lets the page's pauses between two attempts pass ten times as fast.
@@ -14,6 +14,9 @@ OUT_OF_REACH = """[...document.querySelectorAll('html, .bar, main, .card, .scrol
     .filter(box => box.scrollWidth > box.clientWidth + 1
                    || box.getBoundingClientRect().right > innerWidth)
     .map(box => `${box.className || box.tagName} of ${box.closest('[aria-label]')?.ariaLabel}`)"""
+# Returns the same for a phone, on which a table may scroll.
+TOO_WIDE = """[...document.querySelectorAll('html, .card, dialog')]
+    .filter(box => box.scrollWidth > box.clientWidth + 1).map(box => box.ariaLabel ?? box.tagName)"""
 
 
 class ScreensTest(KeysCase):
@@ -98,6 +101,44 @@ class ScreensTest(KeysCase):
             with self.subTest(page[:12]):
                 self.assertEqual(self.browser.evaluate(OUT_OF_REACH), [])
 
+    def test_long_names_make_no_screen_or_dialog_of_a_phone_scroll_sideways(self) -> None:
+        def assert_fits(name: str) -> None:
+            self.keep(f"phone-{name}")
+            with self.subTest(name):
+                self.assertEqual(self.browser.evaluate(TOO_WIDE), [])
+
+        name = "m" * 63
+        self.cluster.add(name, f"--join-token-file={self.cluster.stage.write('token', ROOT_TOKEN)}")
+        member = self.cluster.nodes.pop()
+        self.addCleanup(member.kill)
+        self.addCleanup(self.api, "DELETE", f"/members/{name}?force=true")
+        self.put(f"{name}/{name}", name.encode(), headers={"tierkv-note": name, "tierkv-by": name})
+        self.watch(f"{name}/", name)
+        self.register(name, {"Service": name, "Tags": [name]}, {"Name": name, "Status": "critical"})
+        self.api("PUT", f"/rules/{name}", {"prefix": f"{name}/", "keys": 1})
+        self.addCleanup(self.api, "DELETE", f"/rules/{name}")
+        self.add_user(name, f"{name}/")
+        self.report_failure(f"{name}/", name)
+        self.browser.emulate(NARROW)
+        self.open("rules")
+        for i, (page, *dialogs) in enumerate((
+                [f"overview/{name}"], ["cluster", "Transfer leadership", "Add a node"], [f"keys/{name}/"],
+                [f"keys/{name}/{name}", "Show all"], ["changes"], ["rollouts"], [f"rollouts/{name}/"],
+                ["services"], [f"services/{name}"], ["rules"],
+                ["access", "Create a token", f"Edit {name}", f"Delete {name}"])):
+            self.browser.evaluate("void (window.left = document.querySelector('main h1'))")
+            self.go(page)
+            self.until("!window.left?.isConnected")
+            self.settle()
+            self.see(name, "main")
+            assert_fits(f"{i}")
+            for button in dialogs:
+                self.click(button)
+                self.until("document.querySelector('dialog')?.open")
+                assert_fits(f"{i}-{button[:4]}")
+                self.browser.press("Escape")
+                self.gone("dialog")
+
     def test_the_overview_prices_both_tiers_by_their_size_and_says_what_would_help(self) -> None:
         def row(name: str) -> list[str]:
             return next((text.removeprefix(name).split() for text in self.texts(".comparison tr")
@@ -167,6 +208,13 @@ class ScreensTest(KeysCase):
         self.see("new disks Unchanged for over 10 s", ".instances")
         self.consul("agent/check/warn/service:new?note=slow")
         self.see("new: warning slow Changed in the last 10 s", ".instances")
+
+    def test_a_check_whose_first_heartbeat_fails_shows_its_note(self) -> None:
+        self.consul("agent/service/register", {"Name": "stillborn", "Check": {"TTL": "1h", "Name": "alive"}})
+        self.addCleanup(self.consul, "agent/service/deregister/stillborn")
+        self.consul("agent/check/fail/service:stillborn?note=no+database")
+        self.open("services/stillborn")
+        self.see("alive: critical no database", ".instances")
 
     def test_a_failed_host_says_where_its_output_is(self) -> None:
         self.report_failure("failing/", "web7")
