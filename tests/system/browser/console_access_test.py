@@ -4,6 +4,7 @@ from typing import Any
 
 from console import main
 from console_keys_test import PASSWORD, KeysCase
+from harness import wait
 
 # All secret values of the tests contain it.
 SECRET = "hunter"
@@ -55,6 +56,29 @@ class AccessTest(KeysCase):
     def assert_refused(self, text: str) -> None:
         self.click("Save", "dialog")
         self.see(text, "dialog [role=alert]")
+
+    def assert_asked(self, text: str) -> None:
+        """Save leads to a question, which is declined."""
+        self.click("Save", "dialog")
+        self.see(text, "dialog + dialog")
+        self.keep("question")
+        self.click("Cancel", "dialog + dialog")
+        self.see("Nothing was saved", "dialog [role=alert]")
+
+    def save_anyway(self) -> None:
+        self.click("Save", "dialog")
+        self.click("Save anyway", "dialog")
+        self.gone("dialog")
+
+    def lose_responses(self, n: int) -> None:
+        """The next `n` writes reach the cluster, but their responses do not reach the page."""
+        self.browser.evaluate(f"""window.realFetch ??= fetch;
+            window.toLose = {n};
+            window.fetch = async (url, options) => {{
+                const response = await realFetch(url, options);
+                if (options.method !== 'GET' && toLose-- > 0) throw new TypeError('lost');
+                return response;
+            }}""")
 
     def sign_out(self) -> None:
         self.click("Account")
@@ -219,6 +243,99 @@ class AccessTest(KeysCase):
         self.click("Edit wide")
         self.save()
         self.assertEqual(self.api("GET", "/roles/wide")["grants"], [{"prefix": "", "allow": ["read"]}])
+
+    def test_a_doubtful_grant_needs_consent_once(self) -> None:
+        self.open("access")
+        self.see("built in", ".access")
+        self.click("Add a role")
+        self.fill("Name", "doubted")
+        self.click("Add a grant")
+        for kind, name, doubt in (("key", "shop/", "is only one key"), ("service", "web*", "is no pattern"),
+                                  ("service_prefix", "web", "also opens longer names"),
+                                  ("prefix", "shop/*", "is no pattern"), ("prefix", "shop/ ", "has a blank"),
+                                  ("prefix", "shop", "For the folder, write “shop/”")):
+            self.choose(".grant select", kind)
+            self.fill("Applies to", name)
+            self.assert_asked(doubt)
+        self.assertEqual(self.entry.request("GET", "/roles/doubted")[0], 404)
+        self.save_anyway()
+        self.click("Edit doubted")
+        self.click("monitor", "dialog")
+        self.save()
+        self.assertEqual(self.api("GET", "/roles/doubted")["grants"], [{"prefix": "shop", "allow": ["read"]}])
+
+    def test_rights_for_everybody_need_consent(self) -> None:
+        self.api("PUT", "/roles/guest", {"allow": ["monitor"]})
+        self.open("access")
+        self.see("guest", ".access")
+        self.click("Add a user")
+        self.fill("Name", "anonymous ")
+        self.click("root", "dialog")
+        self.assert_asked("Everybody who can reach the cluster gets the role “root”")
+        self.assertEqual(self.entry.request("GET", "/users/anonymous")[0], 404)
+        self.click("root", "dialog")
+        self.click("guest", "dialog")
+        self.save_anyway()
+        self.addCleanup(self.api, "DELETE", "/users/anonymous")
+        self.see("applies to everybody")
+        self.click("Edit guest")
+        self.click("admin", "dialog")
+        self.assert_asked("Everybody gets the new rights")
+        self.click("admin", "dialog")
+        self.click("monitor", "dialog")
+        self.save()
+
+    def test_a_typed_password_is_not_dropped(self) -> None:
+        self.api("PUT", "/users/torn", {"password": PASSWORD})
+        self.open("access")
+        self.click("Edit torn")
+        self.fill("Password", "another password")
+        self.click("Remove the password")
+        self.assert_refused("Type a new password or remove it, not both")
+        self.assertTrue(self.api("GET", "/users/torn")["password"])
+
+    def test_a_write_whose_response_is_lost_applies_once_or_is_called_unknown(self) -> None:
+        self.open("access")
+        self.see("built in", ".access")
+        self.click("Add a user")
+        self.fill("Name", "unlucky")
+        self.fill("Password", PASSWORD)
+        self.lose_responses(1)
+        self.save()
+        self.see("unlucky", ".access")
+        self.click("Create a token")
+        self.choose("[name=user]", "unlucky")
+        self.lose_responses(1)
+        self.click("Create", "dialog")
+        [token] = wait(lambda: self.texts("dialog code"), lambda: self.describe("the token"))
+        self.assertEqual(self.api("GET", "/whoami", token=token)["user"], "unlucky")
+        self.assertEqual(len(self.api("GET", "/users/unlucky")["tokens"]), 1)
+        self.click("Close", "dialog")
+        self.click("Delete unlucky")
+        self.lose_responses(1000)
+        self.click("Delete", "dialog")
+        self.see("The change may have been made", "dialog [role=alert]")
+        self.assertEqual(self.entry.request("GET", "/users/unlucky")[0], 404)
+
+    def test_a_lost_role_makes_no_draft_a_secret_and_removes_no_rule(self) -> None:
+        self.api("PUT", "/rules/ordinary", {"prefix": "ordinary/", "keys": 10})
+        self.put("ordinary/a", b"one")
+        self.open("keys/ordinary/a", self.add_user("demoted", "ordinary/"))
+        self.replace("one", "two")
+        self.set_roles("demoted")
+        self.refresh()
+        self.see("Hidden: you have no right on this key", ".review")
+        self.assertNotIn("Secret", self.texts(".review")[0])
+        self.go("rules")
+        self.see("Not permitted", ".all-rules")
+        self.assertEqual(self.texts("h1"), ["Rules"])
+
+    def test_a_key_outside_the_folder_of_a_team_is_refused_with_that_folder(self) -> None:
+        self.open("keys", self.add_user("stray", "own/"))
+        self.click("New")
+        self.fill("Name", "other/key", "dialog")
+        self.click("Create draft")
+        self.see("This needs the right write, which you have in own/", "dialog [role=alert]")
 
     def test_a_token_gets_an_expiry_and_long_names_leave_the_actions_in_sight(self) -> None:
         name = "n" * 128

@@ -1,4 +1,5 @@
 """Checks login, Keys, Changes and search as a user meets them. See `run`."""
+import base64
 import http.client
 import json
 import random
@@ -7,7 +8,7 @@ from typing import Any, Iterator
 from urllib.parse import quote
 
 from console import ConsoleCase, main
-from cost import hold_timers, release_timers
+from cost import counted, hold_timers, release_timers
 from harness import ROOT_TOKEN, wait
 
 MARKUP = "<img src=x onerror=alert(1)>"
@@ -400,6 +401,45 @@ class KeysTest(KeysCase):
         self.until("!window.isOld")
         self.publish()
         self.assertEqual(self.value("files/blob"), new)
+
+    def test_a_large_file_is_converted_without_a_call_for_each_byte(self) -> None:
+        content = random.Random(37).randbytes(1_500_000)
+        file = self.folder / "large"
+        file.write_bytes(content)
+        self.put("large/blob", b"\xff")
+        self.open("keys/large/blob")
+        self.click("Upload", ".value")
+        field = self.browser.call("Runtime.evaluate", expression="document.querySelector('[type=file]')")
+        self.browser.call("DOM.setFileInputFiles", files=[str(file)], objectId=field["result"]["objectId"])
+
+        def upload() -> None:
+            self.click("Create draft")
+            self.see("1.4 MiB", ".review")
+
+        self.assert_within("upload, calls", counted(self.browser, upload, 0)["calls"], 100_000)
+        release_timers(self.browser)
+        self.assertEqual(self.with_module("keys/drafts.js", """async ({drafts}) => {
+            const {field, fieldOf} = await import(new URL('bytes.js', document.scripts[0].src));
+            return field('value', fieldOf(field('value', drafts.all[0].value), 'value')).value_base64 }"""),
+                         base64.b64encode(content).decode())
+
+    def test_a_folder_of_several_pages_is_refreshed_and_its_rows_stay_in_place(self) -> None:
+        place = "document.getElementById('#/keys/paged/250').getBoundingClientRect().top"
+        self.api("POST", "/key", {f"paged/{i:03}": "" for i in range(260)})
+        self.open("keys/paged/", self.add_user("pager", "paged/"))
+        self.see("000", ".tree")
+        self.browser.evaluate("document.querySelector('.tree').focus()")
+        self.browser.press("End", "Enter")
+        self.see("200", ".tree .active")
+        self.browser.press("End")
+        self.see("259", ".tree .active")
+        before = self.browser.evaluate(place)
+        self.api("POST", "/txn", {"then": [{"delete": "paged/255"}, {"put": "paged/255new", "value": ""},
+                                           *({"put": f"paged/00{i}a", "value": ""} for i in range(5))]})
+        self.browser.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
+        self.see("255new", ".tree")
+        self.assertNotIn("255", self.texts(".tree .key"))
+        self.assertEqual(self.browser.evaluate(place), before)
 
     def test_a_folder_is_made_and_deleted_through_drafts(self) -> None:
         self.open("keys/made/")

@@ -3,6 +3,7 @@ import {get} from './api.js';
 import {h} from './dom.js';
 import {plural} from './format.js';
 import {lead} from './ops/lead.js';
+import {ANONYMOUS} from './ops/rights.js';
 import {editRole, roleTable} from './ops/roles.js';
 import {addToken, editUser, tokenTable, userTable} from './ops/users.js';
 import {panel, Source} from './panel.js';
@@ -27,7 +28,7 @@ function finding({users, roles, enabled}) {
   const full = roles.filter(({allow}) => allow.includes('admin')).map(({name}) => name);
   const admins = users.filter(user => user.roles.some(role => full.includes(role))).length;
   if (enabled) {
-    const isPublic = users.some(user => user.name === 'anonymous' && user.roles.length);
+    const isPublic = users.some(user => user.name === ANONYMOUS && user.roles.length);
     return [h('h1', null, `${plural(users.length, 'user has', 'users have')} access`),
       h('p', null, `${plural(admins, 'is an administrator', 'are administrators')}. Changes apply at once.`,
         isPublic && ' Everybody has the roles of the user anonymous, without signing in.')];
@@ -53,5 +54,5 @@ export default function access(signal) {
     lead('Access', source, finding, may('admin') && filter),
     card('half.listing', 'Users', adder('Add a user…', editUser), list(userTable)),
     card('half.listing', 'API tokens', adder('Create a token…', addToken), list(tokenTable)),
-    card('listing', 'Roles', adder('Add a role…', () => editRole()), list(roleTable)));
+    card('listing', 'Roles', adder('Add a role…', editRole), list(roleTable)));
 }

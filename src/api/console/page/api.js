@@ -1,5 +1,5 @@
 // Requests to the node that served the page. Paths have no leading slash, because a proxy may add one of its own.
-import {encode} from './bytes.js';
+import {encode, randomHex} from './bytes.js';
 import {session, setSession} from './session.js';
 
 /** @typedef {Record<string, string | number | boolean | undefined>} Query `true` is a bare name, `false` nothing */
@@ -8,6 +8,9 @@ import {session, setSession} from './session.js';
 const READ_MS_MAX = 12000;
 // The timeout of a write must cover a membership change, which may take 30 s.
 const WRITE_MS_MAX = 35000;
+const RETRY_MS = 1000;
+/** How long a write is repeated. It is short, because the user waits in a dialog. */
+const PATIENCE_MS = 4000;
 
 export class ApiError extends Error {
   /** @param {number} status 0 if the node did not respond @param {any} body */
@@ -72,6 +75,35 @@ export async function request(method, path, options = {}) {
   const signal = options.signal ? AbortSignal.any([timeout, options.signal]) : timeout;
   const response = await open(method, path, {...options, signal});
   return response.text().then(parse).catch(() => Promise.reject(new ApiError(0, null)));
+}
+
+/**
+ * A `request` that changes something. It is repeated while the cluster does not respond, and its idempotency key makes
+ * it apply at most once. If the outcome stays unknown, the error says so.
+ * @param {string} method @param {string} path
+ * @param {Options & {patienceMs?: number, repeating?: () => void}} options a `patienceMs` of 0 sends it only once
+ */
+export async function write(method, path, {patienceMs = PATIENCE_MS, repeating, ...options} = {}) {
+  const headers = {'idempotency-key': randomHex(16), ...options.headers};
+  let mayHaveApplied = false;
+  let deadlineMs = 0;
+  for (;;) {
+    try {
+      return await request(method, path, {...options, headers});
+    } catch (error) {
+      // These statuses say nothing about an earlier attempt. Any other is the response to the write itself.
+      if (!hasStatus(error, 0, 401, 403, 429, 500, 502, 503, 504)) throw error;
+      const isOutage = [0, 502, 503, 504].includes(error.status);
+      mayHaveApplied ||= (isOutage || error.status === 500) && error.body?.error?.outcome !== 'not applied';
+      deadlineMs ||= Date.now() + patienceMs;
+      if (!isOutage || Date.now() >= deadlineMs) {
+        if (mayHaveApplied) error.message += '. The change may have been made: check that before you repeat it';
+        throw error;
+      }
+    }
+    repeating?.();
+    await new Promise(resolve => setTimeout(resolve, RETRY_MS));
+  }
 }
 
 /** @param {string} path @param {Query} [query] @param {AbortSignal} [signal] */

@@ -3,8 +3,10 @@
 
 const STRAY_BASE = 0xdc00;
 const STRAY = /[\udc80-\udcff]/u;
-const CHARACTER_OR_STRAY = new RegExp('((?:[\xc2-\xdf]|\xe0[\xa0-\xbf]|[\xe1-\xec\xee\xef][\x80-\xbf]|\xed[\x80-\x9f]'
-  + '|(?:\xf0[\x90-\xbf]|[\xf1-\xf3][\x80-\xbf]|\xf4[\x80-\x8f])[\x80-\xbf])[\x80-\xbf])|[\x80-\xff]', 'g');
+/** A function takes only so many arguments. */
+const CODES_AT_ONCE = 8192;
+/** For each length of a UTF-8 sequence, the least code point that needs it. */
+const LEAST_CODES = [0, 0, 0x80, 0x800, 0x10000];
 /** Control, bidirectional and other characters that a reader would miss, except tab and blank. */
 export const HIDDEN = /(?![\t ])[\p{Cc}\p{Cf}\p{Cs}\p{Z}]/u;
 
@@ -15,32 +17,79 @@ const percentEncode = binary => binary.replace(/[^\w.~/-]/g, byte => `%${hex(byt
 /** @param {string} text */
 const percentDecode = text => text.replace(/%([\da-f]{2})/gi, (_, code) => String.fromCharCode(parseInt(code, 16)));
 
+// A value has up to 16 MiB. So the conversions are plain loops, which make no string or array for each byte.
+
+/** @param {Uint8Array | Uint16Array} codes */
+function stringOf(codes) {
+  let text = '';
+  for (let at = 0; at < codes.length; at += CODES_AT_ONCE) {
+    text += Reflect.apply(String.fromCharCode, null, codes.subarray(at, at + CODES_AT_ONCE));
+  }
+  return text;
+}
+
+/** @param {Uint8Array} bytes */
+export function fromBytes(bytes) {
+  const codes = new Uint16Array(bytes.length);
+  let n = 0;
+  for (let at = 0; at < bytes.length;) {
+    const first = bytes[at];
+    // The leading ones of the first byte give the length of its sequence.
+    const length = Math.clz32(~first << 24);
+    let code = first & 0x7f >> length;
+    let got = 1;
+    while (got < length && bytes[at + got] >> 6 === 2) code = code << 6 | bytes[at + got++] & 0x3f;
+    const isSurrogate = code >= 0xd800 && code <= 0xdfff;
+    const isSequence = length > 1 && got === length && code >= LEAST_CODES[length] && code <= 0x10ffff && !isSurrogate;
+    if (!isSequence) code = first < 0x80 ? first : STRAY_BASE + first;
+    if (code > 0xffff) {
+      codes[n++] = 0xd800 + (code - 0x10000 >> 10);
+      code = 0xdc00 + (code & 0x3ff);
+    }
+    codes[n++] = code;
+    at += isSequence ? length : 1;
+  }
+  return stringOf(codes.subarray(0, n));
+}
+
+/** @param {string} text */
+export function toBytes(text) {
+  const bytes = new Uint8Array(3 * text.length);
+  let n = 0;
+  for (let at = 0; at < text.length; at++) {
+    const code = text.codePointAt(at) ?? 0;
+    const isByte = code < 0x80 || (code >= 0xd800 && code <= 0xdfff);
+    const further = isByte ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+    bytes[n++] = isByte ? code : 0xff80 >> further | code >> 6 * further;
+    for (let left = further - 1; left >= 0; left--) bytes[n++] = 0x80 | code >> 6 * left & 0x3f;
+    if (code > 0xffff) at++;
+  }
+  return bytes.subarray(0, n);
+}
+
 /** @param {string} binary */
 function fromBinary(binary) {
-  return binary.replace(CHARACTER_OR_STRAY, (bytes, valid) =>
-    valid ? decodeURIComponent(percentEncode(bytes)) : String.fromCharCode(STRAY_BASE + bytes.charCodeAt(0)));
+  const bytes = new Uint8Array(binary.length);
+  for (let at = 0; at < bytes.length; at++) bytes[at] = binary.charCodeAt(at);
+  return fromBytes(bytes);
 }
 
 /** Returns one character for each byte. Such strings sort as the server's keys do. @param {string} text */
-export function toBinary(text) {
-  return text.replace(/(\p{Cs})|[^\p{ASCII}\p{Cs}]+/gu, (run, stray) =>
-    stray ? String.fromCharCode(run.charCodeAt(0) & 0xff) : percentDecode(encodeURIComponent(run)));
-}
-
+export const toBinary = text => /\P{ASCII}/u.test(text) ? stringOf(toBytes(text)) : text;
 /** @param {string} text */
 export const isUtf8 = text => !STRAY.test(text);
 /** @param {string} text */
-export const sizeOf = text => isUtf8(text) ? new TextEncoder().encode(text).length : toBinary(text).length;
-/** @param {string} text */
-export const toBytes = text => Uint8Array.from(toBinary(text), byte => byte.charCodeAt(0));
-/** @param {Uint8Array} bytes */
-export const fromBytes = bytes => fromBinary(Array.from(bytes, byte => String.fromCharCode(byte)).join(''));
+export const sizeOf = text => (isUtf8(text) ? new TextEncoder().encode(text) : toBytes(text)).length;
 /** Percent-encodes for a query, a fragment or a header. Slashes stay. @param {string} text */
 export const encode = text => percentEncode(toBinary(text));
 /** Percent-encodes for a path, in which a browser would resolve "a/../b". @param {string} text */
 export const segment = text => encode(text).replaceAll('/', '%2F');
 /** @param {string} encoded */
 export const decode = encoded => fromBinary(percentDecode(toBinary(encoded)));
+
+/** @param {number} length in bytes */
+export const randomHex = length =>
+  Array.from(crypto.getRandomValues(new Uint8Array(length)), byte => hex(byte)).join('');
 
 /** Reads the field NAME or NAME_base64 of a response. @param {any} object @returns {string} */
 export function fieldOf(object, name = 'key') {
@@ -51,6 +100,9 @@ export function fieldOf(object, name = 'key') {
 export function field(name, text) {
   return isUtf8(text) ? {[name]: text} : {[`${name}_base64`]: btoa(toBinary(text))};
 }
+
+/** Whether a prefix ends between names, which is at any punctuation: web/ or web: @param {string} name */
+export const isPrefix = name => /[!-/:-@[-`{-~]$/.test(name);
 
 /** Spells out a hidden character or a stray byte. @param {string} character */
 export function spell(character) {

@@ -1,6 +1,6 @@
 // Modal dialogs.
 import {h, update} from './dom.js';
-import {failure} from './widgets.js';
+import {announce, failure} from './widgets.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 
@@ -34,7 +34,9 @@ export function form(body, buttons, submit) {
     try {
       await submit(new FormData(element));
     } catch (error) {
-      update(problem, failure(error));
+      // The user may have closed the dialog while it waited.
+      if (element.isConnected) update(problem, failure(error));
+      else announce(failure(error));
     }
     element.ariaBusy = null;
   });

@@ -20,6 +20,8 @@ export const session = {
   paused: false,
 };
 
+const FOLDERS_NAMED_MAX = 5;
+
 const changes = new EventTarget();
 
 /** @template {keyof session} Name @param {Name} name @param {session[Name]} value */
@@ -61,6 +63,13 @@ export const mayWrite = key => allows(session.identity, 'write', key);
 /** The folders on which the user's roles give a right. They may be empty. @param {string} right */
 export const grantedFolders = right => (session.identity?.grants ?? []).filter(({allow}) => allow.includes(right))
   .map(grant => fieldOf(grant, 'prefix')).filter(prefix => prefix.endsWith('/'));
+
+/** Says that a write is not permitted, and in which folders it would be. */
+export function whereToWrite() {
+  const folders = [...new Set(grantedFolders('write'))];
+  const named = folders.slice(0, FOLDERS_NAMED_MAX).join(', ') + (folders.length > FOLDERS_NAMED_MAX ? ', …' : '');
+  return `This needs the right write${named && `, which you have in ${named}`}`;
+}
 
 /** A text that changes when the user changes, or the user's rights. */
 export function rightsText() {

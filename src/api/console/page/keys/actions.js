@@ -1,10 +1,11 @@
 // What a user can do besides typing. No action writes to the cluster: each one makes drafts.
+import {hasStatus} from '../api.js';
 import {fromBytes, shellQuote, sizeOf, toBytes} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
 import {bytes, count, plural} from '../format.js';
 import {Source, panel} from '../panel.js';
-import {keyLink} from '../session.js';
+import {keyLink, mayWrite, whereToWrite} from '../session.js';
 import {announce, command, labeled, success, visible, warning} from '../widgets.js';
 import {DRAFTS_MAX, draftOf, drafts} from './drafts.js';
 import {absent, endOf, folderOf, listAll, readKey} from './store.js';
@@ -43,7 +44,11 @@ export function newKey(folder) {
     async submit() {
       const key = input.value;
       if (sizeOf(key) > KEY_BYTES_MAX) throw new Error(`a key has at most ${count(KEY_BYTES_MAX)} bytes`);
-      if (drafts.get(key) || (await readKey(key)).revision) throw new Error('this key exists already');
+      const {revision} = await readKey(key).catch(error => {
+        if (!hasStatus(error, 401, 403) || mayWrite(key)) throw error;
+        throw new Error(`you may not create this key. ${whereToWrite()}`, {cause: error});
+      });
+      if (drafts.get(key) || revision) throw new Error('this key exists already');
       drafts.set(draftOf(absent(key), ''));
       location.hash = keyLink(key);
     },

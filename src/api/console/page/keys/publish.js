@@ -1,6 +1,6 @@
 // Turns drafts into one transaction, which applies only if no key has changed since its draft began.
-import {hasStatus, request} from '../api.js';
-import {encode, field, fieldOf, hex} from '../bytes.js';
+import {hasStatus, request, write} from '../api.js';
+import {encode, field, fieldOf} from '../bytes.js';
 
 /** @typedef {import('./drafts.js').Draft} Draft */
 /**
@@ -8,7 +8,6 @@ import {encode, field, fieldOf, hex} from '../bytes.js';
  */
 
 export const NOTE_BYTES_MAX = 200;
-const RETRY_MS = 1000;
 /**
  * How long `publish` retries. This is well within the five minutes for which the cluster remembers an idempotency key.
  */
@@ -73,25 +72,17 @@ export async function rehearse(drafts, conflictsMax, signal) {
 }
 
 /**
- * Repeats the same request until its outcome is known. The idempotency key makes it apply at most once.
+ * Writes the drafts. Calls `repeating` while the cluster does not respond.
  * @param {Draft[]} drafts @param {string} note @param {() => void} repeating
  * @returns {Promise<{succeeded: boolean, revision: number}>}
  */
-export async function publish(drafts, note, repeating) {
-  const body = transaction(drafts);
-  const headers = {
-    'idempotency-key': Array.from(crypto.getRandomValues(new Uint8Array(16)), byte => hex(byte)).join(''),
-    ...note && {'tierkv-note': encode(note)},
-  };
-  const deadline = Date.now() + PATIENCE_MS;
-  while (Date.now() < deadline) {
-    try {
-      return await request('POST', 'txn', {body, headers});
-    } catch (error) {
-      if (!hasStatus(error, 0, 502, 503, 504)) throw new Error(explained(error, drafts).message, {cause: error});
-    }
-    repeating();
-    await new Promise(resolve => setTimeout(resolve, RETRY_MS));
-  }
-  throw new Error('it is unknown whether the drafts were published. The review will tell when the cluster is back');
+export function publish(drafts, note, repeating) {
+  return write('POST', 'txn', {
+    body: transaction(drafts),
+    headers: note ? {'tierkv-note': encode(note)} : {},
+    patienceMs: PATIENCE_MS,
+    repeating,
+  }).catch(error => {
+    throw new Error(explained(error, drafts).message, {cause: error});
+  });
 }

@@ -8,7 +8,7 @@ import {count, plural, sentence} from '../format.js';
 import {Source, panel} from '../panel.js';
 import {rules} from '../rules/known.js';
 import {veiled} from '../rules/secrets.js';
-import {keyLink, mayWrite, onSession, session} from '../session.js';
+import {keyLink, mayWrite, onSession, session, whereToWrite} from '../session.js';
 import {announce, failure, icon, spelled, success, visible, warning} from '../widgets.js';
 import {conflictView} from './conflict.js';
 import {diffView} from './diff.js';
@@ -151,7 +151,10 @@ export class Review {
   /** Says why the drafts cannot be published now, if so. */
   #obstacle() {
     if (session.leaderless) return 'Publishing needs a leader.';
-    if (hasStatus(this.#check.error, 401, 403)) return 'Not permitted. This needs the right write on each key.';
+    if (hasStatus(this.#check.error, 401, 403)) {
+      return drafts.all.every(({key}) => mayWrite(key)) ? 'Not permitted. This needs the rights read and write.'
+        : visible(`Not permitted. ${whereToWrite()}.`);
+    }
     if (drafts.all.some(draft => this.#theirs(draft))) return 'Resolve the conflicts to publish.';
     const refusal = this.#refusal();
     return refusal && [
@@ -248,7 +251,8 @@ export class Review {
       h('p.notice', {role: 'alert'}, this.#outcome()),
       h('p.notice', null, obstacle ? warning(obstacle) : !this.#outcome() && error && failure(error)),
       h('p.notice', null, drafts.volatile && warning('The drafts exceed the browser’s storage: a reload loses them.')),
-      h('p.notice', null, drafts.hasSecrets && 'The browser does not store drafts of secrets: a reload loses them.'),
+      h('p.notice', null,
+        drafts.hasSecrets && 'The browser does not store drafts that may be secret: a reload loses them.'),
       h('div.row.foot', null, this.#note, h('button', {click: discard, disabled: this.#publishing}, 'Discard'),
         h('button.primary', {'aria-disabled': this.#publishing || Boolean(obstacle), click: () => this.#publish(all)},
           this.#publishing ? 'Publishing…' : `Publish ${plural(all.length, 'key')}`)),

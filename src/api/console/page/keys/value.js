@@ -144,7 +144,7 @@ export class ValueCard {
     /** @param {string} about @param {import('../dom.js').Child[]} tools */
     const head = (about, ...tools) => h('div.head', null, h('h2', null, heading),
       h('span.muted', null, about), h('div.push.tools', null, tools, hide));
-    if (masked) return [head(''), h('div.blank', null, mask(() => this.#reveal(key, true)))];
+    if (masked) return [head(''), h('div.blank', null, mask(key, () => this.#reveal(key, true)))];
     if (this.#examined?.value !== value) this.#examined = examine(key, value);
     const {format, obstacle, fault, traits} = this.#examined;
     const place = takePlace(key);

@@ -39,7 +39,7 @@ async function loadRows(prefix, limit, known, signal) {
 /** @param {Row} row */
 function excerpt({key, value}) {
   if (typeof value !== 'string') return h('span.muted', null, 'Too large for this table');
-  if (isMasked(key)) return mask(() => reveal(key));
+  if (isMasked(key)) return mask(key, () => reveal(key));
   const hide = rules.hides(key) && h('button.link', {click: () => reveal(key, false)}, 'Hide');
   if (!value || !isUtf8(value)) return [h('span.muted', null, value ? 'Binary data ' : 'Empty '), hide];
   const whole = value.replace(/\n$/, '');

@@ -1,5 +1,5 @@
 // The held locks and the leases, a page at a time.
-import {read, request} from '../api.js';
+import {read, write} from '../api.js';
 import {fieldOf, segment} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
@@ -56,7 +56,7 @@ const release = lock => dialog('Release this lock?', [
 ], {
   action: 'Release',
   async submit() {
-    await request('DELETE', `lock/${segment(fieldOf(lock))}`, {query: {lease: lock.lease}});
+    await write('DELETE', `lock/${segment(fieldOf(lock))}`, {query: {lease: lock.lease}});
     announce(success('Released the lock'));
   },
 });
@@ -66,7 +66,7 @@ const revoke = ({lease, keys}) => dialog(`Revoke lease ${lease}?`,
   warning(`It has ${plural(keys, 'key')}. Its keys and locks end with it.`), {
     action: 'Revoke',
     async submit() {
-      await request('DELETE', `lease/${lease}`);
+      await write('DELETE', `lease/${lease}`);
       announce(success('Revoked the lease'));
     },
   });
@@ -76,7 +76,7 @@ function lockTable({locks, next}, refresh) {
   if (!locks.length && !next) return empty('No lock is held.', 'tierkv lock jobs/nightly sleep 60');
   return table(['Key', 'Holder', '>Token', '>Expires in', '~Actions'], locks.map(lock => [
     h('a.key', {href: keyLink(fieldOf(lock))}, visible(fieldOf(lock))),
-    rules.hides(fieldOf(lock)) ? h('span.tag', null, 'secret')
+    rules.hides(fieldOf(lock)) ? h('span.tag', null, rules.wasSecret(fieldOf(lock)) ? 'secret' : 'hidden')
       : visible(fieldOf(lock, 'value').slice(0, HOLDER_LENGTH_MAX)),
     lock.token,
     time(lock.left),

@@ -1,6 +1,6 @@
 // The dialogs that change the members. Each first names its effect on the majority, and the findings that speak
 // against it. None forces a change.
-import {request} from '../api.js';
+import {write} from '../api.js';
 import {segment, shellQuote} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
@@ -15,6 +15,8 @@ import {noteRemoval, quorum, votersOf} from './roster.js';
 /** @typedef {keyof CHANGES} Action */
 
 const TLS_FLAGS = ' --tls-certificate NAME.pem --tls-key NAME.key --tls-authority ca.pem';
+/** Changes of the membership ignore an idempotency key, so they are not repeated. */
+const ONCE = {patienceMs: 0};
 const CHANGES = {
   Promote: {method: 'POST', path: '/promote', outcome: 'becomes a voter'},
   Demote: {method: 'POST', path: '/demote', outcome: 'becomes an observer: it keeps all data, but has no vote'},
@@ -57,7 +59,7 @@ export function changeMember(action, node, roster) {
   ], {
     action,
     async submit() {
-      await request(method, `members/${segment(node.id)}${path}`).catch(error => {
+      await write(method, `members/${segment(node.id)}${path}`, ONCE).catch(error => {
         throw new Error(error.message.replace(/ \(force=true.*\)/, ''), {cause: error});
       });
       if (losesPage) noteRemoval();
@@ -77,7 +79,7 @@ export function transfer(nodes) {
   ], {
     action: 'Transfer',
     async submit(fields) {
-      const {leader} = await request('POST', 'transfer', {body: Object.fromEntries(fields)});
+      const {leader} = await write('POST', 'transfer', {...ONCE, body: Object.fromEntries(fields)});
       announce(success(`${leader} is the leader`));
     },
   });

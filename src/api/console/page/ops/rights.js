@@ -1,9 +1,12 @@
 // What the dialogs for users and for roles share.
-import {get, request} from '../api.js';
+import {get, write} from '../api.js';
 import {segment} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
 import {announce, labeled, success, visible, warning} from '../widgets.js';
+
+/** The user whose roles apply to everybody. */
+export const ANONYMOUS = 'anonymous';
 
 /** @param {'users' | 'roles'} kind @param {string} name */
 export function pathOf(kind, name) {
@@ -13,23 +16,30 @@ export function pathOf(kind, name) {
 
 /**
  * Sends a change, and tells whether it is in force everywhere.
- * @param {string} done @param {Parameters<typeof request>} call
+ * @param {string} done @param {Parameters<typeof write>} call
  */
 export async function change(done, ...call) {
-  const response = await request(...call);
+  const response = await write(...call);
   announce(response.lagging ? warning(`${done}. Not yet confirmed by ${response.lagging.join(', ')}.`) : success(done));
   return response;
 }
 
+/** @param {{name: string} | undefined} before @param {FormData} fields */
+export const nameOf = (before, fields) => before?.name ?? String(fields.get('name')).trim();
+
 /**
  * Adds a user or a role, or replaces one unless somebody changed it while the dialog was open.
  * @param {'users' | 'roles'} kind @param {{name: string} | undefined} before @param {FormData} fields
- * @param {object} body
+ * @param {object} body @param {string[]} doubts about what the user means. They are asked first
  */
-export async function save(kind, before, fields, body) {
-  const name = before?.name ?? String(fields.get('name')).trim();
+export async function save(kind, before, fields, body, doubts) {
+  const name = nameOf(before, fields);
   if (!name) throw new Error('the name is blank');
   const path = pathOf(kind, name);
+  const question = doubts.map(doubt => warning(visible(doubt)));
+  if (doubts.length && !await dialog('Is this what you mean?', question, {action: 'Save anyway'})) {
+    throw new Error('nothing was saved');
+  }
   if (before && JSON.stringify(await get(path)) !== JSON.stringify(before)) {
     throw new Error('somebody else has just changed this. Cancel, and edit it again');
   }

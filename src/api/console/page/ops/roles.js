@@ -1,16 +1,17 @@
 // Lists and edits roles. A grant gives a role rights on some keys or services.
-import {field, fieldOf, sizeOf, toBinary} from '../bytes.js';
+import {field, fieldOf, isPrefix, sizeOf, toBinary} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
 import {count, plural} from '../format.js';
 import {icon, table, visible} from '../widgets.js';
 import {rowAction} from './lead.js';
-import {checkboxes, nameField, none, pathOf, remove, save, tags} from './rights.js';
+import {ANONYMOUS, checkboxes, nameField, none, pathOf, remove, save, tags} from './rights.js';
 
 /**
  * @typedef {{allow: string[]} & Record<string, unknown>} Grant
  * @typedef {{issuer: string, claims: Record<string, string>, disabled?: string}} Trust
  * @typedef {{name: string, allow: string[], grants: Grant[], trusts?: Trust[]}} Role
+ * @typedef {import('../access.js').Access} Access
  */
 
 const ON_KEYS = ['read', 'write', 'watch', 'lock'];
@@ -53,6 +54,37 @@ function faultOf({kind, start, end}, allow) {
   if (sizeOf(start) > NAME_BYTES_MAX) return `has a name of more than ${count(NAME_BYTES_MAX)} bytes`;
   if (!allow.length) return 'needs at least one right';
   return allow.includes('schema') && !allow.includes('read') ? 'needs “read” together with “schema”' : '';
+}
+
+/** Says how a grant may differ from what the user means, if so. @param {Grant} grant */
+function doubtOf(grant) {
+  const {kind, start, end} = rangeOf(grant);
+  const subject = `The ${KINDS[kind].title.toLowerCase()} “${start}”`;
+  if ([start, end].some(name => name !== name.trim())) return `${subject} has a blank at an end, which counts.`;
+  if (start.includes('*')) return `${subject} is no pattern: it matches only a real “*”.`;
+  if (kind === 'key' && start.endsWith('/')) return `${subject} is only one key. For the folder, choose “Prefix”.`;
+  if (!kind.endsWith('prefix') || isPrefix(start)) return '';
+  return `${subject} also opens longer names, such as “${start}2”. `
+    + (kind === 'prefix' ? `For the folder, write “${start}/”.` : 'For one service, choose “Service”.');
+}
+
+/** Each right of a role on each range, as a text. @param {Omit<Role, 'name'>} role */
+const rightsOf = ({allow, grants}) =>
+  [...allow, ...grants.flatMap(grant => grant.allow.map(right => right + JSON.stringify(rangeOf(grant))))];
+
+/**
+ * Returns the doubts about what a change adds to a role.
+ * @param {Access} access @param {Role | undefined} before @param {Omit<Role, 'name'>} after
+ */
+function doubtsOf({users}, before, after) {
+  const held = new Set(before && rightsOf(before));
+  /** @param {Omit<Role, 'name'>} part */
+  const adds = part => rightsOf(part).some(right => !held.has(right));
+  const isPublic = before && users.some(({name, roles}) => name === ANONYMOUS && roles.includes(before.name));
+  return [
+    ...after.grants.filter(grant => adds({allow: [], grants: [grant]})).map(doubtOf),
+    isPublic && adds(after) ? 'Everybody gets the new rights without signing in: anonymous has this role.' : '',
+  ].filter(Boolean);
 }
 
 /** @param {Grant} grant */
@@ -123,8 +155,8 @@ function grantEditor(range, allow) {
   return {element, value};
 }
 
-/** @param {Role} [role] */
-export function editRole(role) {
+/** @param {Access} access @param {Role} [role] */
+export function editRole(access, role) {
   const editors = role?.grants.map(grant => grantEditor(rangeOf(grant), grant.allow)) ?? [];
   function add() {
     const editor = grantEditor({kind: 'prefix', start: '', end: ''}, ['read']);
@@ -144,17 +176,17 @@ export function editRole(role) {
   ], {
     action: 'Save',
     wide: true,
-    submit: fields => save('roles', role, fields, {
-      allow: fields.getAll('allow'),
-      grants: editors.filter(({element}) => element.isConnected).map(({value}, i) => value(i + 1)),
-    }),
+    submit(fields) {
+      const body = {
+        allow: fields.getAll('allow').map(String),
+        grants: editors.filter(({element}) => element.isConnected).map(({value}, i) => value(i + 1)),
+      };
+      return save('roles', role, fields, body, doubtsOf(access, role, body));
+    },
   });
 }
 
-/**
- * @param {import('../access.js').Access} access @param {(name: string) => boolean} matches
- * @param {() => unknown} changed
- */
+/** @param {Access} access @param {(name: string) => boolean} matches @param {() => unknown} changed */
 export function roleTable(access, matches, changed) {
   const roles = access.roles.filter(({name}) => matches(name));
   return table(['Name', 'On the cluster', 'On keys and services', '>Users', '~Actions'], roles.map(role => {
@@ -166,7 +198,7 @@ export function roleTable(access, matches, changed) {
       allow.includes('admin') ? 'everything' : grants.length ? grants.map(describe) : none(),
       count(users),
       name === 'root' ? h('span.muted', null, 'built in') : [
-        rowAction('Edit', name, () => editRole(role).then(changed)),
+        rowAction('Edit', name, () => editRole(access, role).then(changed)),
         rowAction('Delete', name, () => remove('role', name, `${plural(users, 'user')} will lose its rights at once.`,
           () => pathOf('roles', name)).then(changed)),
       ],

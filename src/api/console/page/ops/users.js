@@ -1,4 +1,5 @@
 // Users and their API tokens.
+import {randomHex} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
 import {duration, plural} from '../format.js';
@@ -6,7 +7,7 @@ import {empty} from '../panel.js';
 import {session} from '../session.js';
 import {command, labeled, table, visible, warning} from '../widgets.js';
 import {rowAction} from './lead.js';
-import {change, checkboxes, nameField, pathOf, remove, save, tags} from './rights.js';
+import {ANONYMOUS, change, checkboxes, nameField, nameOf, pathOf, remove, save, tags} from './rights.js';
 
 /**
  * @typedef {{id: string, label?: string, expires_ms?: number}} Token
@@ -29,8 +30,12 @@ export const editUser = ({roles, enabled}, user) => dialog(user ? 'Edit user' : 
 ], {
   action: 'Save',
   submit(fields) {
+    if (fields.has('drop') && fields.get('password')) throw new Error('type a new password or remove it, not both');
     const password = fields.has('drop') ? null : fields.get('password') || undefined;
-    return save('users', user, fields, {roles: fields.getAll('role'), password});
+    const chosen = fields.getAll('role').map(String);
+    const opened = nameOf(user, fields) === ANONYMOUS ? chosen.filter(role => !user?.roles.includes(role)) : [];
+    return save('users', user, fields, {roles: chosen, password},
+      opened.map(role => `Everybody who can reach the cluster gets the role “${role}”, without signing in.`));
   },
 });
 
@@ -49,7 +54,8 @@ export function addToken(access) {
     async submit(fields) {
       const path = `${pathOf('users', String(fields.get('user')))}/tokens`;
       const label = String(fields.get('label')).trim() || undefined;
-      const body = {label, ttl_ms: Number(fields.get('ttl_ms')) || undefined};
+      // No node stores a secret. So the page makes it, or a lost response would leave a token that nobody knows.
+      const body = {label, ttl_ms: Number(fields.get('ttl_ms')) || undefined, secret: `tkv_${randomHex(32)}`};
       const {token} = await change('Created a token', 'POST', path, {body});
       await dialog('The new token', [command(token), warning('Copy it now. It is shown only once.')]);
     },
@@ -60,7 +66,7 @@ export function addToken(access) {
 function waysOf({name, password, tokens, issuer}) {
   if (issuer) return ['issuer ', visible(issuer)];
   const ways = [password && 'password', tokens.length && plural(tokens.length, 'token')].filter(Boolean);
-  return ways.join(', ') || h('span.muted', null, name === 'anonymous' ? 'applies to everybody' : 'certificate only');
+  return ways.join(', ') || h('span.muted', null, name === ANONYMOUS ? 'applies to everybody' : 'certificate only');
 }
 
 /** @param {Access} access @param {(name: string) => boolean} matches @param {() => unknown} changed */

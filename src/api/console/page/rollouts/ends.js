@@ -1,10 +1,10 @@
 // How rollouts ended. Nothing records that but the history: a promotion deletes the plan and writes the real keys in
 // one revision, and an abort only deletes the plan, with its cause as the note.
 import {hasStatus} from '../api.js';
-import {fieldOf} from '../bytes.js';
+import {fieldOf, isPrefix} from '../bytes.js';
 import {readRevisions, readVersions} from '../keys/store.js';
 import {STAGED} from '../rules/known.js';
-import {isPrefix, readPlan} from './plans.js';
+import {readPlan} from './plans.js';
 
 /**
  * @typedef {import('../keys/store.js').Version} Version

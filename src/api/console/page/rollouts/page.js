@@ -1,6 +1,6 @@
 // The screen Rollouts: the running and the latest ones, or the one that the address names: PREFIX, or PREFIX?REVISION
 // for the one that ended in that revision.
-import {fieldOf} from '../bytes.js';
+import {fieldOf, isPrefix} from '../bytes.js';
 import {h, stylesheet} from '../dom.js';
 import {count, moment, plural} from '../format.js';
 import {lead, subjectPage} from '../ops/lead.js';
@@ -9,7 +9,7 @@ import {STAGED} from '../rules/known.js';
 import {link, route} from '../session.js';
 import {card, spelled, success, table, visible, warning} from '../widgets.js';
 import {loadEnds} from './ends.js';
-import {isPrefix, loadPlans, stageOf} from './plans.js';
+import {loadPlans, stageOf} from './plans.js';
 import {rolloutView} from './rollout.js';
 
 // This stylesheet has the styles of diffs.

@@ -1,6 +1,7 @@
 // The plans of staged rollouts, and the notice that leads to a running one. The plan of PREFIX is the key
 // .rollout/PREFIX, and the keys below it hold the candidate values.
 import {hasStatus} from '../api.js';
+import {isPrefix} from '../bytes.js';
 import {h, update} from '../dom.js';
 import {count, plural} from '../format.js';
 import {listAll, readKey} from '../keys/store.js';
@@ -19,9 +20,6 @@ const NOTICE_EVERY_MS = 3000;
 const NOTICES_MAX = 3;
 const STAGED_KEYS_MAX = 20000;
 const PLANS_MAX = 100;
-
-/** Hosts follow a prefix that ends with any punctuation, such as web/ or web: @param {string} name */
-export const isPrefix = name => /[!-/:-@[-`{-~]$/.test(name);
 
 /** @param {any} value @returns {any[]} */
 const listOf = value => Array.isArray(value) ? value : [];

@@ -1,5 +1,5 @@
 // The rollout of one prefix, or one that has ended: the step, the changed keys, the hosts, and Abort.
-import {ApiError, hasStatus, request} from '../api.js';
+import {ApiError, hasStatus, request, write} from '../api.js';
 import {field, fieldOf} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h, update} from '../dom.js';
@@ -111,8 +111,8 @@ async function discard(prefix, lease) {
   // would stay behind.
   await request('POST', `lease/${lease}`);
   const body = {if: [{...field('key', STAGED + prefix), lease}], then: [field('delete', STAGED + prefix)]};
-  const {succeeded} = await request('POST', 'txn', {body, headers: {'tierkv-note': ABORT_CAUSE}});
-  await request('DELETE', `lease/${lease}`).catch(error => hasStatus(error, 404) || Promise.reject(error));
+  const {succeeded} = await write('POST', 'txn', {body, headers: {'tierkv-note': ABORT_CAUSE}});
+  await write('DELETE', `lease/${lease}`).catch(error => hasStatus(error, 404) || Promise.reject(error));
   if (!succeeded) throw new ApiError(404, null);
 }
 

@@ -29,6 +29,8 @@ const secretAmong = (some, key) => some.find(rule => rule.secret && matches(rule
 class Rules extends EventTarget {
   /** Undefined until the first response. @type {Rule[] | undefined} */
   all;
+  /** Why the server has listed no rules, if it has refused. @type {Error | undefined} */
+  refusal;
   /**
    * Each secret rule that this page has seen. The page may still hold a value after its rule has left `all`.
    * @type {Rule[]}
@@ -55,10 +57,10 @@ class Rules extends EventTarget {
   /** @returns {Promise<Rule[]>} */
   async #fetch() {
     const [identity, rights] = [session.identity, rightsText()];
-    /** @type {{rules?: Rule[]}} */
-    const {rules: listed} = await get('rules', {schemas: 'false'}).catch(error => {
+    /** @type {{rules?: Rule[], refusal?: Error}} */
+    const {rules: listed, refusal} = await get('rules', {schemas: 'false'}).catch(error => {
       // A user who may neither read nor write has no rules.
-      if (hasStatus(error, identity?.by === 'none' ? 401 : 403)) return {};
+      if (hasStatus(error, identity?.by === 'none' ? 401 : 403)) return {refusal: error};
       throw error;
     });
     if (identity?.user !== session.identity?.user) return this.#fetch();
@@ -67,6 +69,7 @@ class Rules extends EventTarget {
       secret && !this.#secrets.some(seen => seen.prefix === prefix && seen.suffix === suffix));
     const changed = added.length || rights !== this.#rights || Boolean(viewer) !== Boolean(this.#viewer);
     [this.all, this.#viewer, this.#rights] = [listed ?? [], viewer, rights];
+    this.refusal = refusal;
     this.#secrets.push(...added);
     if (changed) this.dispatchEvent(new Event('secrecy'));
     return this.all;

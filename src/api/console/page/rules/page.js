@@ -2,9 +2,11 @@
 import {h} from '../dom.js';
 import {count, plural} from '../format.js';
 import {lead} from '../ops/lead.js';
-import {empty, panel} from '../panel.js';
+import {Source, empty, panel} from '../panel.js';
+import {may} from '../session.js';
 import {card, table, visible} from '../widgets.js';
-import {demands, rulesSource, usageOf} from './parts.js';
+import {rules} from './known.js';
+import {REFRESH_MS, demands, usageOf} from './parts.js';
 import {SHARE_TIGHT, fullness, prefixLink} from './quotas.js';
 
 /** @typedef {import('./known.js').Rule} Rule */
@@ -17,7 +19,7 @@ function finding(all) {
       tight > 0 && [', and ', h('em.care', null,
         `${count(tight)} ${tight === 1 ? 'quota is' : 'quotas are'} at ${fullness(SHARE_TIGHT)} or more`)]),
     h('p', null, 'A write must satisfy every rule that matches its key. Deletes always pass. Change rules with ',
-      h('code', null, 'tierkv rule'), '.'),
+      h('code', null, 'tierkv rule'), '.', !may('admin') && ' You see only the rules of the keys that you may use.'),
   ];
 }
 
@@ -35,7 +37,9 @@ function ruleTable(all) {
 
 /** @param {AbortSignal} signal */
 export default function rulesPage(signal) {
-  const source = rulesSource(signal);
+  const source = new Source(signal,
+    () => rules.refresh().then(all => rules.refusal ? Promise.reject(rules.refusal) : all), REFRESH_MS);
   return h('main.page.ops', null,
-    lead('Rules', source, finding), card('all-rules', 'All rules', null, panel(source, 'read', ruleTable)));
+    lead('Rules', source, finding),
+    card('all-rules', 'All rules', null, panel(source, 'read or write', ruleTable)));
 }

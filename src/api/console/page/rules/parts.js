@@ -12,13 +12,10 @@ import {SHARE_TIGHT, fullness} from './quotas.js';
 
 /** @typedef {import('./known.js').Rule} Rule */
 
-const REFRESH_MS = 5000;
+export const REFRESH_MS = 5000;
 const CARD_RULES_MAX = 6;
 /** @type {Record<string, string>} */
 const FORMATS = {json: 'JSON', yaml: 'YAML', properties: '.properties', env: '.env'};
-
-/** @param {AbortSignal} signal */
-export const rulesSource = signal => new Source(signal, () => rules.refresh(), REFRESH_MS);
 
 /** @param {Rule} rule */
 async function showSchema({name}) {
@@ -66,7 +63,7 @@ function item(rule) {
  * @param {{key: string} | {prefix: string}} range @param {AbortSignal} signal
  */
 export function rulesCard(range, signal) {
-  const source = rulesSource(signal);
+  const source = new Source(signal, () => rules.refresh(), REFRESH_MS);
   // No sorting is needed: the server returns the rules in prefix order.
   const applying = () => 'key' in range ? rules.matching(range.key)
     : (rules.all ?? []).filter(({prefix = ''}) => range.prefix.startsWith(prefix) || prefix.startsWith(range.prefix));

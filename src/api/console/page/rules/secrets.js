@@ -44,17 +44,17 @@ export function reveal(key, shown = true) {
 }
 
 /**
- * Returns the placeholder for a secret value, with a button that reveals it.
- * @param {() => unknown} click
+ * Returns the placeholder for a hidden value, with a button that reveals it.
+ * @param {string} key @param {() => unknown} click
  */
-export const mask = click =>
-  h('div.mask', null, icon('lock'), h('span', null, 'Secret'), h('button.link', {click}, 'Show the value'));
+export const mask = (key, click) => h('div.mask', null, icon('lock'),
+  h('span', null, rules.wasSecret(key) ? 'Secret' : 'Hidden: you have no right on this key'),
+  h('button.link', {click}, 'Show the value'));
 
 /** Shows a mask or the content, and follows changes. @param {string} key @param {() => Child} content */
 export function veiled(key, content) {
   const element = keep(h('div.veil'));
-  /** @type {boolean | undefined} */
-  let masked;
+  let drawn = '';
   function show() {
     // Move the focus to the container, because the focused button is about to be removed.
     element.tabIndex = -1;
@@ -62,10 +62,11 @@ export function veiled(key, content) {
     reveal(key);
   }
   function draw() {
-    if (masked === isMasked(key)) return;
-    masked = isMasked(key);
+    const state = !isMasked(key) ? 'shown' : rules.wasSecret(key) ? 'secret' : 'hidden';
+    if (state === drawn) return;
+    drawn = state;
     update(element);
-    update(element, masked ? mask(show) : content());
+    update(element, state === 'shown' ? content() : mask(key, show));
   }
   redraws.set(element, draw);
   draw();
