@@ -28,7 +28,8 @@ bool consul_answer_error(h2o_req_t *req, struct loop *loop, int status, const ch
                          const char *message)
 {
     bool is_known = status == 400 || status == 403 || status == 404 || status == 405 ||
-                    status == 413 || strcmp(code, "quota_exceeded") == 0;
+                    status == 413 || strcmp(code, "quota_exceeded") == 0 ||
+                    strcmp(code, "too_many_watches") == 0;
 
     if (!consul_has_path(req->path.base, req->path.len)) {
         return false;

@@ -7,10 +7,12 @@
  */
 #include "api/etcd/json_endpoint.h"
 
+#include "api/etcd/election.h"
 #include "api/etcd/json_read.h"
 #include "front/http/gzip.h"
 #include "front/http/h2o/guard_body.h"
 #include "front/http/respond.h"
+#include "front/http/waiter.h"
 #include "front/loop/buffers.h"
 
 #include <stdlib.h>
@@ -229,6 +231,10 @@ static void call_run(h2o_req_t *req, struct loop *loop, const struct etcd_method
     etcd_call_open(&run->runner.call);
     run->out = text_new(req);
     run->method = method;
+    if (method->request == &etcd_election_requests[ELECTION_LOCK] ||
+        method->request == &etcd_election_requests[ELECTION_CAMPAIGN]) {
+        waiter_hold(req, loop, 0);
+    }
     body_begin(run);
 }
 

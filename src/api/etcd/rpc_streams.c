@@ -13,6 +13,7 @@
 #include "api/etcd/rpc.h"
 #include "api/etcd/watches.h"
 #include "base/clock.h"
+#include "front/loop/buffers.h"
 
 /* A watch stream stays open at least this long, even without a leader, because some clients
  * reconnect without a pause. */
@@ -170,6 +171,10 @@ static void stream_message(struct grpc_call *call, const void *bytes, size_t n)
     struct etcd_watch_request request;
 
     proto_read(&reader, &etcd_watch_request, (struct kv_bytes){bytes, n}, &request);
+    if (stream->call == NULL && buffers_are_crowded(call->loop->server)) {
+        rpc_fail(call, ETCD_BUSY);
+        return;
+    }
     if (stream->call == NULL) {
         stream_open(stream, call);
     }
@@ -269,6 +274,9 @@ static void keep_alive_message(struct grpc_call *call, const void *bytes, size_t
     proto_read(&reader, &etcd_id_request, (struct kv_bytes){bytes, n}, &request);
     if (reader.code != 0) {
         grpc_end(call, reader.code, reader.fault);
+    } else if (((struct keep_alive *)call->own)->call == NULL &&
+               buffers_are_full(call->loop->server)) {
+        rpc_fail(call, ETCD_BUSY);
     } else {
         renewals_add(renewals_of(call), request.id);
     }

@@ -4,6 +4,7 @@
  */
 #include "api/etcd/websocket_streams.h"
 
+#include "api/etcd/json_endpoint.h"
 #include "api/etcd/json_write.h"
 #include "api/etcd/renewals.h"
 #include "api/etcd/rights.h"
@@ -11,6 +12,7 @@
 #include "base/clock.h"
 #include "front/http/watcher_listing.h"
 #include "front/http/websocket.h"
+#include "front/loop/buffers.h"
 #include "security/token.h"
 
 #include <stdio.h>
@@ -237,6 +239,10 @@ bool etcd_socket_accept(h2o_req_t *req, struct loop *loop, const char *path, siz
     if (!websocket_is_wanted(req) ||
         (!watches && !h2o_memis(path, length, H2O_STRLIT("lease/keepalive")))) {
         return false;
+    }
+    if (watches ? buffers_are_crowded(loop->server) : buffers_are_full(loop->server)) {
+        json_endpoint_answer_refusal(req, loop, ETCD_BUSY, false);
+        return true;
     }
     const struct opener opener = opener_of(req, loop);
     struct stream *stream = websocket_accept(req, loop, watches ? &watch : &renewal);

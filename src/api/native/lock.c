@@ -17,6 +17,8 @@
 #include "core/kv/lock.h"
 #include "front/http/forward.h"
 #include "front/http/respond.h"
+#include "front/http/waiter.h"
+#include "front/loop/buffers.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -210,6 +212,21 @@ static uint64_t wait_limit(struct loop *loop, const struct caller *caller, uint6
     return number_least(wait_ms, number_most(end_ms, now_ms) - now_ms + EXPIRED_MS);
 }
 
+/* Charges the memory of a request that may wait. Returns false after sending 429. */
+static bool wait_admit(h2o_req_t *req, struct loop *loop, const struct kv_lock *lock)
+{
+    if (lock->wait_ms == 0) {
+        return true;
+    }
+    if (buffers_are_full(loop->server)) {
+        waiter_refuse_crowded(req, loop);
+        return false;
+    }
+    /* The value is copied to the pool and the command, and the key to the runner too. */
+    waiter_hold(req, loop, 2 * lock->value.n + 4 * lock->key.n);
+    return true;
+}
+
 void lock_endpoint(const struct write_request *write)
 {
     h2o_req_t *req = write->req;
@@ -219,7 +236,8 @@ void lock_endpoint(const struct write_request *write)
     struct locking *locking;
 
     if (!key_read(write, &lock.key) || !body_read(req, loop, &lock) ||
-        !waited_read(req, loop, &lock) || (request = request_new(req, loop)) == NULL ||
+        !waited_read(req, loop, &lock) || !wait_admit(req, loop, &lock) ||
+        (request = request_new(req, loop)) == NULL ||
         (locking = request_runner_new_lasting(request, sizeof(*locking) + lock.key.n, lock_done)) ==
             NULL) {
         return;

@@ -8,8 +8,7 @@
 
 #define WATCH_KEYS_PREFIXES_MAX 10000
 
-/* Returns the set of `n` keys or prefixes, which lives as long as the request. Copies the names. If
- * the memory budget has no room, responds with 503 and returns NULL. */
+/* Returns the set of `n` keys or prefixes, which lives as long as the request. Copies the names. */
 const struct range_set *watch_keys_new(h2o_req_t *req, struct loop *loop,
                                        const struct parameter_text *names, size_t n,
                                        bool are_prefixes);

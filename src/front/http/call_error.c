@@ -3,6 +3,7 @@
 #include "front/http/call_error.h"
 
 #include "front/http/respond.h"
+#include "front/http/waiter.h"
 #include "front/loop/caller.h"
 
 #include <stdio.h>
@@ -42,8 +43,7 @@ void call_error_respond(struct runner *runner, bool is_write)
         respond_error(req, loop, 403, "forbidden", message, RESPOND_OUTCOME_NOT_APPLIED);
         break;
     case KV_TOO_MANY_WAITERS:
-        respond_error(req, loop, 429, "too_many_watches",
-                      "too many requests wait for changes (watches_max)", RESPOND_OUTCOME_NONE);
+        waiter_refuse_crowded(req, loop);
         break;
     case KV_UNCERTAIN:
         respond_unavailable(req, loop, "unavailable",

@@ -4,11 +4,51 @@
 #include "front/http/waiter.h"
 
 #include "base/clock.h"
+#include "front/http/intake.h"
 #include "front/http/respond.h"
+#include "front/loop/buffers.h"
 #include "runtime/metrics.h"
 
 #include <string.h>
 #include <sys/socket.h>
+
+/* After a body of this size, the connections are measured without delay. */
+#define LARGE_BODY_BYTES (32u << 10)
+
+struct hold {
+    struct front_server *server;
+    size_t bytes;
+};
+
+static void hold_disposed(void *pointer)
+{
+    const struct hold *hold = pointer;
+
+    buffers_stand_end(hold->server, hold->bytes);
+}
+
+void waiter_hold(h2o_req_t *req, struct loop *loop, size_t bytes)
+{
+    if (req->entity.len > 0) {
+        intake_release(req); /* The measurement of the connection now counts the body */
+    }
+    if (req->entity.len >= LARGE_BODY_BYTES) {
+        loop->buffers.check_ms = 0;
+    }
+    if (bytes > 0) {
+        struct hold *hold = h2o_mem_alloc_shared(&req->pool, sizeof(*hold), hold_disposed);
+        *hold = (struct hold){loop->server, bytes};
+        buffers_stand(loop->server, bytes);
+    }
+}
+
+void waiter_refuse_crowded(h2o_req_t *req, struct loop *loop)
+{
+    respond_error(req, loop, 429, "too_many_watches",
+                  "too many requests wait (watches_max), or they hold too much memory "
+                  "(buffers_bytes_max)",
+                  RESPOND_OUTCOME_NONE);
+}
 
 static void waiter_forget(struct waiter *waiter)
 {
@@ -53,10 +93,10 @@ void *waiter_new(h2o_req_t *req, struct loop *loop, size_t bytes)
         return NULL;
     }
     if (status != 0) {
-        respond_error(req, loop, 429, "too_many_watches",
-                      "too many requests wait for changes (watches_max)", RESPOND_OUTCOME_NONE);
+        waiter_refuse_crowded(req, loop);
         return NULL;
     }
+    waiter_hold(req, loop, 0);
     struct waiter *waiter = h2o_mem_alloc_shared(&req->pool, bytes, waiter_disposed);
     memset(waiter, 0, bytes);
     waiter->req = req;

@@ -50,6 +50,12 @@ struct waiter {
     int status; /* The reason code for WAITING_FAILED or WAITING_DENIED */
 };
 
+/* Call this for a request that may wait. Its body, and `bytes` of further memory, then count as
+ * standing until the request ends. See buffers_stand(). */
+void waiter_hold(h2o_req_t *req, struct loop *loop, size_t bytes);
+/* Responds that too many requests wait. */
+void waiter_refuse_crowded(h2o_req_t *req, struct loop *loop);
+
 /* Allocates the endpoint's struct of `bytes` bytes in the request's pool. Initializes the struct
  * waiter at its start, and zeroes the rest. If there are too many waiters, there is no leader, or
  * an import is running, responds with an error and returns NULL. */

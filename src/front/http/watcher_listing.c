@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/utf8.h"
 #include "front/http/uri.h"
+#include "front/http/waiter.h"
 #include "front/loop/caller.h"
 
 #include <stdlib.h>
@@ -146,6 +147,7 @@ void watcher_listing_wait(struct runner *runner, enum watcher_registry_api api, 
     unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
 
     kv_wait(&runner->call, wait);
+    waiter_hold(request->req, runner->loop, 3 * key.n); /* Decoded, and as two bounds in the list */
     if (key.n > TIERS_LONG_KEY_BYTES_MAX) {
         return; /* The key is too long to exist, so the poll is not registered */
     }

@@ -56,6 +56,23 @@ bool buffers_are_crowded(const struct front_server *server)
     return server->rooms.standing > buffers_held_bytes_max(server) / 4 * 3;
 }
 
+bool buffers_are_full(const struct front_server *server)
+{
+    return server->rooms.standing > buffers_held_bytes_max(server) / 16 * 13;
+}
+
+void buffers_stand(struct front_server *server, size_t bytes)
+{
+    budget_force(server->budget, bytes);
+    server->rooms.standing += bytes;
+}
+
+void buffers_stand_end(struct front_server *server, size_t bytes)
+{
+    server->rooms.standing -= bytes;
+    budget_give(server->budget, bytes);
+}
+
 /* Makes sure that the loop has at least `bytes` reserved for new responses. Returns false if the
  * budget is full. With `forces`, exceeds the budget instead. */
 static bool reserve_ahead(struct loop *loop, size_t bytes, bool forces)

@@ -17,6 +17,13 @@ void buffers_count(struct loop *loop, size_t bytes);
 /* Returns whether open requests fill most of the budget. If so, no further request should start to
  * wait for changes. */
 bool buffers_are_crowded(const struct front_server *server);
+/* The same with a higher limit, for lock waits and streams of renewals. So watches cannot keep
+ * those out. */
+bool buffers_are_full(const struct front_server *server);
+/* Charge and release memory that a request holds for as long as it waits, and that the measurement
+ * of its connection misses. It counts toward the two limits above, and is never refused. */
+void buffers_stand(struct front_server *server, size_t bytes);
+void buffers_stand_end(struct front_server *server, size_t bytes);
 
 /* Records that the loop closes a connection because its client misbehaves: sets connection->cut,
  * increments a metric, and logs a rate-limited warning. */

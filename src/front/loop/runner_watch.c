@@ -20,7 +20,8 @@ struct runner_watch {
     /* Since this time, the client has been waiting at a revision that this node has not applied
      * yet. 0 if the node has applied it. */
     uint64_t ahead_ms;
-    uint64_t reading_ms; /* Since when the watch has been waiting for the history, or 0 */
+    uint64_t reading_ms;   /* Since when the watch has been waiting for the history, or 0 */
+    size_t standing_bytes; /* What the call had charged to the budget when it began to wait */
     bool is_woken;
 };
 
@@ -32,6 +33,7 @@ void runner_watch_end(struct runner *runner)
         subscriber_remove(&watch->subscriber);
         waiting_client_end(&watch->client);
         waiting_count(runner->loop, -1);
+        runner->loop->server->rooms.standing -= watch->standing_bytes;
         free(watch);
         runner->watch = NULL;
     }
@@ -166,6 +168,8 @@ bool runner_watch_begin(struct runner *runner)
     runner->watch = watch;
     runner->request->no_timeout = true;
     waiting_count(runner->loop, 1);
+    watch->standing_bytes = call->account.counted;
+    runner->loop->server->rooms.standing += watch->standing_bytes;
     waiting_client_begin(runner->loop, &watch->client, &client, call->watch.until_ms);
     subscriber_ready(&watch->subscriber);
     return true;

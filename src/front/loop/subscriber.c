@@ -208,6 +208,14 @@ static void enable_previous_versions(struct watching *watching)
     }
 }
 
+/* Returns the size of a watch's bounds, which the hub and the list of watchers each copy. */
+static size_t bounds_bytes(const struct subscriber *subscriber)
+{
+    const struct range_keys *span = &watcher_keys(&subscriber->watcher)->span;
+
+    return 2 * (span->from_len + span->to_len);
+}
+
 bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
                     const struct subscriber_type *type, const struct range_keys *keys,
                     uint64_t after)
@@ -223,9 +231,13 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
     }
     subscriber->began = subscriber_applied(loop);
     const struct range_set whole = {.span = *keys, .parts = keys, .n = 1};
-    return watcher_add_set(loop->watching->hub, &subscriber->watcher, &watcher_type,
-                           subscriber->parts != NULL ? subscriber->parts : &whole,
-                           after == UINT64_MAX ? subscriber->began : after);
+    if (!watcher_add_set(loop->watching->hub, &subscriber->watcher, &watcher_type,
+                         subscriber->parts != NULL ? subscriber->parts : &whole,
+                         after == UINT64_MAX ? subscriber->began : after)) {
+        return false;
+    }
+    buffers_stand(loop->server, bounds_bytes(subscriber));
+    return true;
 }
 
 void subscriber_list(struct subscriber *subscriber, const char *client,
@@ -256,6 +268,7 @@ void subscriber_remove(struct subscriber *subscriber)
         h2o_linklist_unlink(&subscriber->former);
     }
     room_leave(&subscriber->room);
+    buffers_stand_end(subscriber->loop->server, bounds_bytes(subscriber));
     watcher_remove(hub_of(subscriber), &subscriber->watcher);
     subscriber->loop->watching->idle_ms = now_ms;
 }

@@ -14,6 +14,8 @@
 #include <string.h>
 
 #define STEP_BYTES 16
+/* A parsed expression takes at most about this many times the size of its text. */
+#define PARSED_GROWTH 16
 
 /* The current element of an `any` or `all` loop. */
 struct element {
@@ -28,6 +30,7 @@ struct filter {
     const struct expression *expression;
     struct regexes *regexes;
     const char *datacenter;
+    size_t n_bytes;    /* The size of the text */
     size_t steps_left; /* The remaining budget; 0: exhausted */
     /* The current element of each running loop, indexed by the loop's nesting depth. */
     struct element elements[EXPRESSION_DEPTH_MAX + 1];
@@ -283,6 +286,7 @@ struct naming_condition *filter_new(struct form *form, h2o_iovec_t text, enum re
         .condition = {filter_holds, h2o_strdup(form->pool, text.base, text.len).base},
         .regexes = regexes_new(),
         .datacenter = datacenter,
+        .n_bytes = text.len,
         .steps_left = FILTER_STEPS_MAX};
     if (filter->regexes == NULL) {
         form_fail(form, 500, "out of memory");
@@ -290,6 +294,14 @@ struct naming_condition *filter_new(struct form *form, h2o_iovec_t text, enum re
     }
     filter->expression = expression_parse(form, text, selectors_of(shape), filter->regexes);
     return filter->expression != NULL ? &filter->condition : NULL;
+}
+
+size_t filter_bytes(const struct naming_condition *condition)
+{
+    const struct filter *filter = (const struct filter *)condition;
+    return filter != NULL
+               ? sizeof(*filter) + regexes_bytes(filter->regexes) + filter->n_bytes * PARSED_GROWTH
+               : 0;
 }
 
 bool filter_pass_end(struct naming_condition *condition)

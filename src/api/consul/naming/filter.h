@@ -19,8 +19,10 @@
 struct naming_condition *filter_new(struct form *form, h2o_iovec_t text, enum render_shape shape,
                                     const char *datacenter);
 
-/* The next two functions accept a NULL `condition`. */
+/* The next functions accept a NULL `condition`. */
 
+/* Estimates the memory of the filter. */
+size_t filter_bytes(const struct naming_condition *condition);
 /* Refills the budget of steps. Call it after each pass through the catalog. Returns false, and
  * refills nothing, if the filter has run out of steps. */
 bool filter_pass_end(struct naming_condition *condition);

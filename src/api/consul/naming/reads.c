@@ -19,6 +19,7 @@
 #include "front/http/parameters.h"
 #include "front/http/respond.h"
 #include "front/http/topics.h"
+#include "front/http/waiter.h"
 #include "front/loop/buffers.h"
 
 #include <inttypes.h>
@@ -258,6 +259,9 @@ static void catalog_read(struct runner *runner)
                                         .is_news = is_news,
                                         .ended = wait_ended,
                                         .context = reading};
+        /* The query's parameters are decoded, and then joined. */
+        waiter_hold(request->req, loop,
+                    2 * request->req->path.len + filter_bytes(reading->asked.query.condition));
         topic_wait(request_take(request), loop, &wait);
     } else {
         answer_send(reading, request_take(request), loop, &catalog, revision, revision);
