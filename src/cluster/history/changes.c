@@ -144,10 +144,12 @@ static int stretch_search(struct history_search *search, const struct page_stret
     const struct history_changes *changes = search->changes;
     const struct history_span span = {changes->from, changes->to, changes->from_len,
                                       changes->to_len};
+    const struct history_span *parts = changes->parts != NULL ? changes->parts : &span;
+    const size_t n_parts = changes->parts != NULL ? changes->n_parts : 1;
     struct volume_series *journal = &stretch->period->journal;
     for (size_t i = volume_series_find(journal, stretch->after + 1); i <= journal->n_volumes; i++) {
-        const int result =
-            volume_series_changes_in(journal, i, &span, stretch->after, change_add, search);
+        const int result = volume_series_changes_in(journal, i, parts, n_parts, stretch->after,
+                                                    change_add, search);
         if (result != 0) {
             return result < 0 ? result : 0;
         }

@@ -42,6 +42,10 @@ struct history_choice {
 struct history_changes {
     unsigned char from[TIERS_LONG_KEY_BYTES_MAX], to[TIERS_LONG_KEY_BYTES_MAX + 1];
     size_t from_len, to_len; /* The range is [from, to). to_len 0: it has no end */
+    /* If not NULL, the answer may omit the keys outside these ranges. They are sorted and disjoint,
+     * and lie with their bounds in one allocation, which is freed with the operation. */
+    struct history_span *parts;
+    size_t n_parts;
     uint64_t after;
     /* Soft size limit: once the answer has this many bytes, no further revision is added. */
     size_t bytes_max;

@@ -141,6 +141,8 @@ uint64_t volume_series_revision_before(struct volume_series *series, const void 
 
 /* A key range is wide if it has more rows than this in a volume, and otherwise narrow. */
 #define NARROW_ROWS_MAX 4096
+/* Up to this many parts are sought one by one in a tree. For more, all rows between them are read. */
+#define SOUGHT_PARTS_MAX 64
 /* The search of a wide key range reads the entries sequentially. It switches back to the tree once
  * it has read too many bytes of entries that have no key in the range: PASSED_BYTES_MAX, plus
  * PASSED_BYTES_PER_CHANGE for each change found. */
@@ -150,7 +152,9 @@ uint64_t volume_series_revision_before(struct volume_series *series, const void 
 struct walk {
     struct volume_series *series;
     struct volume *volume;
-    struct history_span span;
+    struct history_span span; /* Covers `parts`, which have the wanted keys */
+    const struct history_span *parts;
+    size_t n_parts;
     uint64_t after; /* All changes up to this revision were visited */
     volume_series_change_visitor visit;
     void *context;
@@ -158,13 +162,30 @@ struct walk {
     uint64_t n_visited;
 };
 
+static bool is_wanted(const struct walk *walk, const struct tree_row *row)
+{
+    size_t low = 0, high = walk->n_parts - 1;
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+        if (row_span_ends_after(&walk->parts[middle], row)) {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    return row_span_has(&walk->parts[low], row);
+}
+
 static int visit_listed_rows(struct walk *walk)
 {
     int error = 0;
     row_list_sort(&walk->found);
-    for (size_t i = 0; i < walk->found.n && error == 0; i++, walk->n_visited++) {
-        error = row_visit(walk->series, walk->volume, &walk->found.rows[i].row, walk->visit,
-                          walk->context);
+    for (size_t i = 0; i < walk->found.n && error == 0; i++) {
+        const struct tree_row *row = &walk->found.rows[i].row;
+        if (is_wanted(walk, row)) {
+            error = row_visit(walk->series, walk->volume, row, walk->visit, walk->context);
+            walk->n_visited++;
+        }
     }
     row_list_clear(&walk->found);
     return error;
@@ -233,8 +254,14 @@ static int visit_newest_volume(struct walk *walk)
  * has more than `rows_max` rows there. */
 static int tree_visit(struct walk *walk, size_t rows_max)
 {
-    const int error = row_list_collect_few(&walk->found, walk->volume, &walk->span, walk->after,
-                                           UINT64_MAX, rows_max);
+    const bool are_few = walk->n_parts <= SOUGHT_PARTS_MAX;
+    const struct history_span *spans = are_few ? walk->parts : &walk->span;
+    const size_t n = are_few ? walk->n_parts : 1;
+    int error = 0;
+    for (size_t i = 0; i < n && error == 0; i++) {
+        error = row_list_collect_few(&walk->found, walk->volume, &spans[i], walk->after, UINT64_MAX,
+                                     rows_max / n);
+    }
     if (error != 0) {
         row_list_clear(&walk->found);
         return volume_doubt(walk->volume, error);
@@ -319,12 +346,15 @@ static int visit_finished_volume(struct walk *walk)
 }
 
 int volume_series_changes_in(struct volume_series *series, size_t i,
-                             const struct history_span *span, uint64_t after,
+                             const struct history_span *parts, size_t n_parts, uint64_t after,
                              volume_series_change_visitor visit, void *context)
 {
+    const struct history_span *last = &parts[n_parts - 1];
     struct walk walk = {.series = series,
                         .volume = volume_series_at(series, i),
-                        .span = *span,
+                        .span = {parts->from, last->to, parts->from_len, last->to_len},
+                        .parts = parts,
+                        .n_parts = n_parts,
                         .after = after,
                         .visit = visit,
                         .context = context};
@@ -352,7 +382,7 @@ int volume_series_changes(struct volume_series *series, const void *from, size_t
     const struct history_span span = {from, to, from_len, to_len};
     int error = 0;
     for (size_t i = 0; i <= series->n_volumes && error == 0; i++) {
-        error = volume_series_changes_in(series, i, &span, after, visit, context);
+        error = volume_series_changes_in(series, i, &span, 1, after, visit, context);
     }
     return error > 0 ? 0 : error;
 }

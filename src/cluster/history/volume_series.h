@@ -191,9 +191,10 @@ int volume_series_newest_keys(struct volume_series *series, uint64_t n_revisions
 int volume_series_changes(struct volume_series *series, const void *from, size_t from_len,
                           const void *to, size_t to_len, uint64_t after,
                           volume_series_change_visitor visit, void *context);
-/* Like volume_series_changes, for volume `i` alone. Passes on a positive result of `visit`. */
+/* Like volume_series_changes, for volume `i` alone, and for `n_parts` sorted and disjoint ranges.
+ * Passes on a positive result of `visit`. */
 int volume_series_changes_in(struct volume_series *series, size_t i,
-                             const struct history_span *span, uint64_t after,
+                             const struct history_span *parts, size_t n_parts, uint64_t after,
                              volume_series_change_visitor visit, void *context);
 
 /* volume_series_file_open opens the file of volume `i` if it is closed. volume_series_file_release

@@ -350,6 +350,7 @@ void replica_operation_free(struct replica_operation *operation)
         free(operation->history);
     } else if (operation->type == REPLICA_CHANGES) {
         history_changes_free(operation->changes);
+        free(operation->changes->parts);
         free(operation->changes);
     } else if (operation->type == REPLICA_HISTORY_COPY) {
         free(operation->copy->bytes);

@@ -82,7 +82,7 @@ static bool build_page(struct told *told, const struct history_changes *changes,
     return true;
 }
 
-/* Drops the events between the ranges of `keys`, which a query of their span has found too. */
+/* Drops the events between the ranges of `keys`, which a query may have found too. */
 static void narrow_page(struct told *told, const struct range_set *keys)
 {
     size_t n = 0;
@@ -141,6 +141,27 @@ static struct replica_operation *operation_new(const struct watching *watching,
         operation->changes->held_bytes_max = (with_previous ? 3 : 2) * bytes;
     }
     return operation;
+}
+
+/* Lets the query skip the keys between the ranges of `keys`. Without memory, it reads them too. */
+static void parts_copy(struct history_changes *changes, const struct range_set *keys)
+{
+    size_t bytes = keys->n * sizeof(*changes->parts);
+
+    for (size_t i = 0; i < keys->n; i++) {
+        bytes += keys->parts[i].from_len + keys->parts[i].to_len;
+    }
+    if (keys->n == 1 || (changes->parts = malloc(bytes)) == NULL) {
+        return;
+    }
+    changes->n_parts = keys->n;
+    char *from = (char *)(changes->parts + keys->n);
+    for (size_t i = 0; i < keys->n; i++) {
+        const struct range_keys *part = &keys->parts[i];
+        char *to = mempcpy(from, part->from, part->from_len);
+        changes->parts[i] = (struct history_span){from, to, part->from_len, part->to_len};
+        from = mempcpy(to, part->to, part->to_len);
+    }
 }
 
 /* Returns the memory to reserve for a result of `held_bytes`, plus its events and its base64
@@ -222,6 +243,9 @@ static void query_answered(struct watching *watching, struct watching_question *
         query->operation = operation_new(watching, &keys, changes->after, changes->with_previous);
         if (query->operation != NULL) {
             query->operation->changes->held_bytes_max = changes->lacked_bytes;
+            query->operation->changes->parts = changes->parts;
+            query->operation->changes->n_parts = changes->n_parts;
+            operation->changes->parts = NULL;
         }
         query_send(query);
     }
@@ -287,6 +311,9 @@ void watching_history_read(struct watching *watching, struct hub_reading *readin
                   .done = reading_done,
                   .is_wanted = reading_is_wanted},
         .reading = reading};
+    if (question->query.operation != NULL) {
+        parts_copy(question->query.operation->changes, watcher_keys(reading->watcher));
+    }
     query_send(&question->query);
 }
 

@@ -115,6 +115,29 @@ TEST_WITH(each_change_comes_once_and_in_order_also_from_the_history, NULL, clust
     cluster_stop(cluster);
 }
 
+TEST_WITH(the_changes_between_two_prefixes_are_not_read, NULL, cluster_teardown)
+{
+    static char value[256 << 10];
+    struct cluster *cluster = cluster_start(1, NULL);
+    const char *address = cluster_address(cluster, 0);
+    const uint64_t begin = cluster_status_number(cluster, 0, "revision");
+
+    expect(AT(address), "PUT /key/a/1 1", 200, "");
+    for (uint64_t i = 0; i < 40; i++) {
+        random_text(i, value, sizeof(value));
+        expect(AT(address, .body = value), "PUT /key/between", 200, "");
+    }
+    expect(AT(address), "PUT /key/z/1 1", 200, "");
+    cluster_node_stop(cluster, 0);
+    cluster_node_run(cluster, 0);
+    eventually(AT(address), "GET /history/z/1", 200, "");
+    /* Those changes would fill many pages. */
+    expect(AT(address), "GET /watch?prefix=a/&prefix=z/&after=%" PRIu64, 200,
+           "{'events':[{'key':'a/1'},{'key':'z/1'}]}", begin);
+    assert_int_equal(http_metric(address, "tierkv_watch_history_reads_total"), 1);
+    cluster_stop(cluster);
+}
+
 TEST_WITH(the_query_and_the_body_have_limits, NULL, cluster_teardown)
 {
     struct cluster *cluster =
