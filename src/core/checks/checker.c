@@ -41,7 +41,7 @@ struct checker {
     uint64_t down_ms; /* A member that is silent for this time is down */
     struct thread thread;
     uint64_t turned_ms;
-    uint64_t notes_ms; /* The earliest time of the next notes_write() */
+    uint64_t notes_ms; /* The earliest time of the next report_notes() */
     bool writes_members;
 
     /* The fields below are used only while this node leads. */
@@ -224,7 +224,7 @@ static void turn(struct checker *checker, uint64_t now_ms)
     if (shared->version != 0 && now_ms >= checker->members_ms && !checker->writes_members) {
         members_turn(checker);
     }
-    if (now_ms >= checker->notes_ms && notes_write(shared->replica, shared->inbox)) {
+    if (now_ms >= checker->notes_ms && report_notes(shared->replica, shared->inbox)) {
         checker->notes_ms = now_ms + NOTES_PAUSE_MS;
     }
 }

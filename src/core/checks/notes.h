@@ -9,7 +9,6 @@
 #ifndef TIERKV_CORE_CHECKS_NOTES_H
 #define TIERKV_CORE_CHECKS_NOTES_H
 
-#include "cluster/replica/replica.h"
 #include "state/naming/catalog.h"
 
 #define NOTES_PAUSE_MS 30000
@@ -17,8 +16,7 @@
 /* Takes the note of a heartbeat for the stored `check`. Returns true if it is the check's first
  * note, which the caller must write at once. */
 bool notes_take(const struct naming_item *check, const struct naming_item *heartbeat);
-/* Submits the notes that wait. The replica posts the writes to `inbox`, with `forward` set and no
- * owner. Returns false if there was nothing to write. */
-bool notes_write(struct replica *replica, struct inbox *inbox);
+/* Returns the notes that wait, and forgets them. The caller frees the result. */
+struct naming_catalog notes_withdraw(void);
 
 #endif

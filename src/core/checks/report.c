@@ -2,8 +2,10 @@
  * members. */
 #include "core/checks/report.h"
 
+#include "core/checks/notes.h"
 #include "core/kv/write.h"
 #include "state/naming/catalog_txn.h"
+#include "state/naming/registry.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -60,6 +62,51 @@ bool report_submit(struct replica *replica, struct replica_operation *write, str
         replica_operation_free(write);
     }
     return is_taken;
+}
+
+/* ---- Writing the notes of heartbeats ---- */
+
+#define WRITE_NOTES_MAX 128
+
+/* Fills `steps` with the next notes that would change the catalog. Returns their number. */
+static size_t steps_fill(struct naming_cursor *notes, const struct naming_catalog *catalog,
+                         struct kv_change steps[static WRITE_NOTES_MAX])
+{
+    static const char verb = NAMING_RESULT;
+    const struct naming_item *note;
+    size_t n = 0;
+
+    while (n < WRITE_NOTES_MAX && (note = naming_next(notes)) != NULL) {
+        if (naming_note_applies(naming_find_same(catalog, note), note)) {
+            struct kv_change *step = &steps[n++];
+            *step = (struct kv_change){.type = KV_CHANGE_DELETE, .key = {&verb, 1}};
+            step->value.at = naming_item_bytes(note, &step->value.n);
+        }
+    }
+    return n;
+}
+
+bool report_notes(struct replica *replica, struct inbox *inbox)
+{
+    struct kv_change steps[WRITE_NOTES_MAX];
+    struct naming_catalog catalog;
+    struct naming_cursor cursor;
+    bool has_written = false;
+
+    struct naming_catalog notes = notes_withdraw();
+    naming_registry_read(replica_naming(replica), &catalog);
+    naming_seek(&notes, NAMING_CHECKS, NULL, NULL, &cursor);
+    for (size_t n = WRITE_NOTES_MAX;
+         n == WRITE_NOTES_MAX && (n = steps_fill(&cursor, &catalog, steps)) > 0;) {
+        struct replica_operation *write = kv_catalog_operation(steps, n);
+        if (write != NULL) {
+            write->forward = true;
+        }
+        has_written |= report_submit(replica, write, inbox, NULL);
+    }
+    naming_catalog_free(&catalog);
+    naming_catalog_free(&notes);
+    return has_written;
 }
 
 /* ---- Recording which cluster members are down ---- */

@@ -29,5 +29,8 @@ struct replica_operation *report_members(const struct naming_catalog *catalog,
  * `write` is NULL, or if the replica rejects it; a rejected write is freed. */
 bool report_submit(struct replica *replica, struct replica_operation *write, struct inbox *inbox,
                    void *owner);
+/* Submits the notes that wait (notes.h), in writes with `forward` set and without an owner. Returns
+ * false if there was nothing to write. */
+bool report_notes(struct replica *replica, struct inbox *inbox);
 
 #endif
