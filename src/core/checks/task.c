@@ -106,10 +106,13 @@ static void result_count(struct task *task, enum naming_status result, uint64_t 
     probe_output(probe_kind_of(check->type), &task->definition, cause, output);
     const uint64_t now_ms = clock_now_ms();
     const bool passes = status == NAMING_PASSING;
+    /* A blind leader's output names the voter that was first, which varies from run to run. */
+    const bool explains_status =
+        passes ? result == NAMING_PASSING && !task->is_blind : result != NAMING_PASSING;
     bool writes = status != check->status || (*check->output == '\0' && !task->has_written);
     if (status != check->status) {
         task->output_ms = 0;
-    } else if (!writes && now_ms >= task->output_ms && passes == (result == NAMING_PASSING) &&
+    } else if (!writes && now_ms >= task->output_ms && explains_status &&
                strcmp(output, check->output) != 0) {
         task->output_ms = now_ms + (passes ? PASSING_PAUSE_MS : NOTES_PAUSE_MS);
         writes = true;
