@@ -16,7 +16,6 @@
 #include "cluster/replica/health/catch_up.h"
 #include "cluster/replica/history/sharing.h"
 #include "cluster/replica/history_feed.h"
-#include "cluster/replica/members/own_member.h"
 #include "runtime/log.h"
 
 #include <stdlib.h>
@@ -233,7 +232,7 @@ static void source_choose(struct replica *replica, const struct history_status *
  * because only then does it know who the other members are. */
 static bool may_copy(const struct replica *replica)
 {
-    return history_sharing_is_possible(replica) && own_member_is_registered(replica) &&
+    return history_sharing_is_possible(replica) && replica->status.published.registered &&
            atomic_load(&replica->catch_up->current_ms) != 0;
 }
 
