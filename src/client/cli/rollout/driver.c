@@ -406,10 +406,9 @@ static int round_run(struct driver *driver)
     const int status = stage_check(driver);
     if (status == TIERKV_NOT_FOUND) {
         const struct ending ending = own_ending_find(driver);
-        return abort_for(driver,
-                         ending.outcome == ENDING_ABORTED && *ending.cause != '\0'
-                             ? ending.cause
-                             : "somebody has aborted the rollout, or its lease has ended");
+        return abort_for(driver, ending.outcome == ENDING_ABORTED && *ending.cause != '\0'
+                                     ? ending.cause
+                                     : "somebody has aborted the rollout, or its lease has ended");
     }
     if (status == TIERKV_CHANGED) {
         return abort_for(driver, "another client has changed one of the keys");

@@ -36,7 +36,8 @@ async function causeOf(prefix, {revision, time, user, from, note = ''}) {
   // The earlier plan may be secret, or gone from the history.
   const plan = await readPlan(prefix, revision - 1).catch(() => undefined);
   if (!plan) return 'its lease was revoked or ran out';
-  return `its lease was revoked, or ${plan.hosts ? 'nobody promoted it within --hold' : 'the import stopped renewing it'}`;
+  const neglect = plan.hosts ? 'nobody promoted it within --hold' : 'the import stopped renewing it';
+  return `its lease was revoked, or ${neglect}`;
 }
 
 /**
