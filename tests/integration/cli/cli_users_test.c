@@ -113,6 +113,7 @@ TEST(mistakes_are_explained)
     RUN(2, "lock and schema", "role", "grant", "app", "monitor", "--prefix", "a");
     RUN(2, "a range needs", "role", "grant", "app", "monitor", "--prefix", "a");
     RUN(2, "RIGHTS are", "role", "grant", "app", "reed", "--prefix", "a");
+    RUN(1, "* is no wildcard", "role", "grant", "absent", "read", "--prefix", "shop/*");
     RUN(2, "must follow a --from", "role", "grant", "app", "read", "--to", "a");
     RUN(2, "name only the range", "role", "revoke", "app", "write", "--prefix", "app/");
     RUN(2, "user token takes no --role", "user", "token", "ann", "--role", "app");

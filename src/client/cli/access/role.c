@@ -181,6 +181,12 @@ static int prefixes_check(const struct cli *cli)
     int code = CLI_OK;
     for (size_t i = 0; i < cli->n_items && code == CLI_OK; i++) {
         const struct cli_item *item = &cli->items[i];
+        if (strchr(item->text, '*') != NULL) {
+            fprintf(stderr,
+                    "tierkv: warning: * is no wildcard: --%s matches only a real *. For all "
+                    "that begins alike, grant a prefix without it\n",
+                    item->option);
+        }
         if (strcmp(item->option, "prefix") == 0) {
             code = prefix_check(cli, item->text);
         } else if (strcmp(item->option, "service-prefix") == 0) {
