@@ -199,6 +199,9 @@ TEST_WITH(revocations_add_up_and_leave_other_authorities_alone, set_up, temp_fol
     SHELL("Revoked", "\"$0\" certificates revoke certificates/replaced/e/*.pem");
     VERIFY(2, "certificate revoked", "first.pem");
     VERIFY(0, "OK", "certificates/e.pem");
+    SHELL("Revoked my CA/replaced/f/",
+          "c() { \"$0\" certificates \"$@\" --folder 'my CA'; }; c init; c client f; "
+          "eval \"\\\"$0\\\" $(c client f --renew | sed -n 's/^  tierkv //p')\"");
     SHELL("Wrote", "cp certificates/e.pem second.pem; \"$0\" certificates client e --renew");
     MAKE(0, "and 2 that it has replaced", "revoke", "e");
     VERIFY(2, "certificate revoked", "second.pem");

@@ -978,6 +978,8 @@ TEST_WITH(a_user_without_admin_must_give_up_the_revision, set_up, tear_down)
     setenv("TIERKV_TOKEN", token, 1);
     RUN(CLI_REFUSED, "lacks the right admin", IMPORT, "--revisions", "keep");
     RUN(CLI_REFUSED, "--no-raise", IMPORT, "--keys-only");
+    RUN(CLI_REFUSED, "--no-raise instead of --revisions", IMPORT, "--keys-only", "--revisions",
+        "raise");
     RUN(CLI_REFUSED, "--no-raise", IMPORT, "--keys-only", "--follow");
     RUN(CLI_REFUSED, "--no-raise", IMPORT, "--keys-only", "--dry-run");
     expect(AT(own, .token = token), "GET /key/mode", 404, "");
@@ -997,7 +999,8 @@ TEST_WITH(protected_keys_reach_an_open_store_only_on_request, set_up, tear_down)
     rights_open(&rights, own);
     setenv("TIERKV_TOKEN", rights.root, 1);
     const uint64_t before = revision_of(etcd.address);
-    RUN(CLI_REFUSED, "etcdctl auth enable", "export", "--to-etcd", etcd.address);
+    RUN(CLI_REFUSED, "etcdctl user add root && etcdctl auth enable", "export", "--to-etcd",
+        etcd.address);
     assert_int_equal(revision_of(etcd.address), before);
     RUN(CLI_OK, "1 key set", "export", "--to-etcd", etcd.address, "--allow-open");
 

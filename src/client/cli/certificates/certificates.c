@@ -4,6 +4,7 @@
 #include "client/cli/certificates/replaced.h"
 #include "client/cli/certificates/revoke.h"
 #include "client/cli/options.h"
+#include "client/cli/shell.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>
@@ -268,9 +269,13 @@ static int result_print(const struct job *job)
     }
     printf("Wrote %s and %s, valid until %.10s.\n", job->paths.certificate, job->paths.key, end);
     if (*job->kept_path != '\0') {
-        printf("The replaced certificate is kept. To end it before its time:\n"
-               "  tierkv certificates revoke %s\n",
-               job->kept_path);
+        fputs("The replaced certificate is kept. To end it before its time:\n"
+              "  tierkv certificates revoke ",
+              stdout);
+        shell_write(stdout, job->kept_path, strlen(job->kept_path), 0);
+        fputs(" --folder ", stdout);
+        shell_write(stdout, job->paths.folder, strlen(job->paths.folder), 0);
+        putchar('\n');
     }
     if (job->order.kind == ISSUE_AUTHORITY) {
         printf("Keep %s secret, and away from all nodes. Next, make the other certificates:\n"

@@ -362,10 +362,12 @@ static bool conditions_check(const struct documents *lowers, const struct docume
         const struct document *lower = document_numbered(lowers, upper->number);
         if (lower != NULL && !pairing_is_by_number(upper) &&
             !spring_conditions_agree(&lower->settings, &upper->settings)) {
-            return syntax_fail(error, 0,
-                               "document %zu of an overlay would be merged into one with another "
-                               "Spring condition; render with --format yaml, which keeps both",
-                               upper->number);
+            return syntax_fail(
+                error, 0,
+                "document %zu of an overlay would be merged into one with another "
+                "Spring condition; render with --format yaml, which keeps both. If "
+                "it is always to apply, import it without the condition, with --delete",
+                upper->number);
         }
     }
     return true;
@@ -405,7 +407,8 @@ static bool respelling_find(const struct settings *lower, const struct settings 
             (void)syntax_fail(
                 error, 0,
                 "the overlay's \"%.150s\" does not replace \"%.150s\". If they are one "
-                "setting, spell them alike. Otherwise set both in the overlay",
+                "setting, spell them alike, and import with --delete. Otherwise set both in the "
+                "overlay",
                 rival->value, one->value);
         }
     }
@@ -424,8 +427,8 @@ static bool number_merge_check(const struct settings *layers, size_t n, const st
     if (lost != 0) {
         return syntax_fail(error, 0,
                            "an overlay replaces an earlier %s, although Spring would obey both "
-                           "files. Repeat the earlier entries in the overlay, or render with "
-                           "--format yaml",
+                           "files. Repeat the earlier entries in the overlay, as one text with "
+                           "commas, or render with --format yaml",
                            (lost & SPRING_IMPORT) != 0 ? "spring.config.import"
                                                        : "spring.profiles.include");
     }
@@ -454,7 +457,7 @@ static bool single_documents_check(const struct settings *layers, size_t n,
                     error, 0,
                     "\"%.300s\" is in a further document, which this output cannot "
                     "hold. Render with --format yaml, or import each document into a "
-                    "prefix of its own",
+                    "prefix of its own, with --delete",
                     layer->list[i].name);
             }
         }

@@ -23,7 +23,8 @@ int exposure_check(struct target *target, const struct source *other)
     const bool exports = cli_copy_options.to_etcd != NULL;
     if (exports && checks_rights && !other->has_credentials) {
         fputs("tierkv: the cluster checks rights, but etcd answers without credentials. Run "
-              "etcdctl auth enable, and repeat the export with --etcd-user root\n",
+              "etcdctl user add root && etcdctl auth enable, and repeat the export with "
+              "--etcd-user root\n",
               stderr);
     } else if (!exports && other->has_credentials && !checks_rights) {
         fprintf(

@@ -124,8 +124,9 @@ static int raising_refuse(const struct target *target, const char *why, const ch
         stderr,
         "tierkv: the revision cannot be raised above that of %s: %s. A watcher that moves would "
         "miss changes without an error. %s. Repeat this command as an administrator, or add "
-        "--no-raise and restart all clients\n",
-        target->source->type->name, why, state);
+        "--no-raise%s and restart all clients\n",
+        target->source->type->name, why, state,
+        cli_copy_options.revisions != NULL ? " instead of --revisions," : "");
     return CLI_REFUSED;
 }
 

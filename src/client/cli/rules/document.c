@@ -298,7 +298,8 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct form_rul
         key != NULL && is_for_files && rulebook_matches(rule, key, strlen(key));
     if (!is_its_file && is_for_files && key != NULL && names_any(form, reach)) {
         return unchecked_refuse(cli, rule,
-                                "the file's name lacks the rule's suffix. Rename the file");
+                                "the file's name lacks the rule's suffix. Rename the file, and "
+                                "convert it if it has another format");
     }
     if (!is_its_file && (form->schema == NULL || is_for_files)) {
         return CLI_OK;
