@@ -80,7 +80,10 @@ static void shape_find(struct setting *setting, const char *written, const char 
         strpbrk(setting->name, "abcdefghijklmnopqrstuvwxyz") != NULL) {
         setting->shape |= SETTING_VARIABLE;
     }
-    if (n_active > 0 && n_active == references_count(setting->value)) {
+    if (*written != '"' && *written != '\'' && strstr(setting->value, "\\$") != NULL) {
+        setting->loss = "has a $ after a backslash without quotes, and a shell would drop the "
+                        "backslash. Put the text in 'single quotes', as it is meant";
+    } else if (n_active > 0 && n_active == references_count(setting->value)) {
         setting->shape |= SETTING_REFERENCES;
     } else if (n_active > 0) {
         setting->loss =

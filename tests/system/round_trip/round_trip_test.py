@@ -350,7 +350,7 @@ class RoundTrip(unittest.TestCase):
 
     def test_a_doubtful_dollar_is_refused_and_the_advice_works(self) -> None:
         for value in ('"^${H}$"', "$HOME/bin", "pa$word@${H}", "$2b$10$x", "a$$", "$(id)", "a`id`",
-                      '"${H}\\$x"', "${H%b}", "$((1))"):
+                      '"${H}\\$x"', "${H%b}", "$((1))", "pa\\$word"):
             self.stage.write("in.env", f"H=db\nA={value}\n")
             self.tierkv("import", "in.env", "--into", self.prefix, code=6)
             self.assertRegex(self.said, "line 2: A has a \\$.*'single quotes'")
