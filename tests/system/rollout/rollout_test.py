@@ -346,7 +346,7 @@ class Rivals(Fixture):
         self.load(0, "", "stay/", {"v": "old"})
         self.hold("stay/v")
         plans = ".rollout/stay/"
-        self.load(4, "cannot abort.* write --prefix .rollout/stay/", "stay/", {"v": "old"},
+        self.load(4, "cannot abort.* write --prefix '.rollout/stay/'", "stay/", {"v": "old"},
                   token=self.user("reads", ("stay/", "read"), ("stay/other/", "write")))
         self.load(0, "^1 key", "stay/", {"u": 1}, token=self.user("blind", ("stay/", "read write")))
         self.load(4, "", "stay/", {"v": "old", "w": 1},
