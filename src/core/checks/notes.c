@@ -16,6 +16,9 @@ bool notes_take(const struct naming_item *check, const struct naming_item *heart
 
     pthread_mutex_lock(&mutex);
     const struct naming_item *before = naming_find_same(&waiting, check);
+    if (before != NULL) {
+        naming_item_retain(before);
+    }
     /* An earlier note may have been written in vain, as into a full catalog. */
     const bool was_tried = before != NULL && before->created == check->created;
     if (differs && (before != NULL || waiting.bytes < WAITING_BYTES_MAX)) {
@@ -30,6 +33,7 @@ bool notes_take(const struct naming_item *check, const struct naming_item *heart
         naming_catalog_free(&waiting);
     }
     pthread_mutex_unlock(&mutex);
+    naming_item_release(before);
     naming_item_release(note);
     return differs && *check->output == '\0' && !was_tried;
 }
