@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define N_FILES 25
 /* The most puts that the server checks in time. A write is slower than its dry run, as it may be on
@@ -52,8 +51,8 @@ static void serve(void *context, const struct stub_request *request, struct stub
     if (strncmp(request->path, "/txn", strlen("/txn")) == 0) {
         transaction_answer(request, answer);
     } else if (strcmp(request->method, "PUT") == 0 && n_single_checks++ == 0) {
-        /* This is more than a third of the command's timeout. */
-        nanosleep(&(struct timespec){.tv_sec = 3, .tv_nsec = 200000000}, NULL);
+        /* The client's checks of a late node take more than a third of the command's timeout. */
+        answer->after_checks = 7;
     }
 }
 
