@@ -86,7 +86,9 @@ static int page_fetch(struct pages *pages)
     if (target == NULL) {
         return cli_no_memory();
     }
-    const struct call call = {.method = "POST", .target = target, .write = !cli->dry_run};
+    const bool writes = !cli->dry_run;
+    const struct call call = {
+        .method = "POST", .target = target, .once = writes, .fragile = writes, .write = writes};
     int status;
     bool is_first = true;
     while ((status = call_write(cli->client, &call, &pages->last)) != 0 &&
