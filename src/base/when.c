@@ -1,9 +1,10 @@
-/* Parses a revision, a time of RFC 3339, or an age. */
+/* Parses a revision, a time of RFC 3339, or an age, and prints a time. */
 #include "base/when.h"
 
 #include "base/duration.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -114,9 +115,18 @@ bool when_parse(const char *text, size_t n, struct when *ret_when)
         return false;
     }
     memcpy(copy, text, n);
-    if (strspn(copy, DIGITS) == n) {
+    char *digits = copy, *mark = strchr(copy, '@');
+    if (mark != NULL) {
+        *mark = '\0';
+        digits = mark + 1;
+    }
+    const bool is_number = *digits != '\0' && digits[strspn(digits, DIGITS)] == '\0';
+    if (mark != NULL && !(is_number && time_parse(copy, &when.value))) {
+        return false;
+    }
+    if (is_number) {
         errno = 0;
-        when.value = strtoull(copy, NULL, 10);
+        when.value = strtoull(digits, NULL, 10);
         if (errno != 0) {
             return false;
         }
@@ -129,4 +139,31 @@ bool when_parse(const char *text, size_t n, struct when *ret_when)
     }
     *ret_when = when;
     return true;
+}
+
+uint64_t when_time_ms(const char *text)
+{
+    uint64_t ms;
+    return text != NULL && time_parse(text, &ms) ? ms : 0;
+}
+
+struct when_text when_format(uint64_t unix_ms, enum when_zone zone)
+{
+    struct when_text result;
+    struct tm parts = {0};
+    time_t seconds = (time_t)(unix_ms / 1000);
+
+    const bool is_local = zone == WHEN_LOCAL && localtime_r(&seconds, &parts) != NULL;
+    const int ahead_minutes = is_local ? (int)(parts.tm_gmtoff / 60) : 0;
+    seconds += ahead_minutes * 60;
+    gmtime_r(&seconds, &parts);
+    size_t n = strftime(result.text, sizeof(result.text), "%Y-%m-%dT%H:%M:%S", &parts);
+    n += (size_t)snprintf(result.text + n, sizeof(result.text) - n, ".%03uZ",
+                          (unsigned)(unix_ms % 1000));
+    if (ahead_minutes != 0) {
+        const size_t zone_at = n - 1;
+        snprintf(result.text + zone_at, sizeof(result.text) - zone_at, "%c%02d:%02d",
+                 ahead_minutes < 0 ? '-' : '+', abs(ahead_minutes) / 60, abs(ahead_minutes) % 60);
+    }
+    return result;
 }

@@ -7,8 +7,10 @@
  */
 #include "runtime/log.h"
 
+#include "base/clock.h"
 #include "base/plain_text.h"
 #include "base/utf8.h"
+#include "base/when.h"
 #include "runtime/log_writer.h"
 
 #include <errno.h>
@@ -16,7 +18,6 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #define LINE_BYTES_MAX LOG_WRITER_LINE_BYTES_MAX
 #define END_BYTES      24
@@ -188,18 +189,6 @@ static void line_add_priority(struct line *line, enum log_level level)
     memcpy(line->bytes, priorities[level], line->start);
 }
 
-static void line_add_time(struct line *line)
-{
-    struct timespec now;
-    struct tm parts;
-    char text[64];
-    clock_gettime(CLOCK_REALTIME, &now);
-    gmtime_r(&now.tv_sec, &parts);
-    size_t n = strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &parts);
-    snprintf(text + n, sizeof(text) - n, ".%03dZ", (int)(now.tv_nsec / 1000000));
-    line_add_text(line, "time", text);
-}
-
 static void line_end(struct line *line)
 {
     const bool json = line->json;
@@ -218,7 +207,7 @@ static void line_write(enum log_level level, const char *event, const struct log
     line.json = log_format_used == LOG_FORMAT_JSON;
     line.full = false;
     line_add_priority(&line, level);
-    line_add_time(&line);
+    line_add_text(&line, "time", when_format(clock_wall_ms(), WHEN_UTC).text);
     line_add_text(&line, "level", level_names[level]);
     line_add_text(&line, "event", event);
     for (size_t i = 0; i < n && fields[i].name != NULL; i++) {

@@ -5,6 +5,7 @@
 #include "base/base64.h"
 #include "base/plain_text.h"
 #include "base/utf8.h"
+#include "base/when.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -12,18 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
-
-static json_t *time_write(uint64_t time_ms)
-{
-    const time_t seconds = (time_t)(time_ms / 1000);
-    struct tm parts;
-    char text[64] = "";
-    if (gmtime_r(&seconds, &parts) != NULL) {
-        strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &parts);
-    }
-    return json_sprintf("%s.%03uZ", text, (unsigned)(time_ms % 1000));
-}
 
 /* Adds one string field to the line. If its bytes are not UTF-8, it is encoded and named
  * NAME_base64, as in the API. */
@@ -83,7 +72,9 @@ static char *controls_escape(char *text)
 
 char *audit_line_write(const struct audit_event *event)
 {
-    json_t *line = json_pack("{so ss}", "time", time_write(event->time_ms), "event", event->event);
+    json_t *line =
+        json_pack("{so ss}", "time", json_string(when_format(event->time_ms, WHEN_UTC).text),
+                  "event", event->event);
     int failed = 0;
     for (size_t i = 0; i < AUDIT_TEXTS_MAX && event->texts[i].name != NULL; i++) {
         if (event->texts[i].n > 0) {

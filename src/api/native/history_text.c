@@ -3,21 +3,14 @@
 
 #include "base/json/writer.h"
 #include "base/utf8.h"
+#include "base/when.h"
 
-#include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 static void time_write(struct text *text, const char *name, uint64_t time_ms)
 {
-    const time_t seconds = (time_t)(time_ms / 1000);
-    struct tm utc;
-    char time[64];
-
-    if (time_ms != 0 && gmtime_r(&seconds, &utc) != NULL) {
-        const size_t n = strftime(time, sizeof(time), "%Y-%m-%dT%H:%M:%S", &utc);
-        snprintf(time + n, sizeof(time) - n, ".%03uZ", (unsigned)(time_ms % 1000));
-        json_put_string(text, name, time);
+    if (time_ms != 0) {
+        json_put_string(text, name, when_format(time_ms, WHEN_UTC).text);
     }
 }
 

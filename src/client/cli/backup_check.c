@@ -6,6 +6,7 @@
 #include "base/file.h"
 #include "base/progress.h"
 #include "base/thread.h"
+#include "base/when.h"
 #include "client/cli/backup_rank.h"
 #include "state/backup/reader.h"
 #include "tiers/checkpoint.h"
@@ -15,7 +16,6 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 struct check {
@@ -148,9 +148,7 @@ static int verdict_print(const struct cli *cli, const struct check *check)
 {
     const struct backup_head *head = &check->reader.head;
     const uint64_t revision = backup_rank_revision(head);
-    const time_t seconds = (time_t)(head->time_ms / 1000);
-    char when[32] = "", lacks[96] = "";
-    struct tm local;
+    char lacks[96] = "";
     if (check->n_lost > 0) {
         snprintf(lacks, sizeof(lacks),
                  cli->json ? ",\"lost_values\":%" PRIu64
@@ -174,11 +172,8 @@ static int verdict_print(const struct cli *cli, const struct check *check)
                lacks);
         return cli_print_finish();
     }
-    if (localtime_r(&seconds, &local) != NULL) {
-        strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &local);
-    }
-    printf("revision %" PRIu64 " of %s, made by %s (%s): %s%s\n", revision, when, head->node,
-           head->version,
+    printf("revision %" PRIu64 " of %s, made by %s (%s): %s%s\n", revision,
+           when_format(head->time_ms, WHEN_LOCAL).text, head->node, head->version,
            *lacks != '\0'         ? lacks
            : head->lacks_versions ? "intact"
                                   : "complete",

@@ -7,7 +7,6 @@
 
 #include <inttypes.h>
 #include <string.h>
-#include <time.h>
 
 static int characters_count(const char *text)
 {
@@ -60,32 +59,41 @@ static struct reason reason_of(const json_t *entry)
     return reason;
 }
 
+struct when_text history_time(const char *timestamp)
+{
+    const uint64_t time_ms = when_time_ms(timestamp);
+    return time_ms != 0 ? when_format(time_ms, WHEN_LOCAL) : (struct when_text){"-"};
+}
+
+/* A time stands for the last revision of its millisecond. So an earlier one adds its number. */
+static struct when_text time_of(const json_t *entries, const json_t *entry)
+{
+    const char *time = row_text(entry, "time");
+    struct when_text shown = history_time(time);
+
+    for (size_t i = 1; i < json_array_size(entries) && *time != '\0'; i++) {
+        if (json_array_get(entries, i) == entry &&
+            strcmp(row_text(json_array_get(entries, i - 1), "time"), time) == 0) {
+            const size_t n = strlen(shown.text);
+            snprintf(shown.text + n, sizeof(shown.text) - n, "@%" PRIu64,
+                     row_number(entry, "revision"));
+        }
+    }
+    return shown;
+}
+
 struct history_columns history_columns_measure(const json_t *entries)
 {
-    struct history_columns widths = {0};
+    struct history_columns widths = {.entries = entries};
 
     for (size_t i = 0; i < json_array_size(entries); i++) {
         const json_t *entry = json_array_get(entries, i);
+        widths.time = width_for(widths.time, time_of(entries, entry).text);
         widths.user = width_for(widths.user, row_text(entry, "user"));
         widths.from = width_for(widths.from, row_text(entry, "from"));
         widths.note = width_for(widths.note, reason_of(entry).text);
     }
     return widths;
-}
-
-struct history_time history_time(const char *timestamp)
-{
-    struct history_time result = {"-"};
-    struct tm utc = {0}, local;
-
-    if (strptime(timestamp, "%Y-%m-%dT%H:%M:%S", &utc) == NULL) {
-        return result;
-    }
-    const time_t seconds = timegm(&utc);
-    if (localtime_r(&seconds, &local) != NULL) {
-        strftime(result.text, sizeof(result.text), "%Y-%m-%d %H:%M:%S", &local);
-    }
-    return result;
 }
 
 /* Prints a table cell padded to `width`, or nothing if `width` is 0. Returns the number of terminal
@@ -103,9 +111,9 @@ static int cell_print(const char *text, int width)
 
 size_t history_columns_print(struct history_columns widths, const json_t *entry)
 {
-    int used = printf("%-10" PRIu64 "  %-19s  ", row_number(entry, "revision"),
-                      history_time(row_text(entry, "time")).text);
+    int used = printf("%-10" PRIu64 "  ", row_number(entry, "revision"));
 
+    used += cell_print(time_of(widths.entries, entry).text, widths.time);
     used += cell_print(row_text(entry, "user"), widths.user);
     used += cell_print(row_text(entry, "from"), widths.from);
     if (widths.note > 0) {

@@ -1,4 +1,5 @@
 /* Requests the versions of a key, or the revision at a time, and parses the response. */
+#include "base/when.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -6,23 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
-
-/* Converts a timestamp such as "2026-12-23T01:02:03.004Z" to Unix time in milliseconds. Returns 0
- * if it is missing or malformed. */
-static uint64_t time_read(const char *text)
-{
-    struct tm utc = {0};
-    unsigned ms = 0;
-
-    if (text == NULL || sscanf(text, "%d-%d-%dT%d:%d:%d.%3uZ", &utc.tm_year, &utc.tm_mon,
-                               &utc.tm_mday, &utc.tm_hour, &utc.tm_min, &utc.tm_sec, &ms) != 7) {
-        return 0;
-    }
-    utc.tm_year -= 1900;
-    utc.tm_mon--;
-    return (uint64_t)timegm(&utc) * 1000 + ms;
-}
 
 /* Copies the JSON string field `name` to *ret_text, which stays unchanged if the field is absent.
  * Returns false if out of memory. */
@@ -39,7 +23,7 @@ static int version_read(const json_t *object, struct tierkv_key_version *version
     int status = row_bytes_read(object, "value", &value, &version->value_len);
 
     version->revision = row_number(object, "revision");
-    version->time_ms = time_read(json_string_value(json_object_get(object, "time")));
+    version->time_ms = when_time_ms(json_string_value(json_object_get(object, "time")));
     version->deleted = json_is_true(json_object_get(object, "deleted"));
     version->secret =
         value == NULL && !version->deleted && json_is_true(json_object_get(object, "secret"));

@@ -1,13 +1,13 @@
 /* Checks the validity period of certificates, and warns before they expire. */
 #include "security/tls/expiry.h"
 
+#include "base/when.h"
 #include "runtime/log.h"
 
 #include <time.h>
 
-#define DAY_S      INT64_C(86400)
-#define NOTICE_S   (30 * DAY_S)
-#define DATE_BYTES 32
+#define DAY_S    INT64_C(86400)
+#define NOTICE_S (30 * DAY_S)
 
 static int64_t seconds_of(const ASN1_TIME *time)
 {
@@ -25,13 +25,9 @@ static int64_t end_s(const X509 *certificate)
     return seconds_of(X509_get0_notAfter(certificate));
 }
 
-static const char *date_text(int64_t time_s, char ret_text[static DATE_BYTES])
+static struct when_text date_of(int64_t time_s)
 {
-    const time_t time = (time_t)time_s;
-    struct tm parts = {0};
-    gmtime_r(&time, &parts);
-    strftime(ret_text, DATE_BYTES, "%Y-%m-%dT%H:%M:%SZ", &parts);
-    return ret_text;
+    return when_format(time_s > 0 ? (uint64_t)time_s * 1000 : 0, WHEN_UTC);
 }
 
 int64_t expiry_first_s(const STACK_OF(X509) * certificates)
@@ -47,16 +43,15 @@ int64_t expiry_first_s(const STACK_OF(X509) * certificates)
 int expiry_check(const X509 *certificate, const char *path, int64_t now_s,
                  struct tls_problem *problem)
 {
-    char date[DATE_BYTES];
     if (now_s >= end_s(certificate)) {
         return tls_problem_set(problem, path, "the certificate expired at %s",
-                               date_text(end_s(certificate), date));
+                               date_of(end_s(certificate)).text);
     }
     if (now_s < begin_s(certificate)) {
         return tls_problem_set(problem, path,
                                "the certificate is not valid before %s; is this machine's clock "
                                "right?",
-                               date_text(begin_s(certificate), date));
+                               date_of(begin_s(certificate)).text);
     }
     return 0;
 }
@@ -75,11 +70,11 @@ bool expiry_warn(const STACK_OF(X509) * certificates, const char *path, int64_t 
     if (first == NULL) {
         return false;
     }
-    char subject[256] = "", date[DATE_BYTES];
+    char subject[256] = "";
     X509_NAME_oneline(X509_get_subject_name(first), subject, sizeof(subject));
     log_warning(now_s >= end_s(first) ? "a certificate has expired" : "a certificate expires soon",
                 LOG_TEXT("file", path), LOG_TEXT("subject", subject),
-                LOG_TEXT("expires", date_text(end_s(first), date)),
+                LOG_TEXT("expires", date_of(end_s(first)).text),
                 LOG_TEXT("advice", "replace the file; the node reads it without a restart"));
     return true;
 }

@@ -1,6 +1,7 @@
 /* tierkv user: manages users, with their passwords, roles and tokens (see
  * docs/operating/security.md). A password is never passed as an argument, because other users of
  * the machine could see it. */
+#include "base/when.h"
 #include "client/cli/access/access.h"
 #include "client/cli/options.h"
 #include "client/cli/secret.h"
@@ -8,18 +9,6 @@
 #include <string.h>
 
 /* ---- Printing users ---- */
-
-/* Prints a Unix time as local time. */
-static void time_print(uint64_t ms)
-{
-    const time_t seconds = (time_t)(ms / 1000);
-    struct tm local;
-    char text[32] = "?";
-    if (localtime_r(&seconds, &local) != NULL) {
-        strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &local);
-    }
-    fputs(text, stdout);
-}
 
 /* Returns the earliest expiry among the user's tokens, or 0 if none of them expires. */
 static uint64_t first_expiry_ms(const json_t *user)
@@ -80,7 +69,7 @@ static void user_line_print(const json_t *user, const struct columns *columns)
     }
     if (expiry_ms != 0) {
         fputs("  ", stdout);
-        time_print(expiry_ms);
+        fputs(when_format(expiry_ms, WHEN_LOCAL).text, stdout);
     }
     putchar('\n');
 }
@@ -128,7 +117,7 @@ static void token_print(const json_t *token)
     printf("token     %s%s%s", row_text(token, "id"), *label != '\0' ? "  " : "", label);
     if (expires_ms != 0) {
         fputs(expires_ms > cli_now_ms(CLOCK_REALTIME) ? "  expires " : "  expired ", stdout);
-        time_print(expires_ms);
+        fputs(when_format(expires_ms, WHEN_LOCAL).text, stdout);
     }
     putchar('\n');
 }

@@ -1,13 +1,13 @@
 /* tierkv health: collects the state of all members (survey.h), evaluates it (health_report.h), and
  * prints the report. */
 #include "base/findings/health_report.h"
+#include "base/when.h"
 #include "client/cli/cluster/survey.h"
 #include "client/cli/options.h"
 #include "client/library/row.h"
 
 #include <inttypes.h>
 #include <poll.h>
-#include <time.h>
 
 #define ELECTION_LOOK_MS 250
 
@@ -56,14 +56,13 @@ static void histories_print(const json_t *members)
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
         const json_t *history = json_object_get(member, "history");
-        const time_t since_s = (time_t)(row_number(history, "oldest_ms") / 1000);
-        char since[40] = "";
-        struct tm parts;
+        const uint64_t since_ms = row_number(history, "oldest_ms");
+        char since[sizeof(struct when_text) + sizeof(" ()")] = "";
         if (row_number(history, "oldest") == 0) {
             continue;
         }
-        if (since_s != 0 && localtime_r(&since_s, &parts) != NULL) {
-            strftime(since, sizeof(since), " (%Y-%m-%d %H:%M:%S)", &parts);
+        if (since_ms != 0) {
+            snprintf(since, sizeof(since), " (%s)", when_format(since_ms, WHEN_LOCAL).text);
         }
         printf("history of %s: from revision %" PRIu64 "%s%s\n", row_text(member, "id"),
                row_number(history, "oldest"), since,
