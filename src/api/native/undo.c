@@ -2,12 +2,14 @@
 #include "api/native/undo.h"
 
 #include "api/native/call.h"
+#include "api/native/history_text.h"
 #include "api/native/row.h"
 #include "api/native/undo_query.h"
 #include "api/native/value_answer.h"
 #include "base/json/writer.h"
 #include "base/utf8.h"
 #include "front/http/respond.h"
+#include "state/rules/rules.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -21,6 +23,13 @@ struct undoing {
 
 static const char *const action_names[UNDO_ACTIONS] = {
     [UNDO_PUT] = "put", [UNDO_DELETE] = "delete", [UNDO_STAY] = "stay", [UNDO_LEAVE] = "leave"};
+
+static void flag_write(struct text *text, const char *name, bool is_set)
+{
+    if (is_set) {
+        json_put_bool(text, name, true);
+    }
+}
 
 static void version_write(struct text *text, const char *name, const struct kv_row *row,
                           bool with_value)
@@ -41,9 +50,17 @@ static void entry_write(struct text *text, const struct kv_undo *undo,
     if (entry->reason != NULL) {
         json_put_string(text, "reason", entry->reason);
     }
-    if (entry->drops_mark && entry->action == UNDO_PUT) {
-        json_put_bool(text, "drops_mark", true);
+    if (entry->rule != NULL) {
+        json_put_bytes(text, "rule", entry->rule, strlen(entry->rule));
+        json_put_bytes(text, "message", entry->violation, strlen(entry->violation));
     }
+    if (entry->overwriter != NULL) {
+        json_object_begin(text, "last");
+        json_put_u64(text, "revision", entry->overwriter->revision);
+        history_text_origin(text, entry->overwriter->time_ms, &entry->overwriter->authorship);
+        json_object_end(text);
+    }
+    flag_write(text, "drops_mark", entry->drops_mark && entry->action == UNDO_PUT);
     version_write(text, "now", &entry->now, undo->shows_values && !entry->is_damaged);
     if (undo->is_dry) {
         version_write(text, "then", &entry->then, undo->shows_values);
@@ -61,23 +78,24 @@ static void answer_write(struct text *text, const struct kv_undo *undo)
     if (undo->written != 0) {
         json_put_u64(text, "revision", undo->written);
     }
-    if (undo->is_checking) {
-        json_put_bool(text, "checking", true);
-    }
-    if (undo->is_unchecked) {
-        json_put_bool(text, "unchecked", true);
-    }
+    flag_write(text, "checking", undo->is_checking);
+    flag_write(text, "unchecked", undo->is_unchecked);
+    flag_write(text, "partial", undo->is_partial);
+    flag_write(text, "no_keys", undo->has_no_keys);
     json_put_u64(text, "changed", findings->counts[UNDO_PUT] + findings->counts[UNDO_DELETE]);
+    json_put_u64(text, "puts", findings->counts[UNDO_PUT]);
+    json_put_u64(text, "deletes", findings->counts[UNDO_DELETE]);
     json_put_u64(text, "unchanged", findings->counts[UNDO_NOTHING]);
     json_put_u64(text, "stayed", findings->counts[UNDO_STAY]);
     json_put_u64(text, "left_out", findings->counts[UNDO_LEAVE]);
+    json_put_u64(text, "others", findings->n_unchosen);
     if (undo->has_next) {
         undo_query_cursor_write(text, &undo->next);
     }
     json_array_begin(text, "keys");
     for (size_t i = 0; i < findings->n && !undo->is_checking; i++) {
         const struct undo_entry *entry = &findings->entries[i];
-        if (undo->is_dry || entry->reason != NULL || entry->drops_mark) {
+        if (undo->is_dry || entry->reason != NULL || entry->rule != NULL || entry->drops_mark) {
             entry_write(text, undo, entry);
         }
     }
@@ -96,7 +114,7 @@ static void refuse(struct runner *runner, int status, const char *code, const ch
 static void culprit_refuse(struct runner *runner, struct kv_bytes culprit)
 {
     const struct kv_call *call = &runner->call;
-    char key[KEY_SHOWN_BYTES + 1] = "", message[KEY_SHOWN_BYTES + GRANTS_NAME_BYTES_MAX + 128];
+    char key[KEY_SHOWN_BYTES + 1] = "", message[KEY_SHOWN_BYTES + 128];
 
     memcpy(key, culprit.at, culprit.n < KEY_SHOWN_BYTES ? culprit.n : KEY_SHOWN_BYTES);
     utf8_repair(key, strlen(key));
@@ -110,23 +128,25 @@ static void culprit_refuse(struct runner *runner, struct kv_bytes culprit)
     } else if (call->error == KV_KEY_NOT_FOUND) {
         refuse(runner, 404, "not_found",
                "the key did not exist at that revision: delete it to go back");
-    } else if (call->error == KV_REFUSED) {
+    } else {
         refuse(runner, 409, "ended",
                "the key had a lease, a lock or a TTL, and has ended: force brings it back as a "
                "permanent key");
-    } else {
-        snprintf(message, sizeof(message),
-                 "%s lacks the right admin, which the earlier value of the secret key \"%s\" needs",
-                 call->identity->name, key);
-        respond_error_with(request_take(runner->request), runner->loop, 403, "forbidden", message,
-                           RESPOND_OUTCOME_NOT_APPLIED, RESPOND_FIELD("reason", "secret"));
     }
 }
 
 static bool blames_culprit(enum kv_error error)
 {
     return error == KV_COMPACTED || error == KV_TOO_LARGE || error == KV_KEY_NOT_FOUND ||
-           error == KV_REFUSED || error == KV_DENIED;
+           error == KV_REFUSED;
+}
+
+static void force_advise(struct form_fault *fault)
+{
+    static const char advice[] = "; force accepts that";
+    const size_t n = strnlen(fault->message, sizeof(fault->message) - sizeof(advice));
+
+    memcpy(fault->message + utf8_prefix(fault->message, n), advice, sizeof(advice));
 }
 
 static void done(struct runner *runner)
@@ -136,7 +156,16 @@ static void done(struct runner *runner)
     struct text text = {0};
     char message[160];
 
-    if (call->error == KV_TOO_MANY_OPS) {
+    if (call->error == KV_REPLICA && call->cause == REPLICA_BREAKS_RULE &&
+        runner->request->refusal != NULL) {
+        force_advise(&runner->request->refusal->fault);
+    }
+    if (call->error != KV_OK && undo->written != 0) {
+        /* No refusal of a repeated step may say that nothing was written. */
+        const bool is_passing = call->error == KV_REPLICA && call->cause != REPLICA_BREAKS_RULE;
+        respond_replica_error(runner->request, is_passing ? REPLICA_UNKNOWN : REPLICA_FORGOTTEN,
+                              true);
+    } else if (call->error == KV_TOO_MANY_OPS) {
         snprintf(message, sizeof(message),
                  "one revision takes at most %d keys and %zu bytes: in_steps allows several",
                  UNDO_KEYS_MAX, undo->bytes_max);
@@ -156,8 +185,6 @@ void undo_endpoint(const struct write_request *write)
     const size_t query_at = req->query_at != SIZE_MAX ? req->query_at + 1 : req->path.len;
     struct body_error error;
 
-    /* A repeated undo finds its keys restored, so it needs no saved result. */
-    http_caller_of(req)->request_id = NULL;
     struct undoing *undoing = native_call_new(req, write->loop, NULL, sizeof(*undoing), done);
     if (undoing == NULL) {
         return;
@@ -171,6 +198,10 @@ void undo_endpoint(const struct write_request *write)
                          &error)) {
         refuse(runner, error.status, error.code, error.message);
         return;
+    }
+    if (undoing->undo.is_dry) {
+        runner->request->id = NULL;
+        runner->call.request_id = (struct kv_bytes){0};
     }
     kv_undo(&runner->call, &undoing->undo);
     runner_run(runner);

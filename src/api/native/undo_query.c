@@ -143,7 +143,7 @@ static void query_apply(const struct query *query, struct kv_undo *undo)
 {
     const struct parameter_text key = query->key.bytes != NULL ? query->key : query->prefix;
 
-    undo->scope = query->key.bytes != NULL ? UNDO_KEY : key.bytes != NULL ? UNDO_PREFIX : UNDO_ALL;
+    undo->scope = query->key.bytes != NULL ? UNDO_KEY : UNDO_PREFIX;
     undo->key = (struct kv_bytes){key.n > 0 ? key.bytes : "", key.n};
     undo->author = (struct kv_bytes){query->author.bytes, query->author.n};
     undo->is_rollback = query->to != ABSENT;

@@ -5,8 +5,11 @@
 #include "base/form/schema.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define KNOWN_BYTES_MAX (1u << 20) /* Further violations count as new */
 
 /* The largest input. Lengths in a tree have 32 bits, and conversion to UTF-8 may triple the size.
  */
@@ -124,10 +127,36 @@ void form_doubt(enum form_syntax syntax, const void *value, size_t n, form_tell 
     tree_free(&tree);
 }
 
+bool form_known_accepts(struct form_known *known, const struct form_fault *fault)
+{
+    char line[sizeof(fault->pointer) + sizeof(fault->message) + 3];
+
+    if (known == NULL) {
+        return false;
+    }
+    const size_t n =
+        (size_t)snprintf(line, sizeof(line), "\n%s\t%s\n", fault->pointer, fault->message);
+    if (known->is_complete) {
+        return known->lines.n > 0 && memmem(known->lines.bytes, known->lines.n, line, n) != NULL;
+    }
+    if (known->lines.n >= KNOWN_BYTES_MAX) {
+        return false;
+    }
+    text_add(&known->lines, line, n);
+    return true;
+}
+
 enum form_result form_check(enum form_syntax syntax, const struct form_schema *schema,
                             const void *value, size_t n, struct form_fault *ret_fault)
 {
-    struct tree tree = {.fault = ret_fault, .syntax = syntax};
+    return form_check_beyond(syntax, schema, NULL, value, n, ret_fault);
+}
+
+enum form_result form_check_beyond(enum form_syntax syntax, const struct form_schema *schema,
+                                   struct form_known *known, const void *value, size_t n,
+                                   struct form_fault *ret_fault)
+{
+    struct tree tree = {.fault = ret_fault, .known = known, .syntax = syntax};
 
     if (syntax == FORM_NONE) {
         return FORM_FITS;

@@ -4,6 +4,8 @@
 #ifndef TIERKV_BASE_FORM_FORM_H
 #define TIERKV_BASE_FORM_FORM_H
 
+#include "base/text.h"
+
 #include <stddef.h>
 
 #define FORM_NAMES "json, yaml, properties or env"
@@ -25,6 +27,17 @@ struct form_fault {
 };
 
 enum form_result { FORM_FITS, FORM_BROKEN, FORM_NO_MEMORY };
+
+/* The violations that a value has before a change. A check accepts these in the value after the
+ * change. Begin with zeros, check the first value, set `is_complete`, and check the second value.
+ * Then free lines.bytes. */
+struct form_known {
+    struct text lines;
+    bool is_complete;
+};
+
+/* Returns whether the violation is known, or has been added. `known` may be NULL. */
+bool form_known_accepts(struct form_known *known, const struct form_fault *fault);
 
 /* A compiled schema. It is immutable, so several threads may share it. */
 struct form_schema;
@@ -55,5 +68,9 @@ void form_doubt(enum form_syntax syntax, const void *value, size_t n, form_tell 
  * returns FORM_BROKEN for a value that is nested too deeply or takes too much work. */
 enum form_result form_check(enum form_syntax syntax, const struct form_schema *schema,
                             const void *value, size_t n, struct form_fault *ret_fault);
+/* Like form_check(), but accepts the `known` violations of the schema. */
+enum form_result form_check_beyond(enum form_syntax syntax, const struct form_schema *schema,
+                                   struct form_known *known, const void *value, size_t n,
+                                   struct form_fault *ret_fault);
 
 #endif

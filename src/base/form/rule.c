@@ -817,8 +817,10 @@ enum form_result form_rule_check(const struct form_rule *rule, const struct form
         tree = (struct tree){.fault = ret_fault, .syntax = rule->syntax};
     }
     if (is_file) {
+        tree.known = rule->known;
         fits = !is_covered(rule, key) || document_fits(rule, key, &tree);
     }
+    fits = fits || (!tree.is_out_of_memory && form_known_accepts(rule->known, ret_fault));
     /* A single value that has failed as a document was probably meant as a field. Say so in the
      * message. */
     if (!fits && is_file && *rule->suffix == '\0' && !rule->takes_files && rule->schema != NULL &&

@@ -26,6 +26,7 @@ struct form_rule {
     /* The rule applies to keys with this prefix and suffix; either may be empty. */
     const char *prefix, *suffix;
     bool takes_files; /* The client has declared that each value without format flags is a file */
+    struct form_known *known; /* Violations that pass; may be NULL */
     /* A callback that examines keys that are already stored, to help decide whether `key` is a file
      * or a field. It is called only if the result of the check depends on that.
      * - Without `of_neighbours`, it returns form_rule_own_kind() of the stored version of `key`.

@@ -61,6 +61,7 @@ struct tree_node {
  * describes the error in *fault. */
 struct tree {
     struct form_fault *fault;
+    struct form_known *known; /* Violations of a schema that do not fail the tree. May be NULL */
     bool is_out_of_memory;
     enum form_syntax syntax;
     form_tell *tell; /* Receives warnings about syntax that some parsers reject. May be NULL */

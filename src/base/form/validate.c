@@ -33,6 +33,13 @@
 
 static bool fits(struct walk *walk, const struct schema *schema, const struct walk_spot *spot);
 
+/* Returns whether the walk may go on after the violation that it has just reported. */
+static bool forgives(struct walk *walk)
+{
+    return walk->n_trials == 0 && !walk->is_stopped &&
+           form_known_accepts(walk->tree->known, walk->tree->fault);
+}
+
 /* Like fits(), but as a trial: a violation is not reported as an error. */
 static bool tries(struct walk *walk, const struct schema *schema, const struct walk_spot *spot)
 {
@@ -351,9 +358,12 @@ static bool has_names(struct walk *walk, const struct tree_node *names,
         const bool is_dotted =
             (is_flat || walk->n_trials == 0) && has_section(walk, object->node, name);
         if (!is_dotted || !is_flat) {
-            return walk_fail(walk, object, "the required property \"%.*s\" is missing%s",
-                             SHOWN(name->text, name->n),
-                             is_dotted ? "; in YAML a dotted name does not count, so nest it" : "");
+            walk_fail(walk, object, "the required property \"%.*s\" is missing%s",
+                      SHOWN(name->text, name->n),
+                      is_dotted ? "; in YAML a dotted name does not count, so nest it" : "");
+            if (!forgives(walk)) {
+                return false;
+            }
         }
         walk->guesses++;
     }
@@ -781,7 +791,7 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct wa
         return false;
     }
     if (source->kind == TREE_BOOLEAN && source->n == 0) {
-        return walk_fail(walk, spot, "is not allowed by the schema");
+        return walk_fail(walk, spot, "is not allowed by the schema") || forgives(walk);
     }
     if (walk->depth == WALK_DEPTH_MAX) {
         return walk_stop(walk, "more than 512 schemas apply within each other");
@@ -808,6 +818,7 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct wa
         } else if ((keywords[clause->keyword].kinds >> spot->node->kind & 1) != 0) {
             result = clause_fits(walk, schema, clause, spot) && walk_spend(walk, 1);
         }
+        result = result || forgives(walk);
     }
     walk->depth--;
     return result && !walk->is_stopped;

@@ -87,7 +87,7 @@ static bool settings_collect(const struct form_rule *rule, const struct form_key
 }
 
 static enum form_result settings_check(const struct form_rule *rule,
-                                       const struct settings *settings, bool *ret_is_unwritable,
+                                       const struct settings *settings,
                                        struct form_fault *ret_fault)
 {
     static syntax_writer *const writers[] = {[FORM_JSON] = format_write_json,
@@ -99,11 +99,12 @@ static enum form_result settings_check(const struct form_rule *rule,
     size_t n = 0;
 
     if (!fields_write(writers[rule->syntax], settings, &text, &n, &error)) {
-        *ret_is_unwritable = true;
-        *ret_fault = (struct form_fault){0};
-        return FORM_BROKEN;
+        *ret_fault =
+            (struct form_fault){.message = "the fields make no file; tierkv render says why"};
+        return form_known_accepts(rule->known, ret_fault) ? FORM_FITS : FORM_BROKEN;
     }
-    const enum form_result result = form_check(rule->syntax, rule->schema, text, n, ret_fault);
+    const enum form_result result =
+        form_check_beyond(rule->syntax, rule->schema, rule->known, text, n, ret_fault);
     free(text);
     /* Nobody has seen this text, so its lines mean nothing. */
     ret_fault->line = ret_fault->column = 0;
@@ -111,14 +112,14 @@ static enum form_result settings_check(const struct form_rule *rule,
 }
 
 enum form_result fields_check(const struct form_rule *rule, const struct form_key *keys, size_t n,
-                              bool *ret_is_unwritable, struct form_fault *ret_fault)
+                              struct form_fault *ret_fault)
 {
     struct settings settings = {0};
     enum form_result result =
         settings_collect(rule, keys, n, &settings) ? FORM_FITS : FORM_NO_MEMORY;
 
     if (result == FORM_FITS && settings.n > 0) {
-        result = settings_check(rule, &settings, ret_is_unwritable, ret_fault);
+        result = settings_check(rule, &settings, ret_fault);
     }
     settings_free(&settings);
     return result;

@@ -23,9 +23,8 @@ bool fields_write(syntax_writer *write, const struct settings *settings, char **
                   size_t *ret_n, struct settings_format_error *ret_error);
 
 /* Checks the document that the fields among `keys` make against the rule's schema. Keys without a
- * field make no document, and so fit. If the fields cannot be combined, returns FORM_BROKEN and sets
- * *ret_is_unwritable. */
+ * field make no document, and so fit. Fields that cannot be combined give FORM_BROKEN. */
 enum form_result fields_check(const struct form_rule *rule, const struct form_key *keys, size_t n,
-                              bool *ret_is_unwritable, struct form_fault *ret_fault);
+                              struct form_fault *ret_fault);
 
 #endif

@@ -85,6 +85,8 @@ void history_changes_cut(struct history_changes *changes, size_t n)
         free((void *)(uintptr_t)change->key);
         history_previous_drop(change);
         history_latest_drop(change);
+        free(change->digests);
+        free(change->overwriter);
     }
 }
 

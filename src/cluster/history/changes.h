@@ -5,6 +5,12 @@
 #include "cluster/history/instant.h"
 #include "cluster/history/revisions.h"
 
+/* When and by whom a change was made. */
+struct history_writer {
+    uint64_t revision, time_ms;
+    struct history_authorship authorship;
+};
+
 struct history_change {
     const void *key, *value; /* Both lie in one allocation, which begins with the key */
     size_t key_len, value_len;
@@ -26,15 +32,23 @@ struct history_change {
 
     /* The fields below are set only for a query with a choice. */
     struct history_change *latest; /* The key's last change */
-    bool follows_other;            /* The key has an earlier change after the query's `after` */
-    bool is_overwritten;           /* The key has a later change that is not chosen */
+    uint64_t *digests;             /* Private to choice.c */
+    /* If the key has no value of the chosen changes: who made its last change. Otherwise NULL. */
+    struct history_writer *overwriter;
+    bool follows_other; /* The key has an earlier change after the query's `after` */
+    bool has_compared;  /* The answer depends on whether two values are equal */
+    bool is_written;    /* The revision choice.written has changed the key */
 };
+
+/* A key's value is compared with those of this many chosen changes, the newest ones. */
+#define HISTORY_CHOICE_VALUES_MAX 8
 
 /* Chooses the changes that an undo takes back. */
 struct history_choice {
     uint64_t until; /* The last chosen revision; 0: the query has no choice */
     char author[HISTORY_AUTHOR_BYTES_MAX]; /* See history_authorship_is() */
     size_t author_len;                     /* 0: anybody */
+    uint64_t written;                      /* A revision whose keys get `is_written`, or 0 */
 };
 
 /* The query and its answer. An answer may be partial, but never divides the changes of one
@@ -74,8 +88,8 @@ struct history_changes {
     size_t keys_max;
     /* What an answer in key order should include of each previous version. */
     enum history_detail { HISTORY_EXISTENCE, HISTORY_METADATA, HISTORY_VALUES } detail;
-    /* Needs `keys_max`. Each key's change in the answer is then its first chosen one, and `previous` is
-     * the version that this change has replaced. A key without a chosen change may come with the
+    /* Needs `keys_max`. Each key's change in the answer is then the first to take back (choice.h), and
+     * `previous` is the version that this change has replaced. A key without a chosen change may come with the
      * revision 0. Only this node's history answers such a query. */
     struct history_choice choice;
     /* If not NULL, a query for a list of revisions (revisions.h), which is answered instead of the

@@ -1,5 +1,11 @@
-/* Sorts the changes of one key into those that an undo has chosen, and all others: see `choice` in
- * changes.h. Only the history's thread calls these functions.
+/* The rule of an undo, for a query with a `choice` (changes.h):
+ *
+ * A key goes back if it still has a value that the chosen changes gave it. It gets the value that it
+ * had before them. If somebody else gave it another value between two of them, only the later ones
+ * count.
+ *
+ * A *value* includes the flags, and may be the key's absence. Only the history's thread calls this
+ * module.
  *
  * history.h defines the terms.
  */

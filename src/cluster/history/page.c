@@ -8,7 +8,7 @@
  * 4. Read the first changes that are deletes, for the keys that still have no version.
  *
  * A query with a choice (choice.h) replaces step 2. Volume by volume, it reads the later changes of
- * the keys: the last one, and all that may be the first chosen one or somebody else's.
+ * the keys: all that the rule of an undo needs.
  *
  * An index is read forward, once for all keys. Entries are read in file order, so each is
  * decompressed once. A key counts as absent only if its first change says that it was new, or if
@@ -355,7 +355,8 @@ static bool is_late(const struct page *page)
 static size_t value_bytes_of(const struct history_change *change)
 {
     return (change->previous != NULL ? change->previous->value_len : 0) +
-           (change->latest != NULL ? change->latest->value_len : 0);
+           (change->latest != NULL ? change->latest->value_len : 0) +
+           (change->overwriter != NULL ? sizeof(*change->overwriter) : 0);
 }
 
 /* Shortens the answer if it has taken too long, or if its values are too large. Values arrive in
@@ -474,11 +475,14 @@ static int later_queue(struct page *page, struct walk *walk, uint64_t after, siz
     const struct history_choice *choice = &page->changes->choice;
     const struct tree_row *first = &page->firsts[i].row, *row = &walk->place.row;
     int error = walk_seek(walk, first->key, first->key_len, page->revision);
+    size_t n_early = 0; /* Rows up to choice->until. Without an author, all of them are chosen */
     for (bool is_last = true;
          error == 0 && row->revision > after && key_order(row, first->key, first->key_len) == 0;
          is_last = false) {
-        if (is_last || row->revision == first->revision ||
-            (choice->author_len > 0 && row->revision <= choice->until)) {
+        if (is_last || row->revision == first->revision || row->revision == choice->written ||
+            (row->revision <= choice->until &&
+             (choice->author_len > 0 || n_early < HISTORY_CHOICE_VALUES_MAX))) {
+            n_early += row->revision <= choice->until;
             if (!array_reserve(&page->readings, &page->readings_capacity, page->n_readings + 1)) {
                 return -ENOMEM;
             }

@@ -156,8 +156,9 @@ struct replica_operation {
             bool is_dry;
             /* The dry run ends once its values have passed the rules, and never reaches the replica. */
             bool ends_after_forms;
-            /* With `ends_after_forms`: a document to check instead of the command's values, or NULL.
-             * From malloc; freed with this operation. */
+            bool skips_forms; /* An earlier dry run has judged the values, so the rules do not */
+            /* With `ends_after_forms`: what an undo asks of the rules, or NULL. Freed with this
+             * operation. */
             struct rule_document *document;
             /* The write has a client's request id, and is proposed only to fetch the result of an
              * earlier request with that id. If this node knows of none, the status is

@@ -142,6 +142,7 @@ struct kv_call {
     /* The call has checked whether an earlier request with the same request id left a saved result,
      * and has found none; see saved_result.h. */
     bool has_no_result;
+    kv_resume *after_recall; /* Where the call continues after kv_saved_result_recall() */
     unsigned losses;
     unsigned conflicts; /* Consecutive commands that were refused because of concurrent writes */
     /* Random id that marks this call's writes after repeated conflicts; otherwise 0. If a marked

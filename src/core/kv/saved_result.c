@@ -2,9 +2,17 @@
  * the outcomes. */
 #include "core/kv/saved_result.h"
 
-/* ---- After a failure on damaged data ---- */
+/* ---- Before a write, or after a failure on damaged data ---- */
 
 static enum kv_step recall_send(struct kv_call *call);
+
+static enum kv_step recall_end(struct kv_call *call)
+{
+    kv_resume *then = call->after_recall;
+
+    call->after_recall = NULL;
+    return then(call);
+}
 
 static enum kv_step recall_replied(struct kv_call *call)
 {
@@ -12,6 +20,9 @@ static enum kv_step recall_replied(struct kv_call *call)
         return recall_send(call);
     }
     call->recalled = call->status == 0 ? call->reply->revision : 0;
+    if (call->status == 0 && call->after_recall != NULL) {
+        return recall_end(call);
+    }
     return kv_fail_with(call, KV_REPLICA, call->status == 0 ? REPLICA_FORGOTTEN : call->status);
 }
 
@@ -21,8 +32,18 @@ static enum kv_step recall_send(struct kv_call *call)
 
     if (operation != NULL) {
         operation->only_repeats = true;
+        operation->deletes = true; /* So a full disk does not refuse it */
     }
     return kv_submit(call, operation, recall_replied);
+}
+
+enum kv_step kv_saved_result_recall(struct kv_call *call, kv_resume *then)
+{
+    if (call->request_id.n == 0) {
+        return then(call);
+    }
+    call->after_recall = then;
+    return recall_send(call);
 }
 
 /* Catches up with the leader first, because this node looks for the saved result in its own state.
@@ -48,6 +69,9 @@ bool kv_saved_result_look_up(struct kv_call *call)
 enum kv_step kv_saved_result_missed(struct kv_call *call)
 {
     call->has_no_result = true;
+    if (call->after_recall != NULL) {
+        return recall_end(call);
+    }
     return kv_fail_with(call, KV_TIERS, TIERS_CORRUPT);
 }
 

@@ -19,9 +19,13 @@
  *   of that write. An API whose response needs only the revision can still report success.
  */
 bool kv_saved_result_look_up(struct kv_call *call);
-/* Fails the call with TIERS_CORRUPT, and notes that no result is saved. Use this step when a write
- * with `only_repeats` returns REPLICA_DAMAGED. */
+/* Notes that no result is saved, and ends a recall or fails with TIERS_CORRUPT. Use this step when a
+ * write with `only_repeats` returns REPLICA_DAMAGED. */
 enum kv_step kv_saved_result_missed(struct kv_call *call);
+
+/* For a call that has confirmed its state, and whose command depends on that state: continues with
+ * `then`. call->recalled is the revision that an earlier request with the same id has written, or 0. */
+enum kv_step kv_saved_result_recall(struct kv_call *call, kv_resume *then);
 
 /* Continues a failed call that has a request id: gets the saved result, or else gives the id up.
  *

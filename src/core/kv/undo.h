@@ -1,18 +1,20 @@
 /* Takes back chosen changes of keys: the computation behind revert and rollback.
  *
  * A change is *chosen* if its revision is after `since` and at most `until`, and if it is by
- * `author`. Each key with a chosen change gets the version from before the first of them. But a key
- * *stays* if it has another change after that one. A rollback chooses all changes since a revision.
+ * `author`. cluster/history/choice.h has the rule by which a key goes back, or *stays*. A key also stays
+ * if the caller lacks a right on it, or if it would add a violation of a rule. A rollback chooses all
+ * changes since a revision.
  *
  * One call is one *step*: it looks at keys in their order, and writes at most one revision. A
  * cursor leads to the next step, so no node remembers anything between two steps. A key that is
- * already as wanted is not written. So the same request finishes an interrupted undo.
+ * already as wanted is not written. So a new request finishes an interrupted undo.
  */
 #ifndef TIERKV_CORE_KV_UNDO_H
 #define TIERKV_CORE_KV_UNDO_H
 
 #include "core/kv/call.h"
 #include "core/kv/undo_verdict.h"
+#include "core/kv/view.h"
 
 /* The most changes of one step. An undo that may not take steps also names at most this many keys
  * that it does not change. */
@@ -52,30 +54,33 @@ struct undo_findings {
     struct undo_entry *entries;
     size_t n, capacity;
     size_t counts[UNDO_ACTIONS];
+    size_t n_unchosen;    /* Keys that have only changes of other authors */
     size_t bytes;         /* The size of the changes in a command */
     struct kv_bytes next; /* The first key that was not looked at; empty if none is left */
 };
 
 /* A search for the keys of a range that have chosen changes. Private to the files of the undo. */
 struct undo_search {
-    struct kv_span span; /* The range that remains */
+    struct kv_span span; /* The range that remains; for each page it is cut to a readable part */
     struct undo_findings *findings;
-    bool may_pause; /* A full step ends the search, instead of failing it */
+    bool may_pause;    /* A full step ends the search, instead of failing it */
+    bool only_shrinks; /* Only the changes that free space are wanted */
     kv_resume *then;
 
+    struct kv_bytes end; /* The end of the whole range */
     uint64_t until_ms;
     bool compares_lists;     /* The history lacks the changes, but may have the versions */
     struct undo_entry *page; /* Keys that wait for their verdict, in call->work */
     size_t n, n_judged;
+    size_t written_end;       /* The index behind the page's last key with `is_written`, or 0 */
     struct kv_bytes page_end; /* The first key after the page; empty if none is left */
     struct kv_rows earlier;   /* With `compares_lists`: the page's rows at `since` */
     char from[TIERS_LONG_KEY_BYTES_MAX + 1];
 };
 
 enum undo_scope {
-    UNDO_PREFIX, /* Needs GRANTS_RIGHT_READ on the whole prefix */
-    UNDO_KEY,    /* The user has named the key, so it is written however busy it is */
-    UNDO_ALL,    /* Needs GRANTS_RIGHT_READ only on the keys that have chosen changes */
+    UNDO_PREFIX, /* The keys with a prefix that the caller may read */
+    UNDO_KEY,    /* The user has named the key, so it is written however busy it is, or refused */
 };
 
 struct kv_undo {
@@ -96,6 +101,8 @@ struct kv_undo {
     struct undo_findings findings;
     bool is_checking;  /* The step has only checked what a later one will write */
     bool is_unchecked; /* The caller of a dry run may not write, so quotas were not checked */
+    bool is_partial;   /* The caller may read only a part of the prefix */
+    bool has_no_keys;  /* The prefix has neither changes nor keys */
     uint64_t written;  /* The revision of the step's write, or 0 */
     bool has_next;
     struct undo_cursor next;
@@ -104,13 +111,16 @@ struct kv_undo {
 
     /* Private to the files of the undo. */
     struct kv_span span;
+    struct kv_view view; /* The readable parts of `span` */
+    enum { UNDO_WRITES_NONE, UNDO_WRITES_SOME, UNDO_WRITES_ALL } right; /* On the keys of `span` */
     struct undo_search search;
     size_t findings_memory; /* What `findings` take of call->kept */
     struct undo_schemas *schemas;
 };
 
 /* Runs one step, like the functions of kv.h. Borrows `undo` as call->context. Needs
- * GRANTS_RIGHT_WRITE on the keys that it changes, and obeys secret.h. Further errors:
+ * GRANTS_RIGHT_READ and GRANTS_RIGHT_WRITE on some of its keys, and obeys secret.h. A step with a
+ * request id writes at most once. Further errors:
  *
  * - KV_COMPACTED: the history lacks the changes, or the earlier version of `culprit`.
  * - KV_FUTURE_REVISION: the store has not reached `since` or `until`.
@@ -125,6 +135,10 @@ void kv_undo(struct kv_call *call, struct kv_undo *undo);
 
 /* Starts the search that undo->search describes, up to its field `then` (undo_search.c). */
 enum kv_step undo_search_begin(struct kv_call *call);
+/* Returns the keys that both spans have. */
+struct kv_span undo_search_overlap(struct kv_span span, const struct kv_span *other);
+/* Keeps the key of an entry of `findings` from being written. */
+void undo_search_hold(struct undo_findings *findings, struct undo_entry *entry, const char *reason);
 /* Returns the entries whose keys have the prefix. */
 struct undo_findings undo_search_slice(const struct undo_findings *findings,
                                        struct kv_bytes prefix);
@@ -133,8 +147,8 @@ struct undo_findings undo_search_slice(const struct undo_findings *findings,
 enum kv_step undo_quotas_check(struct kv_call *call, kv_resume *then);
 /* Returns how many bytes the entry's change adds to a quota. */
 int64_t undo_quotas_growth(const struct undo_entry *entry);
-/* Checks each document of which undo->findings change a field, as it will be after the whole undo.
- * Continues with `then` (undo_schemas.c). */
+/* Finds the changes of undo->findings that add a violation of a rule. Their keys stay, unless the undo
+ * is forced. Continues with `then` (undo_schemas.c). */
 enum kv_step undo_schemas_check(struct kv_call *call, kv_resume *then);
 
 #endif

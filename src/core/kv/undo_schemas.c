@@ -1,14 +1,15 @@
-/* Checks the result of an undo (undo.h) against whole schemas. The check of a write sees one key at
- * a time, so it would miss a required field that the undo deletes. For each rule with a schema, of
- * whose document the step may change a field:
+/* Finds the changes of an undo (undo.h) that add a violation of a rule. First each put is compared with
+ * its key's present value. That check sees one key at a time, so it would miss a required field that
+ * the undo deletes. So for each rule with a schema, of whose document the step may change a field:
  *
  * 1. Find all changes of the undo under the rule's prefix, also those of other steps.
  * 2. List the prefix, and apply these changes to the list.
  * 3. Send the keys to the threads that check rules. They assemble the document, and validate it.
  *
  * A document cannot be checked if it is too large, or if the caller may not read all of it. The
- * threads then refuse the undo if it really changes a field, unless the caller forces it.
+ * threads then refuse each change of a field.
  */
+#include "base/clock.h"
 #include "base/form/rule.h"
 #include "base/number.h"
 #include "core/kv/undo.h"
@@ -29,11 +30,11 @@ struct undo_schemas {
     uint64_t version; /* Of the rules */
     size_t next;      /* The index of the next rule */
 
-    char rule[RULE_NAME_BYTES_MAX + 1];
-    struct kv_span span;       /* The rule's prefix */
-    struct undo_findings own;  /* The step's findings in that span */
-    struct undo_findings all;  /* The whole undo's findings in that span */
-    struct kv_span unsearched; /* Where `all` may lack findings */
+    char rule[RULE_NAME_BYTES_MAX + 1]; /* Empty while the puts are checked */
+    struct kv_span span;                /* The rule's prefix */
+    struct undo_findings own;           /* The step's findings in that span */
+    struct undo_findings all;           /* The whole undo's findings in that span */
+    struct kv_span unsearched;          /* Where `all` may lack findings */
 };
 
 static enum kv_step rule_next(struct kv_call *call);
@@ -80,30 +81,77 @@ static const struct kv_row *changed_row(const struct undo_entry *entry)
 
 /* ---- Sending a document ---- */
 
+/* Returns whether the threads judge the entry's change. */
+static bool is_asked(const struct undo_schemas *schemas, const struct undo_entry *entry)
+{
+    return !entry->is_written &&
+           (*schemas->rule != '\0' ? undo_entry_writes(entry) : entry->action == UNDO_PUT);
+}
+
+/* Notes the refusal in the entry. Returns false if out of memory. */
+static bool refusal_take(struct kv_call *call, const struct rule_refusal *refusal,
+                         struct undo_entry *entry)
+{
+    struct kv_undo *undo = call->context;
+    const struct form_fault *fault = &refusal->fault;
+    char violation[sizeof(fault->pointer) + sizeof(fault->message) + 2];
+
+    snprintf(violation, sizeof(violation), "%s%s%s", fault->pointer,
+             *fault->pointer != '\0' ? ": " : "", fault->message);
+    entry->rule = arena_copy(&call->kept, refusal->rule, strlen(refusal->rule) + 1);
+    entry->violation = arena_copy(&call->kept, violation, strlen(violation) + 1);
+    if (!undo->forces) {
+        undo_search_hold(&undo->findings, entry, "rule");
+    }
+    return entry->rule != NULL && entry->violation != NULL;
+}
+
 static enum kv_step document_checked(struct kv_call *call)
 {
-    if (call->status != 0) {
+    const struct kv_undo *undo = call->context;
+    const struct undo_schemas *schemas = undo->schemas;
+
+    if (call->status != 0 && !(call->status == REPLICA_BREAKS_RULE && undo->forces)) {
         return kv_fail_with(call, KV_REPLICA, call->status);
+    }
+    struct rule_refusal **refusal = call->reply->document->refusals;
+    for (size_t i = 0; refusal != NULL && i < schemas->own.n; i++) {
+        struct undo_entry *entry = &schemas->own.entries[i];
+        if (!is_asked(schemas, entry)) {
+            continue;
+        }
+        if (*refusal != NULL && !refusal_take(call, *refusal, entry)) {
+            return kv_fail_memory(call);
+        }
+        refusal++;
     }
     return rule_next(call);
 }
 
 /* Copies the rows into one allocation. Returns NULL if out of memory. */
-static struct rule_document *document_new(struct kv_call *call, const struct kv_rows *rows)
+static struct rule_document *document_new(struct kv_call *call, const struct kv_rows *rows,
+                                          size_t n_changed)
 {
-    const size_t head = sizeof(struct rule_document) + rows->n * sizeof(struct form_key);
+    const struct kv_undo *undo = call->context;
+    const size_t head = sizeof(struct rule_document) + rows->n * sizeof(struct form_key) +
+                        n_changed * sizeof(struct rule_refusal *);
     size_t bytes = head;
 
     for (size_t i = 0; i < rows->n; i++) {
         bytes += rows->rows[i].key.n + rows->rows[i].value.n;
     }
-    /* The check makes about three more copies: the settings, the text and its tree. */
-    if (!budget_account_reserve(&call->account, 4 * bytes)) {
+    /* The check of one half makes about three more copies: the settings, the text and its tree. */
+    if (!budget_account_reserve(&call->account, 5 * bytes / 2)) {
         return NULL;
     }
     struct rule_document *document = calloc(1, bytes);
     if (document == NULL) {
         return NULL;
+    }
+    memcpy(document->rule, undo->schemas->rule, sizeof(document->rule));
+    document->n_changed = n_changed;
+    if (undo->scope != UNDO_KEY || undo->forces) {
+        document->refusals = (struct rule_refusal **)&document->keys[rows->n];
     }
     char *room = (char *)document + head;
     for (; document->n < rows->n; document->n++) {
@@ -118,6 +166,47 @@ static struct rule_document *document_new(struct kv_call *call, const struct kv_
         }
     }
     return document;
+}
+
+/* Sends the document with the operation, which may be NULL. Takes both over. */
+static enum kv_step document_submit(struct kv_call *call, struct rule_document *document,
+                                    struct replica_operation *operation)
+{
+    if (document == NULL || operation == NULL) {
+        free(document);
+        replica_operation_free(operation);
+        return kv_fail_memory(call);
+    }
+    operation->document = document;
+    operation->is_dry = operation->ends_after_forms = true;
+    return kv_submit(call, operation, document_checked);
+}
+
+/* Sends the step's puts, and the present versions of their keys. */
+static enum kv_step puts_send(struct kv_call *call)
+{
+    const struct undo_schemas *schemas = schemas_of(call);
+    struct command_op *ops = arena_take(&call->work, (schemas->own.n + 1) * sizeof(*ops));
+    struct kv_rows rows = {0};
+
+    for (size_t i = 0; i < schemas->own.n; i++) {
+        const struct undo_entry *entry = &schemas->own.entries[i];
+        if (!is_asked(schemas, entry)) {
+            continue;
+        }
+        struct kv_row now = entry->now;
+        now.key.n = now.mod_revision != 0 && !entry->is_damaged ? now.key.n : 0;
+        if (ops == NULL || !kv_rows_add(&call->work, &rows, now)) {
+            return kv_fail_memory(call);
+        }
+        const struct kv_change change = undo_verdict_change(entry, clock_wall_ms());
+        ops[rows.n - 1] = write_change(&change);
+    }
+    if (rows.n == 0) {
+        return rule_next(call);
+    }
+    return document_submit(call, document_new(call, &rows, rows.n),
+                           replica_command_new(COMMAND_TXN, ops, rows.n));
 }
 
 /* Appends the stored rows as they will be after the undo. Returns false if out of memory. */
@@ -149,36 +238,30 @@ static bool future_add(struct kv_call *call, const struct kv_rows *stored, struc
 /* Sends the step's changes, and either the rows in call->fetch or the obstacle to reading them. */
 static enum kv_step document_send(struct kv_call *call, const char *obstacle)
 {
-    const struct kv_undo *undo = call->context;
-    const struct undo_schemas *schemas = undo->schemas;
+    const struct undo_schemas *schemas = schemas_of(call);
     struct kv_rows rows = {0};
 
     for (size_t i = 0; i < schemas->own.n; i++) {
         const struct undo_entry *entry = &schemas->own.entries[i];
-        if (undo_entry_writes(entry) && !kv_rows_add(&call->work, &rows, *changed_row(entry))) {
+        if (is_asked(schemas, entry) && !kv_rows_add(&call->work, &rows, *changed_row(entry))) {
             return kv_fail_memory(call);
         }
     }
-    const size_t n_changed = rows.n;
+    const size_t n_changed = rows.n, n_now = obstacle == NULL ? call->fetch.rows.n : 0;
+    for (size_t i = 0; i < n_now; i++) {
+        if (!kv_rows_add(&call->work, &rows, call->fetch.rows.rows[i])) {
+            return kv_fail_memory(call);
+        }
+    }
     if (obstacle == NULL && !future_add(call, &call->fetch.rows, &rows)) {
         return kv_fail_memory(call);
     }
-    struct rule_document *document = document_new(call, &rows);
-    if (document == NULL) {
-        return kv_fail_memory(call);
+    struct rule_document *document = document_new(call, &rows, n_changed);
+    if (document != NULL) {
+        document->n_now = n_now;
+        document->obstacle = obstacle;
     }
-    struct replica_operation *operation = kv_write_operation(&(struct kv_write){0}, NULL, 0);
-    if (operation == NULL) {
-        free(document);
-        return kv_fail_memory(call);
-    }
-    memcpy(document->rule, schemas->rule, sizeof(document->rule));
-    document->n_changed = n_changed;
-    document->obstacle = obstacle;
-    document->is_forced = undo->forces;
-    operation->document = document;
-    operation->is_dry = operation->ends_after_forms = true;
-    return kv_submit(call, operation, document_checked);
+    return document_submit(call, document, kv_write_operation(&(struct kv_write){0}, NULL, 0));
 }
 
 /* ---- Reading a document ---- */
@@ -252,14 +335,9 @@ static enum kv_step document_read(struct kv_call *call)
     if (!kv_has(call, GRANTS_RIGHT_READ, span_scope(&schemas->span))) {
         return document_send(call, "that needs the right to read all of its prefix");
     }
-    *shared = schemas->span;
-    if (kv_bytes_compare(shared->from, undo->span.from) < 0) {
-        shared->from = undo->span.from;
-    }
-    if (!ends_by(shared, undo->span.to)) {
-        shared->to = undo->span.to;
-    }
-    if (kv_bytes_compare(undo->cursor.from, shared->from) <= 0 &&
+    *shared = undo_search_overlap(schemas->span, &undo->span);
+    if (undo->cursor.pass != UNDO_SHRINKING &&
+        kv_bytes_compare(undo->cursor.from, shared->from) <= 0 &&
         ends_by(shared, undo->findings.next)) {
         schemas->all = schemas->own;
         return stored_ask(call);
@@ -326,5 +404,6 @@ enum kv_step undo_schemas_check(struct kv_call *call, kv_resume *then)
         return kv_fail_memory(call);
     }
     undo->schemas->then = then;
-    return rule_next(call);
+    undo->schemas->own = undo->findings;
+    return puts_send(call);
 }

@@ -61,6 +61,14 @@ static size_t changes_of(const struct undo_findings *findings)
     return findings->counts[UNDO_PUT] + findings->counts[UNDO_DELETE];
 }
 
+static bool has_form_rule(struct kv_call *call, struct kv_bytes key)
+{
+    const struct rule *matches[RULES_MAX];
+
+    return rules_match(call->host->rules(call), RULE_FORM | RULE_SETTINGS, key.at, key.n, matches) >
+           0;
+}
+
 /* Drops a byte-order mark from the wanted value, if a rule would refuse it. */
 static void mark_drop(struct kv_call *call, struct undo_entry *entry)
 {
@@ -75,33 +83,37 @@ static void mark_drop(struct kv_call *call, struct undo_entry *entry)
     }
 }
 
-/* Gives the entry its verdict. Returns false if the call has failed. */
-static bool entry_judge(struct kv_call *call, struct undo_entry *entry)
+static void entry_judge(struct kv_call *call, struct undo_entry *entry)
 {
-    struct kv_undo *undo = call->context;
+    const struct kv_undo *undo = call->context;
     const struct undo_policy policy = {.is_named = undo->scope == UNDO_KEY,
                                        .includes_transient = undo->includes_transient,
                                        .revives = undo->scope == UNDO_KEY && undo->forces,
                                        .now_ms = expiry_time_now()};
 
-    /* Not even a comparison may use a secret: the caller could test a guess by writing it. */
-    if (entry->then.value.n > 0 && entry->then.mod_revision != entry->now.mod_revision &&
-        secret_hides(call, entry->key)) {
-        if (!entry->is_overwritten) {
-            undo->culprit = entry->key;
-            call->wants_secret = true;
-            return kv_permit(call, GRANTS_RIGHT_ADMIN,
-                             (struct grants_scope){.shape = GRANTS_SCOPE_CLUSTER});
-        }
-        entry->then.value.n = 0;
-        entry->lacks_then = true;
-    }
     entry->now.value_bytes = entry->is_damaged ? 0 : (uint32_t)entry->now.value.n;
+    if (entry->is_written) {
+        entry->action = entry->then.mod_revision != 0 ? UNDO_PUT : UNDO_DELETE;
+        return;
+    }
+    /* Not even a comparison may use a secret: the caller could test a guess by writing it. */
+    if ((entry->has_compared ||
+         (entry->then.value.n > 0 && entry->then.mod_revision != entry->now.mod_revision)) &&
+        secret_hides(call, entry->key)) {
+        entry->action = UNDO_STAY;
+        entry->reason = "secret";
+        entry->overwriter = NULL;
+        return;
+    }
     if (!undo_verdict_is_restored(entry)) {
         mark_drop(call, entry);
     }
     undo_verdict_set(&policy, entry);
-    return true;
+    if (undo_entry_writes(entry) && undo->right == UNDO_WRITES_SOME &&
+        !kv_has(call, GRANTS_RIGHT_WRITE, grants_scope_key(entry->key.at, entry->key.n))) {
+        entry->action = UNDO_STAY;
+        entry->reason = "forbidden";
+    }
 }
 
 static bool bytes_keep(struct arena *arena, struct kv_bytes *bytes)
@@ -115,6 +127,14 @@ static bool entry_keep(struct arena *arena, struct undo_entry *entry)
 {
     if (!bytes_keep(arena, &entry->key)) {
         return false;
+    }
+    if (entry->overwriter != NULL) {
+        struct history_writer *copy = arena_take(arena, sizeof(*copy));
+        if (copy == NULL) {
+            return false;
+        }
+        *copy = *entry->overwriter;
+        entry->overwriter = copy;
     }
     entry->now.key = entry->then.key = entry->key;
     return bytes_keep(arena, &entry->now.value) && bytes_keep(arena, &entry->then.value);
@@ -143,7 +163,10 @@ static bool finding_add(struct kv_call *call, struct undo_entry entry)
         }
         entry.then = (struct kv_row){0};
     }
-    if (!undo->shows_values && entry.action != UNDO_DELETE) {
+    if (entry.action != UNDO_STAY) {
+        entry.overwriter = NULL;
+    }
+    if (!undo->shows_values && !(undo_entry_writes(&entry) && has_form_rule(call, entry.key))) {
         entry.now.value.n = 0;
     }
     if (!entry_keep(&call->kept, &entry) ||
@@ -155,14 +178,31 @@ static bool finding_add(struct kv_call *call, struct undo_entry entry)
     return true;
 }
 
+void undo_search_hold(struct undo_findings *findings, struct undo_entry *entry, const char *reason)
+{
+    findings->bytes -= change_bytes(entry);
+    findings->counts[entry->action]--;
+    findings->counts[UNDO_STAY]++;
+    entry->action = UNDO_STAY;
+    entry->reason = reason;
+    entry->then = (struct kv_row){0};
+}
+
 /* Returns whether the entry's change fits into the step. The first change always does. */
 static bool change_fits(const struct kv_undo *undo, const struct undo_entry *entry)
 {
-    const struct undo_findings *findings = undo->search.findings;
+    const struct undo_search *search = &undo->search;
+    const struct undo_findings *findings = search->findings;
 
-    return !undo_entry_writes(entry) || changes_of(findings) == 0 ||
-           (changes_of(findings) < UNDO_KEYS_MAX &&
-            findings->bytes + change_bytes(entry) <= undo->bytes_max);
+    if (!undo_entry_writes(entry) || entry->is_written) {
+        return true;
+    }
+    /* A repeated step takes no change behind the last that it has written. */
+    if (undo->written != 0 && findings == &undo->findings) {
+        return !search->may_pause || search->n_judged < search->written_end;
+    }
+    return changes_of(findings) == 0 || (changes_of(findings) < UNDO_KEYS_MAX &&
+                                         findings->bytes + change_bytes(entry) <= undo->bytes_max);
 }
 
 /* Goes on with the next page, or ends the search. A step that is half full ends, because much of
@@ -170,12 +210,13 @@ static bool change_fits(const struct kv_undo *undo, const struct undo_entry *ent
 static enum kv_step page_end(struct kv_call *call)
 {
     struct undo_search *search = search_of(call);
-    const struct kv_bytes next = search->page_end;
+    const bool is_cut = search->page_end.n > 0 && span_contains(&search->span, search->page_end);
+    const struct kv_bytes next = is_cut ? search->page_end : search->span.to;
 
-    if (next.n == 0 || !span_contains(&search->span, next)) {
+    if (next.n == 0 || (search->end.n > 0 && kv_bytes_compare(next, search->end) >= 0)) {
         return search_end(call, (struct kv_bytes){0});
     }
-    if (search->may_pause &&
+    if (search->may_pause && search->written_end == 0 &&
         (search->findings->n > UNDO_KEYS_MAX / 2 || call->kept.bytes >= STEP_BYTES ||
          clock_now_ms() >= search->until_ms)) {
         return search_end(call, next);
@@ -213,29 +254,42 @@ static enum kv_step version_taken(struct kv_call *call)
     return page_judge(call);
 }
 
+/* Finds the keys of the page that an earlier attempt of this request has written. */
+static void written_mark(struct kv_undo *undo)
+{
+    struct undo_search *search = &undo->search;
+
+    for (size_t i = 0; i < search->n; i++) {
+        struct undo_entry *entry = &search->page[i];
+        entry->is_written |= undo->scope == UNDO_KEY || entry->now.mod_revision == undo->written;
+        search->written_end = entry->is_written ? i + 1 : search->written_end;
+    }
+}
+
 static enum kv_step page_judge(struct kv_call *call)
 {
     struct kv_undo *undo = call->context;
     struct undo_search *search = &undo->search;
 
+    if (search->n_judged == 0 && undo->written != 0) {
+        written_mark(undo);
+    }
     for (; search->n_judged < search->n; search->n_judged++) {
         struct undo_entry *entry = &search->page[search->n_judged];
         const struct kv_bytes key = entry->key;
-        if (undo->scope == UNDO_ALL &&
-            !kv_permit(call, GRANTS_RIGHT_READ, grants_scope_key(key.at, key.n))) {
-            return KV_STEP_DONE;
+        if (entry->is_unchosen) {
+            search->findings->n_unchosen++;
+            continue;
         }
         if (entry->lacks_then && entry->first != 0) {
             return kv_submit(call, replica_history_new(key.at, key.n, entry->first, 1, 1),
                              version_taken);
         }
-        if (!entry_judge(call, entry)) {
-            return KV_STEP_DONE;
-        }
+        entry_judge(call, entry);
         if (entry->action == UNDO_LEAVE && undo->scope == UNDO_KEY) {
             return fail_at(call, KV_REFUSED, key);
         }
-        if (undo->cursor.pass == UNDO_SHRINKING &&
+        if (search->only_shrinks && !entry->is_written &&
             (!undo_entry_writes(entry) || undo_quotas_growth(entry) >= 0)) {
             continue;
         }
@@ -254,7 +308,7 @@ static bool page_open(struct kv_call *call, size_t n)
 {
     struct undo_search *search = search_of(call);
 
-    search->n = search->n_judged = 0;
+    search->n = search->n_judged = search->written_end = 0;
     search->page = arena_take(&call->work, (n + 1) * sizeof(*search->page));
     return search->page != NULL;
 }
@@ -407,7 +461,7 @@ static bool changes_keep(struct kv_call *call, const struct history_changes *fou
     for (size_t i = 0; i < found->n; i++) {
         const struct history_change *change = &found->changes[i];
         key = (struct kv_bytes){change->key, change->key_len};
-        if (change->revision == 0 || !is_wanted(call->context, key)) {
+        if (!is_wanted(call->context, key)) {
             continue;
         }
         struct undo_entry *entry = &search->page[search->n++];
@@ -415,7 +469,11 @@ static bool changes_keep(struct kv_call *call, const struct history_changes *fou
                                      .now = row_of_version(change->latest),
                                      .then = row_of_version(change->previous),
                                      .first = change->revision,
-                                     .is_overwritten = change->is_overwritten,
+                                     .overwriter = change->overwriter,
+                                     .is_unchosen = change->revision == 0,
+                                     .is_overwritten = change->overwriter != NULL,
+                                     .has_compared = change->has_compared,
+                                     .is_written = change->is_written,
                                      .lacks_then = change->existed && change->previous == NULL};
         if (!entry_keep(&call->work, entry)) {
             return false;
@@ -459,12 +517,27 @@ static enum kv_step changes_ask(struct kv_call *call)
         changes->with_erased = true;
         changes->detail = HISTORY_VALUES;
         changes->choice.until = undo->until;
+        changes->choice.written = undo->written;
         changes->choice.author_len = undo->author.n;
         if (undo->author.n > 0) {
             memcpy(changes->choice.author, undo->author.at, undo->author.n);
         }
     }
     return kv_submit(call, operation, changes_taken);
+}
+
+/* Cuts search->span to the first readable part of the range that remains. Returns false if there is
+ * none. So no cursor and no count depends on a key that the caller may not read. */
+static bool part_choose(const struct kv_view *view, struct undo_search *search)
+{
+    const size_t i = view_find(view, search->span.from);
+
+    if (i == view->n) {
+        return false;
+    }
+    search->span.to = search->end;
+    search->span = undo_search_overlap(search->span, &view->parts[i]);
+    return span_contains(&search->span, search->span.from);
 }
 
 static enum kv_step page_ask(struct kv_call *call)
@@ -479,7 +552,7 @@ static enum kv_step page_ask(struct kv_call *call)
     if (undo->scope == UNDO_KEY) {
         return list_ask(call, undo->span, undo->cursor.since, earlier_key_taken);
     }
-    if (undo->until == undo->cursor.since) {
+    if (undo->until == undo->cursor.since || !part_choose(&undo->view, search)) {
         return search_end(call, (struct kv_bytes){0});
     }
     if (search->compares_lists) {
@@ -490,8 +563,22 @@ static enum kv_step page_ask(struct kv_call *call)
 
 enum kv_step undo_search_begin(struct kv_call *call)
 {
-    search_of(call)->until_ms = clock_now_ms() + STEP_MS;
+    struct undo_search *search = search_of(call);
+
+    search->end = search->span.to;
+    search->until_ms = clock_now_ms() + STEP_MS;
     return page_ask(call);
+}
+
+struct kv_span undo_search_overlap(struct kv_span span, const struct kv_span *other)
+{
+    if (kv_bytes_compare(span.from, other->from) < 0) {
+        span.from = other->from;
+    }
+    if (other->to.n > 0 && (span.to.n == 0 || kv_bytes_compare(span.to, other->to) > 0)) {
+        span.to = other->to;
+    }
+    return span;
 }
 
 struct undo_findings undo_search_slice(const struct undo_findings *findings, struct kv_bytes prefix)

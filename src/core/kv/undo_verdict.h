@@ -13,11 +13,13 @@
 
 #include "core/kv/write.h"
 
+struct history_writer;
+
 enum undo_action {
     UNDO_NOTHING, /* The key is already as wanted */
     UNDO_PUT,
     UNDO_DELETE,
-    UNDO_STAY,  /* Somebody else has written the key */
+    UNDO_STAY,  /* Somebody else has written the key, or a rule or a right is in the way */
     UNDO_LEAVE, /* The key is left out, because it is or was transient */
     UNDO_ACTIONS
 };
@@ -26,17 +28,22 @@ struct undo_entry {
     struct kv_bytes key;
     /* The present and the wanted version. An absent key's mod_revision is 0. */
     struct kv_row now, then;
-    uint64_t first;      /* The revision of the first chosen change */
-    bool is_overwritten; /* A change that is not chosen has followed */
-    bool lacks_then;     /* The wanted version is not known, or the caller may not know it */
-    bool is_damaged;     /* The present value cannot be read */
-    bool drops_mark;     /* A rule refuses the byte-order mark, so `then` no longer has it */
+    uint64_t first;                          /* The revision of the first change to take back */
+    const struct history_writer *overwriter; /* Who has overwritten the key; may be NULL */
+    bool is_unchosen;                        /* The key has only changes of other authors */
+    bool is_overwritten;                     /* The key has no value of the chosen changes */
+    bool has_compared; /* That, or the wanted version, depends on whether two values are equal */
+    bool is_written;   /* An earlier attempt of this request has written the key */
+    bool lacks_then;   /* The wanted version is not known, or the caller may not know it */
+    bool is_damaged;   /* The present value cannot be read */
+    bool drops_mark;   /* A rule refuses the byte-order mark, so `then` no longer has it */
 
     /* The verdict. */
     enum undo_action action;
-    const char *reason; /* A word for the client, such as "has_lease"; may be NULL */
-    bool keeps_end;     /* The put keeps the key's lease and expiry */
-    uint64_t ttl_ms;    /* Otherwise the key gets this TTL; 0 for none */
+    const char *reason;           /* A word for the client, such as "has_lease"; may be NULL */
+    const char *rule, *violation; /* What the change breaks, or NULL */
+    bool keeps_end;               /* The put keeps the key's lease and expiry */
+    uint64_t ttl_ms;              /* Otherwise the key gets this TTL; 0 for none */
 };
 
 struct undo_policy {

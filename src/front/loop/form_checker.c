@@ -12,7 +12,8 @@
  * A key is either a "file", which holds a whole document, or a "field", which holds one value of a
  * document (base/form/rule.h). If its kind is unclear, the stored version and nearby keys decide.
  *
- * A write may instead bring a whole document (struct rule_document), which the slow thread checks.
+ * An undo brings a struct rule_document, so that only the violations count which it adds. The slow
+ * thread checks whole documents.
  *
  * A job fails with REPLICA_BUSY if its lane is full, its deadline has passed, it was withdrawn, or
  * the store could not be read.
@@ -161,7 +162,7 @@ static bool put_survey(void *context, const struct command_op *put)
     struct survey *survey = context;
     struct form_job *job = survey->job;
     const struct rule *rules[RULES_MAX];
-    const size_t n = rules_of(job, put, true, rules);
+    const size_t n = job->operation->skips_forms ? 0 : rules_of(job, put, true, rules);
 
     if (n > 0 && job->rule == NULL) {
         job->rule = rules[n - 1];
@@ -180,14 +181,21 @@ static bool put_survey(void *context, const struct command_op *put)
     return job->is_light || job->operation->is_dry || may_change_lane(job);
 }
 
+static bool has_whole_document(const struct form_job *job)
+{
+    return job->operation->document != NULL && *job->operation->document->rule != '\0';
+}
+
 void form_checker_survey(struct form_job *job)
 {
-    if (job->operation->document != NULL) {
+    if (has_whole_document(job)) {
         job->rule = rules_find(job->rules, job->operation->document->rule);
-        job->is_light = job->rule == NULL;
-        return;
+    } else {
+        replica_operation_puts_visit(job->operation, put_survey, &(struct survey){.job = job});
     }
-    replica_operation_puts_visit(job->operation, put_survey, &(struct survey){.job = job});
+    if (job->operation->document != NULL) {
+        job->is_light = job->rule == NULL;
+    }
 }
 
 /* ---- Checking the values of one write ---- */
@@ -354,35 +362,97 @@ static int status_of(const struct turn *turn, const struct rule *rule, const str
     return result == FORM_FITS ? 0 : REPLICA_NO_MEMORY;
 }
 
-/* Checks the document of a write against the rule's whole schema, if the write changes a field. */
-static enum form_result document_check(const struct form_rule *form,
-                                       const struct rule_document *document,
+/* ---- Checking the changes of an undo ---- */
+
+/* Checks a put of an undo that breaks the rule, once more: the violations of the present value pass. */
+static enum form_result put_compare(struct turn *turn, struct form_rule form,
+                                    const struct command_op *put, struct form_fault *ret_fault)
+{
+    const struct form_key *now = &turn->job->operation->document->keys[turn->job->n_checked];
+    struct command_op present = *put;
+    struct form_known known = {0};
+
+    if (now->key_len == 0) {
+        return FORM_BROKEN;
+    }
+    present.value = now->value;
+    present.value_len = now->value_len;
+    present.flags = now->flags;
+    form.known = &known;
+    (void)check_put_warm_first(turn, form, &present, ret_fault);
+    known.is_complete = true;
+    const enum form_result result = check_put_warm_first(turn, form, put, ret_fault);
+    free(known.lines.bytes);
+    return result;
+}
+
+/* Checks the document against the rule's whole schema, if the undo changes a field. The violations of
+ * the present document pass. */
+static enum form_result document_check(struct form_rule form, const struct rule_document *document,
                                        struct form_fault *ret_fault)
 {
-    const char *obstacle = document->obstacle;
-    bool changes_field = false, is_unwritable = false;
+    const struct form_key *now = document->keys + document->n_changed,
+                          *then = now + document->n_now;
+    const size_t n_then = document->n - document->n_changed - document->n_now;
+    struct form_known known = {0};
+    bool changes_field = false;
 
     for (size_t i = 0; i < document->n_changed && !changes_field; i++) {
-        changes_field = form->schema != NULL && form_rule_is_setting(form, &document->keys[i]);
+        changes_field = form.schema != NULL && form_rule_is_setting(&form, &document->keys[i]);
     }
     if (!changes_field) {
         return FORM_FITS;
     }
-    if (obstacle == NULL) {
-        const enum form_result result =
-            fields_check(form, document->keys + document->n_changed,
-                         document->n - document->n_changed, &is_unwritable, ret_fault);
-        if (!is_unwritable) {
-            return result;
-        }
-        obstacle = "its fields make no file; tierkv render says why";
+    if (document->obstacle != NULL) {
+        *ret_fault = (struct form_fault){0};
+        snprintf(ret_fault->message, sizeof(ret_fault->message),
+                 "the whole schema cannot be checked: %s", document->obstacle);
+        return FORM_BROKEN;
     }
-    *ret_fault = (struct form_fault){0};
-    snprintf(ret_fault->message, sizeof(ret_fault->message),
-             "the whole schema cannot be checked: %s. With force, each field is checked alone",
-             obstacle);
-    return document->is_forced ? FORM_FITS : FORM_BROKEN;
+    enum form_result result = fields_check(&form, then, n_then, ret_fault);
+    if (result == FORM_BROKEN) {
+        form.known = &known;
+        (void)fields_check(&form, now, document->n_now, ret_fault);
+        known.is_complete = true;
+        result = fields_check(&form, then, n_then, ret_fault);
+        free(known.lines.bytes);
+    }
+    return result;
 }
+
+/* If an undo collects its refusals, makes the operation's refusal the result of change `i`. Returns the
+ * new status. A refusal without a key concerns the whole write. */
+static int refusal_collect(struct replica_operation *operation, size_t i, int status)
+{
+    struct rule_document *document = operation->document;
+
+    if (status != REPLICA_BREAKS_RULE || document == NULL || document->refusals == NULL ||
+        operation->refusal->key_len == 0) {
+        return status;
+    }
+    free(document->refusals[i]);
+    document->refusals[i] = operation->refusal;
+    operation->refusal = NULL;
+    return 0;
+}
+
+/* Refuses each field that the undo changes in a broken document. Returns the turn's status. */
+static int fields_refuse(struct replica_operation *operation, const struct rule *rule,
+                         const struct form_rule *form, const struct form_fault *fault)
+{
+    int status = 0;
+
+    for (size_t i = 0; i < operation->document->n_changed && status == 0; i++) {
+        const struct form_key *key = &operation->document->keys[i];
+        if (form_rule_is_setting(form, key)) {
+            const struct command_op put = {.key = key->key, .key_len = key->key_len};
+            status = refusal_collect(operation, i, refuse(operation, rule, &put, fault));
+        }
+    }
+    return status;
+}
+
+/* ---- Running a job ---- */
 
 /* Checks one put, or the write's document, against one rule, within the limits of the turn's thread. Compiles the rule's schema
  * if it is not cached yet. Returns the turn's status. */
@@ -396,7 +466,8 @@ static int rule_check(struct turn *turn, const struct rule *rule, const struct c
         return status_of(turn, rule, put, check_put_warm_first(turn, form, put, &fault), &fault);
     }
     const struct rule_document *document = turn->job->operation->document;
-    if (level->slower != NULL && (put->value_len > QUICK_BYTES_MAX || document != NULL)) {
+    const bool is_whole = has_whole_document(turn->job);
+    if (level->slower != NULL && (put->value_len > QUICK_BYTES_MAX || is_whole)) {
         turn->moves_on = true;
         return 0;
     }
@@ -415,15 +486,21 @@ static int rule_check(struct turn *turn, const struct rule *rule, const struct c
     }
     const uint64_t began_ms = time_limit_used_ms();
     time_limit_begin(level->check_ms_max);
-    if (document != NULL) {
-        result = document_check(&form, document, &fault);
+    if (is_whole) {
+        result = document_check(form, document, &fault);
     } else {
         result = check_put_warm_first(turn, form, put, &fault);
+    }
+    if (result == FORM_BROKEN && document != NULL && !is_whole) {
+        result = put_compare(turn, form, put, &fault);
     }
     if (!time_limit_end()) {
         return give_up(turn, rule, put, TIME_LIMIT_CHECK_TEXT);
     }
     turn->job->used_ms += (uint32_t)(time_limit_used_ms() - began_ms);
+    if (result == FORM_BROKEN && is_whole) {
+        return fields_refuse(turn->job->operation, rule, &form, &fault);
+    }
     return status_of(turn, rule, put, result, &fault);
 }
 
@@ -452,7 +529,8 @@ static bool put_check(void *context, const struct command_op *put)
             job->n_rules_checked = i;
             return false;
         }
-        turn->status = rule_check(turn, rules[i], put);
+        turn->status =
+            refusal_collect(job->operation, job->n_checked, rule_check(turn, rules[i], put));
         if (turn->moves_on) {
             job->n_rules_checked = i;
             return false;
@@ -475,7 +553,7 @@ int form_checker_check_now(struct form_job *job)
     return turn.status;
 }
 
-/* Checks the job's document. A refusal names the rule's prefix as its key. */
+/* Checks the job's document. If that is too slow, the refusal names the rule's prefix as its key. */
 static int document_turn(struct turn *turn)
 {
     const struct rule *rule = turn->job->rule;
@@ -499,7 +577,7 @@ static bool run_time_slice(struct turn *turn, uint64_t now_us)
     } else {
         level->store.has_failed = false;
         schema_cache_switch(&level->schemas, job->rules);
-        if (job->operation->document != NULL) {
+        if (has_whole_document(job)) {
             turn->status = document_turn(turn);
         } else {
             replica_operation_puts_visit(job->operation, put_check, turn);

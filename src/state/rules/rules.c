@@ -182,3 +182,12 @@ bool rules_is_secret(const struct rules *rules, const void *key, size_t key_len)
     return (rules->kinds & RULE_SECRET) != 0 &&
            secrecy_any_name(key, key_len, matches_secret_rule, rules);
 }
+
+void rules_document_free(struct rule_document *document)
+{
+    for (size_t i = 0; document != NULL && document->refusals != NULL && i < document->n_changed;
+         i++) {
+        free(document->refusals[i]);
+    }
+    free(document);
+}

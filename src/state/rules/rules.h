@@ -135,17 +135,27 @@ size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, s
 /* Whether a secret rule reaches the key; see base/form/secrecy.h. */
 bool rules_is_secret(const struct rules *rules, const void *key, size_t key_len);
 
-/* The keys under a rule's prefix as they will be after a change, to be checked against the rule's
- * whole schema. One allocation holds the struct, the keys and the values. */
+/* Asks which changes of an undo add a violation of a rule. One allocation holds the struct, its arrays,
+ * the keys and the values. There are two kinds:
+ *
+ * - With a `rule`, the document of its fields is checked against the whole schema. The first n_changed
+ *   keys are those that the undo writes or deletes. The next n_now keys make the present document, and
+ *   the remaining keys the document after the undo.
+ * - With an empty `rule`, the puts of the command are checked. The keys are their present versions, in
+ *   the same order. An absent version has key_len 0.
+ */
 struct rule_document {
     char rule[RULE_NAME_BYTES_MAX + 1];
     const char *obstacle; /* Why the keys could not be read, as a static text; or NULL */
-    bool is_forced;       /* A document that cannot be checked passes */
-    /* The first n_changed keys are those that the change writes or deletes. The document passes if
-     * none of them is a field. The remaining keys make the document. */
-    size_t n_changed, n;
+    /* The result for each of the first n_changed keys: NULL, or a refusal from malloc. If the array
+     * itself is NULL, the first refusal fails the operation. */
+    struct rule_refusal **refusals;
+    size_t n_changed, n_now, n;
     struct form_key keys[];
 };
+
+/* `document` may be NULL. */
+void rules_document_free(struct rule_document *document);
 
 /* Why a write was refused. */
 struct rule_refusal {

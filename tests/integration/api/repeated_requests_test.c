@@ -45,6 +45,13 @@ static const struct write {
      "{'existed':false}", "PUT /key/t 3"},
     {"POST /txn {'then':[{'get':'t'},{'delete':'none'}]}", 200, "'value':'3'", "DELETE /key/t"},
 
+    {"POST /key {'u/1':'good','u/2':'good'}", 200, "revision", "POST /key {'u/1':'bad','u/3':'bad'}"},
+    {"POST /undo?prefix=u/&to=@", 200, "'puts':1,'deletes':1", "POST /key {'u/1':'hotfix','u/2':'hotfix','u/3':'bad'}"},
+    {"PUT /key/u/1 good", 200, "revision", "PUT /key/u/1 bad"},
+    {"POST /undo?key=u/1&to=@", 200, "'changed':1", "PUT /key/u/1 hotfix"},
+    {"PUT /key/u/1 bad", 200, "revision", NULL},
+    {"POST /undo?in_steps&revert=@", 200, "'changed':1", "PUT /key/u/1 bad"},
+
     {"POST /lease {'ttl':'1h'}", 200, "lease", NULL},
     {"POST /lease {'ttl':'1h','lease':7}", 200, "'7'", NULL},
     {"POST /lease/7", 200, "'7'", NULL},
@@ -90,10 +97,10 @@ static const struct write {
 /* clang-format on */
 
 /* These are no commands of the log. A change of the membership goes on where its last request has
- * ended. The steps of an import have numbers of their own. A repeated undo finds its keys restored. */
-static const char *const unkept[] = {"/join",     "/observers", "/leave",  "/members/",
-                                     "/transfer", "/login",     "/logout", "/defragment",
-                                     "/import",   "/undo"};
+ * ended. The steps of an import have numbers of their own. */
+static const char *const unkept[] = {"/join",     "/observers",  "/leave",
+                                     "/members/", "/transfer",   "/login",
+                                     "/logout",   "/defragment", "/import"};
 
 /* From malloc. */
 static char *quoted(const char *text)

@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #define BATCH       2500
 #define BATCHES     2 /* More keys than one revision takes */
@@ -71,6 +72,49 @@ TEST_WITH(the_same_request_finishes_an_undo_after_a_failover, NULL, cluster_tear
     cluster_stop(cluster);
 }
 
+#define STEP "POST %s%s\nIdempotency-Key: step %zu"
+
+/* Each step is sent twice, as after a lost response. In between, somebody writes the bad value again. */
+TEST_WITH(each_step_writes_once_through_lost_responses_and_a_failover, NULL, cluster_teardown)
+{
+    char target[128], next[256] = "";
+    uint64_t n_changed = 0, n_writes = 0;
+    cluster = cluster_start(3, NULL);
+    const size_t leader = cluster_wait_leader(cluster), follower = (leader + 1) % 3;
+    snprintf(target, sizeof(target), "/undo?prefix=t/&in_steps&to=" REVISION,
+             fill("customer", "good"));
+    fill("job", "bad");
+
+    for (size_t i = 0; i == 0 || answered_json("next") != NULL; i++) {
+        assert_in_range(i, 0, STEPS_MAX);
+        eventually(VIA(follower), STEP, 200, "", target, next, i);
+        const uint64_t revision = answered_number("revision"), n = answered_number("changed");
+        if (revision != 0) {
+            expect(VIA(follower), "PUT /key/t/%04" PRIu64 " bad", 200, "", n_changed);
+            if (n_writes++ == 0) {
+                cluster_node_kill(cluster, leader);
+                cluster_wait_leader(cluster);
+            }
+            eventually(VIA(follower), STEP, 200, "", target, next, i);
+            assert_int_equal(answered_number("revision"), revision);
+            assert_int_equal(answered_number("changed"), n);
+            assert_int_equal(answered_number("stayed") + answered_number("unchanged"), 0);
+            n_changed += n;
+        }
+        if (answered_json("next") != NULL) {
+            snprintf(next, sizeof(next), "&next=%s", answered_text("next"));
+        }
+    }
+    assert_int_equal(n_changed, BATCHES * BATCH);
+    assert_in_range(n_writes, 2, STEPS_MAX);
+    expect(VIA(follower), "GET /key?prefix=t/&limit=%d", 200, "", BATCHES * BATCH);
+    for (size_t i = 0; i < BATCHES * BATCH; i++) {
+        n_writes -= strcmp(answered_text(textf("keys.%zu.value", i)), "bad") == 0;
+    }
+    assert_int_equal(n_writes, 0);
+    cluster_stop(cluster);
+}
+
 TEST_WITH(a_document_that_is_too_large_for_the_node_can_be_forced, NULL, cluster_teardown)
 {
     char target[128];
@@ -82,7 +126,9 @@ TEST_WITH(a_document_that_is_too_large_for_the_node_can_be_forced, NULL, cluster
            "{'t':{'additionalProperties':{'type':'integer'}}}}}",
            200, "");
 
-    expect(VIA(0), "POST /undo?prefix=t/&in_steps&to=" REVISION, 422, "~memory-bytes", good);
+    expect(VIA(0), "POST /undo?prefix=t/&in_steps&dry_run&to=" REVISION, 200, "~memory-bytes",
+           good);
+    assert_int_equal(answered_number("changed"), 0);
     snprintf(target, sizeof(target), "/undo?prefix=t/&in_steps&force&to=" REVISION, good);
     first_write_run(0, target);
     expect(VIA(0), "GET /key/t/0000?raw", 200, "=1");

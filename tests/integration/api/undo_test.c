@@ -117,10 +117,24 @@ TEST(only_the_changes_of_the_author_in_the_span_are_taken_back)
     WRITE(ROOT, "DELETE /key/b/after");
 
     expect(ROOT, "POST /undo?prefix=b/&changed_by=job&since=" REVISION "&until=" REVISION, 200,
-           "{'changed':2,'keys':[{'key':'b/after'},{'key':'b/between'}]}", since, until);
+           "{'puts':2,'deletes':1,'others':1,'keys':[{'key':'b/after','last':{'user':'root'}}]}",
+           since, until);
+    assert_non_null(answered_json("keys.0.last.time"));
     expect(ROOT, "GET /key?prefix=b/", 200,
-           "{'keys':[{'key':'b/before','value':'good'},{'value':'y'},{'value':'z'},"
+           "{'keys':[{'key':'b/before','value':'good'},{'value':'good'},{'value':'z'},"
            "{'key':'b/other'}]}");
+}
+
+TEST(a_mistyped_prefix_or_author_differs_from_nothing_to_do)
+{
+    const uint64_t last = WRITE(JOB, "PUT /key/p/a 1");
+
+    expect(ROOT, "POST /undo?prefix=/p/&to=" REVISION, 200, "{'no_keys':true}", last - 1);
+    expect(ROOT, "POST /undo?prefix=p/&changed_by=Job&since=" REVISION, 200,
+           "{'changed':0,'others':1}", last - 1);
+    assert_null(answered_json("no_keys"));
+    expect(ROOT, "POST /undo?prefix=p/&to=" REVISION, 200, "{'changed':0,'others':0}", last);
+    assert_null(answered_json("no_keys"));
 }
 
 TEST(only_reviewed_and_chosen_keys_are_rolled_back)
@@ -303,12 +317,40 @@ TEST(the_result_must_fit_each_field_and_the_whole_schema)
     const char *part =
         rights_user(&rights, "part", "{'grants':[{'prefix':'h/host','allow':['read','write']}]}");
 
-    expect(ROOT, "POST /undo?prefix=h/&to=" REVISION, 422, "~rule_violated", wrong);
-    expect(ROOT, "POST /undo?prefix=h/&to=" REVISION, 422, "~required", lacking);
-    expect(ROOT, "POST /undo?prefix=h/&dry_run&force&to=" REVISION, 422, "~required", lacking);
+    WRITE(ROOT, "PUT /key/h/README {'port':1}");
+    expect(ROOT, "POST /undo?prefix=h/&dry_run&to=" REVISION, 200,
+           "{'keys':[{'action':'delete'},{'action':'put'},{'reason':'rule','rule':'h'}]}", wrong);
+    expect(ROOT, "POST /undo?prefix=h/&dry_run&to=" REVISION, 200,
+           "{'keys':[{'action':'delete'},{'action':'stay'},{'action':'stay'}]}", lacking);
+    assert_true(answered("~required"));
+    expect(ROOT, "POST /undo?key=h/port&to=" REVISION, 422, "~force accepts that", wrong);
     expect(AS(part), "POST /undo?key=h/host&to=" REVISION, 422, "~cannot be checked", good);
     expect(AS(part), "POST /undo?key=h/host&force&dry_run&to=" REVISION, 200, "", good);
-    expect(ROOT, "POST /undo?prefix=h/&to=" REVISION, 200, "{'changed':1}", good);
+    expect(ROOT, "POST /undo?prefix=h/&to=" REVISION, 200, "{'changed':2}", good);
+    expect(ROOT, "POST /undo?prefix=h/&force&to=" REVISION, 200,
+           "{'changed':2,'keys':[{'action':'put'},{'key':'h/port','action':'put','rule':'h'}]}",
+           wrong);
+    expect(ROOT, "GET /key/h/port?raw", 200, "=eighty");
+}
+
+TEST(only_a_violation_that_the_undo_adds_keeps_fields_and_files)
+{
+    const uint64_t lacking = WRITE(ROOT, "POST /key {'q/host':'a','r/1':'{}'}");
+    const uint64_t good = WRITE(ROOT, "POST /key {'q/port':'80','r/1':'{\\'port\\':80}'}");
+    WRITE(ROOT, "POST /key {'q/port':'1','r/1':'{\\'port\\':1}'}");
+
+    for (const char *const *name = (const char *const[]){"q", "r", NULL}; *name != NULL; name++) {
+        expect(ROOT,
+               "PUT /rules/%s {'prefix':'%s/','format':'json','schema':{'required':['new','port'],"
+               "'properties':{'port':{'type':'integer'},'host':{},'new':{}}}}",
+               200, "", *name, *name);
+        expect(ROOT, "POST /undo?prefix=%s/&to=" REVISION, 200, "{'changed':0,'stayed':1}", *name,
+               lacking);
+        assert_non_null(strstr(answered_text("keys.0.message"), "\"port\" is missing"));
+        expect(ROOT, "POST /undo?prefix=%s/&to=" REVISION, 200, "{'changed':1,'stayed':0}", *name,
+               good);
+    }
+    expect(ROOT, "PUT /key/r/1 {'port':80}", 422, "");
 }
 
 TEST(a_whole_schema_is_checked_with_the_changes_of_all_steps)
@@ -325,8 +367,9 @@ TEST(a_whole_schema_is_checked_with_the_changes_of_all_steps)
            "{'type':'integer'}}}}}",
            200, "");
 
-    assert_int_equal(steps_run(textf("prefix=i/&in_steps&to=" REVISION, lacking), 1, &totals), 422);
+    assert_int_equal(steps_run(textf("prefix=i/&in_steps&to=" REVISION, lacking), 1, &totals), 200);
     assert_int_equal(totals.n_writes, 0);
+    assert_int_equal(totals.stayed, MANY + 1);
     assert_int_equal(steps_run(textf("prefix=i/&in_steps&to=" REVISION, empty), STEPS_MAX, &totals),
                      200);
     assert_int_equal(totals.changed, MANY + 2);
@@ -359,16 +402,47 @@ TEST(rights_and_secret_rules_hold)
     expect(AS(reader), "POST /undo?prefix=k/open&dry_run&to=" REVISION, 200,
            "{'unchecked':true,'changed':1}", good);
     expect(AS(reader), "POST /undo?prefix=k/open&to=" REVISION, 403, "", good);
-    expect(AS(reader), "POST /undo?prefix=k/&dry_run&to=" REVISION, 403, "", good);
-    expect(AS(reader), "POST /undo?dry_run&revert=" REVISION, 403, "", bad);
+    expect(AS(reader), "POST /undo?prefix=k/s&dry_run&to=" REVISION, 403, "", good);
+    expect(AS(reader), "POST /undo?dry_run&revert=" REVISION, 200, "{'partial':true,'changed':1}",
+           bad);
     assert_false(answered("~k/secret"));
-    expect(JOB, "POST /undo?revert=" REVISION, 403, "~k/secret", bad);
+    expect(JOB, "POST /undo?dry_run&values&revert=" REVISION, 200,
+           "{'keys':[{'action':'put'},{'action':'stay','reason':'secret'}]}", bad);
+    assert_false(answered("~LEAKED"));
     expect(JOB, "POST /undo?key=k/secret&dry_run&values&to=" REVISION, 403, "~'secret'", good);
 
     /* A right guess looks like a wrong one. */
     WRITE(JOB, "PUT /key/k/secret LEAKED");
     expect(JOB, "POST /undo?dry_run&revert=" REVISION, 200, "{'stayed':1,'unchanged':0}", bad);
     expect(ROOT, "POST /undo?revert=" REVISION, 200, "{'changed':1,'unchanged':1}", bad);
+}
+
+TEST(a_guess_of_a_secret_that_a_chosen_change_has_written_is_not_confirmed)
+{
+    expect(ROOT, "PUT /rules/v {'prefix':'v/','secret':true}", 200, "");
+    const uint64_t made = WRITE(ROOT, "POST /key {'v/right':'hidden','v/wrong':'hidden'}");
+    WRITE(JOB, "POST /key {'v/right':'hidden','v/wrong':'guess'}");
+
+    expect(JOB, "POST /undo?revert=" REVISION, 200,
+           "{'keys':[{'reason':'secret'},{'reason':'secret'}]}", made);
+    assert_false(answered("~'last'"));
+}
+
+TEST(a_user_of_some_folders_takes_back_what_she_may_and_learns_of_no_other_key)
+{
+    const char *ann = rights_user(&rights, "ann",
+                                  "{'grants':[{'prefix':'s/b/','allow':['read','write']},"
+                                  "{'prefix':'s/d/','allow':['read']},"
+                                  "{'prefix':'s/f/','allow':['read','write']}]}");
+    const uint64_t bad =
+        WRITE(JOB, "POST /key {'s/a':'x','s/b/1':'x','s/c':'x','s/d/1':'x','s/f/1':'x','s/g':'x'}");
+
+    expect(AS(ann), "POST /undo?prefix=&since=" REVISION, 200,
+           "{'partial':true,'deletes':2,'stayed':1,'unchanged':0,'others':0,"
+           "'keys':[{'key':'s/d/1','reason':'forbidden'}]}",
+           bad - 1);
+    expect(ROOT, "GET /key?prefix=s/", 200,
+           "{'keys':[{'key':'s/a'},{'key':'s/c'},{'key':'s/d/1'},{'key':'s/g'}]}");
 }
 
 TEST(parameters_that_do_not_go_together_are_refused)

@@ -125,13 +125,14 @@ TEST(a_dry_run_masks_secrets)
         "ends 0 revert $bad --dry-run --show-secrets; grep '^+ vault/a.hunter1' said");
 }
 
-TEST(a_result_that_breaks_a_schema_is_refused)
+TEST(a_key_that_would_break_a_schema_stays_unless_forced)
 {
     expect("printf 'a: 1\\n' >web.yaml; good=$(revision import web.yaml --into web/)\n"
            "printf 'a: 1\\nb: 2\\n' >web.yaml; bad=$(revision import web.yaml --into web/)\n"
            "echo '{\"required\":[\"b\"]}' >schema.json\n"
            "t rule set web/ --format yaml --schema schema.json\n"
-           "ends 4 revert $bad; ends 4 rollback --prefix web/ $good; has web/ 'web/a 1 web/b 2'");
+           "ends 1 revert $bad; ends 1 rollback --prefix web/ $good; has web/ 'web/a 1 web/b 2'\n"
+           "ends 0 revert $bad --force; has web/ 'web/a 1'");
 }
 
 TEST(an_unclear_command_line_changes_nothing)
@@ -181,7 +182,6 @@ TEST(earlier_secrets_and_rights_hold)
            "ends 0 revert $bad --dry-run; grep warning said\n"
            "ends 4 revert $bad --dry-run --need-write; ends 4 revert $bad\n"
            "export TIERKV_TOKEN_FILE=writer\n"
-           "ends 4 revert --prefix team/ --since $good; grep team/keys/db said\n"
-           "has team/ 'team/keys/db new team/port 2'\n"
-           "ends 0 revert $bad; has team/ 'team/keys/db new team/port 1'");
+           "ends 1 revert --prefix team/ --since $good; grep team/keys/db said\n"
+           "has team/ 'team/keys/db new team/port 1'");
 }

@@ -577,11 +577,10 @@ TEST(secret_values_are_masked)
     expect("as reader history j/s/key --show-secrets | tail -1", 0, "(secret)");
     expect("as reader diff j/ --revision $(<first)", 1,
            "+ j/open\t2\n- j/s/key\t(secret)\n+ j/s/key\t(secret)\n");
-    expect(
-        "t user grant writer reader; no 4 as writer rollback --prefix j/ $(<first); t get j/open",
-        0,
-        "key \"j/s/key\" needs\ntierkv: ask an administrator, or choose a prefix without the "
-        "secret key\n2");
+    expect("t user grant writer reader; no 4 as writer rollback j/s/key $(<first)", 0,
+           "a secret key need");
+    expect("no 1 as writer rollback --prefix j/ $(<first); t get j/open; t get j/s/key", 0,
+           "hunter2");
 }
 
 static struct tierkv_client *client_open(uint32_t timeout_ms)

@@ -98,7 +98,7 @@ static const struct rights_probe routes[] = {
      .prepare = key_set},
     {TXN("{'then':[{'get':'a/k'}]}"), .needs = {READ}, SHOWS},
     {ASK("POST", "/undo?prefix=a/&since=0&dry_run&values"),
-     .needs = {PREFIX(GRANTS_RIGHT_READ, "a/")}, SHOWS},
+     .needs = {PREFIX(GRANTS_RIGHT_READ, "a/")}, .filters = true, SHOWS},
     {.path = "/watch?key=a/k&after=0", .needs = {KEY(GRANTS_RIGHT_WATCH, "a/k")}, SHOWS},
     {ASK("POST", "/watch?after=0"), .body = "prefix=a/",
      .needs = {PREFIX(GRANTS_RIGHT_WATCH, "a/")}, SHOWS},

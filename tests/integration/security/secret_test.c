@@ -145,7 +145,7 @@ TEST(no_read_returns_an_earlier_value)
     struct process_result result =
         process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-t", "60s", "-e", cluster_endpoints(cluster),
                          "--token", web, "rollback", "--prefix", "a/", textf("%" PRIu64, at), NULL);
-    assert_non_null(strstr(result.errors, "secret key"));
+    assert_non_null(strstr(result.errors, "a/db.key"));
     process_result_free(&result);
     eventually(WEB(0), "GET /key/a/db.key?raw", 200, "=new");
 }
