@@ -84,6 +84,12 @@ static enum kv_step command_replied(struct kv_call *call)
     return step_end(call);
 }
 
+/* Ends a step that has nothing to write, unless an earlier attempt has written it during the search. */
+static enum kv_step empty_step_end(struct kv_call *call)
+{
+    return call->recalled != 0 ? begin(call) : step_end(call);
+}
+
 /* Builds the step's command. Returns its number of operations. */
 static size_t command_build(const struct kv_undo *undo, struct command_op *ret_ops)
 {
@@ -127,6 +133,9 @@ static enum kv_step command_send(struct kv_call *call)
         if (undo_entry_writes(entry) && !entry->is_written) {
             undo_search_hold(&undo->findings, entry, "changed");
         }
+    }
+    if (changes_of(undo) == 0 && writes(undo) && undo->written == 0) {
+        return kv_saved_result_recall(call, empty_step_end);
     }
     if (changes_of(undo) == 0 || !asks_leader || undo->written != 0) {
         return step_end(call);

@@ -303,6 +303,33 @@ TEST(no_edit_is_lost_between_the_search_and_the_write)
     }
 }
 
+static uint64_t twin_revert;
+
+/* Returns the number of keys that the response reports for the revision after `twin_revert`. */
+static void *twin_send(void *unused)
+{
+    ask(ROOT, "POST /undo?revert=" REVISION "\nIdempotency-Key: twin", twin_revert);
+    return (void *)(uintptr_t)(answered_number("revision") == twin_revert + 1
+                                   ? answered_number("changed")
+                                   : 0);
+}
+
+TEST(a_retry_beside_the_first_attempt_gets_the_same_response)
+{
+    for (size_t round = 0; round < 5; round++) {
+        pthread_t twin;
+        void *n_changed;
+        twin_revert = fill("w/", 0, BATCH, "new");
+
+        assert_int_equal(pthread_create(&twin, NULL, twin_send, NULL), 0);
+        const void *n_own = twin_send(NULL);
+        pthread_join(twin, &n_changed);
+        assert_int_equal((uintptr_t)n_own, BATCH);
+        assert_int_equal((uintptr_t)n_changed, BATCH);
+        assert_true(answered("{'stayed':0,'unchanged':0}"));
+    }
+}
+
 TEST(the_result_must_fit_each_field_and_the_whole_schema)
 {
     const uint64_t wrong = WRITE(ROOT, "POST /key {'h/port':'eighty','h/host':'a'}");

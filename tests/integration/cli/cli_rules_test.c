@@ -579,8 +579,7 @@ TEST(secret_values_are_masked)
            "+ j/open\t2\n- j/s/key\t(secret)\n+ j/s/key\t(secret)\n");
     expect("t user grant writer reader; no 4 as writer rollback j/s/key $(<first)", 0,
            "a secret key need");
-    expect("no 1 as writer rollback --prefix j/ $(<first); t get j/open; t get j/s/key", 0,
-           "hunter2");
+    expect("no 1 as writer rollback --prefix j/ $(<first); test $(t get j/open) = 1", 0, "j/s/key");
 }
 
 static struct tierkv_client *client_open(uint32_t timeout_ms)
