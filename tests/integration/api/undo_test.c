@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define MANY       5000 /* More keys than one revision takes */
 #define BATCH      2500
@@ -314,14 +315,16 @@ static void *twin_send(void *unused)
                                    : 0);
 }
 
+/* The retry begins later in each round, so that it meets the first attempt in each of its phases. */
 TEST(a_retry_beside_the_first_attempt_gets_the_same_response)
 {
-    for (size_t round = 0; round < 5; round++) {
+    for (unsigned round = 0; round < 12; round++) {
         pthread_t twin;
         void *n_changed;
         twin_revert = fill("w/", 0, BATCH, "new");
 
         assert_int_equal(pthread_create(&twin, NULL, twin_send, NULL), 0);
+        usleep(round * round * 250);
         const void *n_own = twin_send(NULL);
         pthread_join(twin, &n_changed);
         assert_int_equal((uintptr_t)n_own, BATCH);
