@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define CHARACTER_BYTES_MAX 4
@@ -128,6 +129,14 @@ static ssize_t filter_write(void *context, const char *bytes, size_t n)
     return filter_flush(filter) ? (ssize_t)n : 0;
 }
 
+/* Whether standard output and standard error are the same file or pipe, as after 2>&1. */
+static bool is_shared(void)
+{
+    struct stat output, errors;
+    return fstat(STDOUT_FILENO, &output) == 0 && fstat(STDERR_FILENO, &errors) == 0 &&
+           output.st_dev == errors.st_dev && output.st_ino == errors.st_ino;
+}
+
 bool output_filter_open(void)
 {
     static struct filter output = {.fd = STDOUT_FILENO}, errors = {.fd = STDERR_FILENO};
@@ -138,7 +147,8 @@ bool output_filter_open(void)
     }
     output.is_terminal = isatty(STDOUT_FILENO);
     errors.is_terminal = isatty(STDERR_FILENO);
-    setvbuf(out, NULL, output.is_terminal ? _IOLBF : _IOFBF, BUFSIZ);
+    /* A full buffer ends within a line, and a message must not land there. */
+    setvbuf(out, NULL, output.is_terminal || is_shared() ? _IOLBF : _IOFBF, BUFSIZ);
     setvbuf(err, NULL, _IONBF, 0);
     stdout = out;
     stderr = err;
