@@ -115,7 +115,7 @@ file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS client/cli/*.c)
 list(FILTER cli_sources EXCLUDE REGEX "/client/cli/formats/")
 add_executable(tierkv ${cli_sources})
 target_link_libraries(tierkv PRIVATE tierkv_client tierkv_findings tierkv_form tierkv_formats tierkv_backup tierkv_tiers
-                      ${client_packages})
+                      ${client_packages} PkgConfig::TIERKV_XXHASH)
 
 if(TIERKV_INSTALL)
   install(TARGETS tierkvd tierkv)

@@ -1,13 +1,15 @@
 /* tierkv history: one line for each version of a key. For --prefix, see prefix_history.c. */
+#include "base/json/exact.h"
+#include "client/cli/access/access.h"
 #include "client/cli/history_columns.h"
 #include "client/cli/options.h"
 #include "client/cli/prefix_history.h"
 #include "client/cli/rules/rulebook.h"
+#include "client/cli/when.h"
 #include "client/library/row.h"
 
 #include <inttypes.h>
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define VALUE_COLUMNS_MIN 12
@@ -33,36 +35,44 @@ static void version_print(const struct tierkv_key_version *version, const json_t
     }
 }
 
-/* Prints the JSON response with each value replaced by "secret":true. The server uses the same form
- * for values that it withholds. */
-static int masked_print(const char *json)
+/* Replaces each value by "secret":true. The server uses the same form for values that it
+ * withholds. */
+static void values_mask(const json_t *entries)
 {
-    json_t *root = row_json_load(json, strlen(json));
-    const json_t *list = json_object_get(root, "versions");
-
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        json_t *version = json_array_get(list, i);
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        json_t *version = json_array_get(entries, i);
         if (json_object_del(version, "value") == 0 ||
             json_object_del(version, "value_base64") == 0) {
             json_object_set_new(version, "secret", json_true());
         }
     }
-    char *text = json_dumps(root, JSON_COMPACT);
-    int code;
-    if (text != NULL) {
-        code = cli_print_text(text);
-    } else {
-        code = cli_no_memory();
+}
+
+/* `page` is versions->json, perhaps without the oldest versions. */
+static int table_print(const struct tierkv_versions *versions, const json_t *page, bool is_hidden)
+{
+    const json_t *entries = json_object_get(page, "versions");
+    const struct history_columns widths = history_columns_measure(entries);
+    const size_t columns = cli_columns();
+
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        version_print(&versions->versions[i], json_array_get(entries, i), widths, columns,
+                      is_hidden);
     }
-    free(text);
-    json_decref(root);
+    const int code = cli_print_finish();
+    if (json_is_true(json_object_get(page, "deleted"))) {
+        fputs("tierkv: the key was deleted after these versions; the history lacks that change\n",
+              stderr);
+    }
+    if (row_number(page, "next") != 0) {
+        fprintf(stderr, "tierkv: there are older versions: --before %" PRIu64 "\n", versions->next);
+    }
     return code;
 }
 
-static int key_history(struct cli *cli, const char *key)
+static int key_history(struct cli *cli, const char *key, uint64_t since)
 {
     struct tierkv_versions *versions;
-    size_t columns = cli_columns();
 
     int status = tierkv_history_by(cli->client, key, strlen(key), cli->level, cli->before,
                                    (unsigned)cli->limit, cli->author, &versions);
@@ -74,49 +84,70 @@ static int key_history(struct cli *cli, const char *key)
         return failure;
     }
     const bool is_hidden = rulebook_hides(cli, key, strlen(key));
-    int code;
-    if (cli->json) {
-        if (is_hidden) {
-            code = masked_print(versions->json);
-        } else {
-            code = cli_print_text(versions->json);
-        }
-    } else {
-        json_t *root = row_json_load(versions->json, strlen(versions->json));
-        const json_t *entries = json_object_get(root, "versions");
-        const struct history_columns widths = history_columns_measure(entries);
-        for (size_t i = 0; i < versions->n; i++) {
-            version_print(&versions->versions[i], json_array_get(entries, i), widths, columns,
-                          is_hidden);
-        }
-        code = cli_print_finish();
-        if (json_is_true(json_object_get(root, "deleted"))) {
-            fputs(
-                "tierkv: the key was deleted after these versions; the history lacks that change\n",
-                stderr);
-        }
-        json_decref(root);
-        if (versions->next != 0) {
-            fprintf(stderr, "tierkv: there are older versions: --before %" PRIu64 "\n",
-                    versions->next);
-        }
+    json_t *page = json_exact_load(versions->json, strlen(versions->json), 0, NULL);
+    const json_t *entries = json_object_get(page, "versions");
+    prefix_history_cut(page, "versions", since);
+    if (is_hidden) {
+        values_mask(entries);
     }
-    if (code == CLI_OK && versions->n == 0 && cli->author != NULL && cli->before == 0) {
-        fputs("tierkv: found no change of this key by that author\n", stderr);
+    int code;
+    if (page == NULL) {
+        code = cli_no_memory();
+    } else if (cli->json) {
+        code = access_json_print(page);
+    } else {
+        code = table_print(versions, page, is_hidden);
+    }
+    if (code == CLI_OK && json_array_size(entries) == 0 && cli->before_text == NULL) {
+        fprintf(stderr, "tierkv: found no change of this key%s\n",
+                cli->author != NULL ? " by that author" : "");
         code = CLI_NO;
     }
+    json_decref(page);
     tierkv_versions_free(versions);
+    return code;
+}
+
+/* Reads --since, and lowers cli->before to what --until allows. */
+static int span_read(struct cli *cli, uint64_t *ret_since)
+{
+    const char *since = cli_item(cli, "since"), *until = cli_item(cli, "until");
+
+    if (until != NULL) {
+        uint64_t last;
+        const int code = cli_when_resolve(cli, "--until", until, &last);
+        if (code != CLI_OK) {
+            return code;
+        }
+        if (cli->before == 0 || last < cli->before) {
+            cli->before = last + 1;
+        }
+    }
+    if (since == NULL) {
+        return CLI_OK;
+    }
+    const int code = cli_when_resolve(cli, "--since", since, ret_since);
+    if (code == CLI_REFUSED && strcmp(tierkv_client_error_code(cli->client), "compacted") == 0) {
+        fputs("tierkv: so this covers all that the history has\n", stderr);
+        return CLI_OK;
+    }
     return code;
 }
 
 int cli_run_history(struct cli *cli, char **arguments, int n)
 {
+    uint64_t since = 0;
+
     (void)n;
-    if (cli->limit > 1000) {
+    if (cli->limit > PREFIX_HISTORY_LIMIT_MAX) {
         return cli_usage_error("--limit must be a number from 1 to 1000", "");
     }
-    if (cli->prefix) {
-        return prefix_history(cli, arguments[0]);
+    const int code = span_read(cli, &since);
+    if (code != CLI_OK) {
+        return code;
     }
-    return key_history(cli, arguments[0]);
+    if (cli->prefix) {
+        return prefix_history(cli, arguments[0], since);
+    }
+    return key_history(cli, arguments[0], since);
 }

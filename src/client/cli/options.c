@@ -106,6 +106,10 @@ static const struct cli_option options[] = {
      "At most N versions or revisions, up to 1000; else 100."},
     {"before", 0, "WHEN", KIND_TEXT, AT(before_text), "history",
      "Only those before this revision, time (RFC 3339) or age (10m)."},
+    {"since", 0, "WHEN", ITEM, "history", "Only those after this revision, time or age."},
+    {"until", 0, "WHEN", ITEM, "history", "Only those up to this revision, time or age."},
+    {"count", 0, NULL, ITEM, "history",
+     "With --prefix: count the keys and changes of each author."},
     {"since", 0, "WHEN", ITEM, "revert",
      "Take back the changes after this revision, time (RFC 3339) or age (10m)."},
     {"until", 0, "WHEN", ITEM, "revert", "With --since: the last change to take back."},
@@ -208,9 +212,8 @@ static const struct cli_option options[] = {
     {"force", 'f', NULL, KIND_FLAG, AT(force), "export",
      "Delete keys in etcd even if the cluster shows none at all."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "revert rollback",
-     "Take an empty prefix, for all keys, or one that ends within a name. Go on although a whole "
-     "schema cannot be checked. Let rollback KEY bring back a key that has ended, as a permanent "
-     "one."},
+     "Take an empty prefix, for all keys, or one that ends within a name. Write keys that would "
+     "stay for a rule. Let rollback KEY bring back a key that has ended, as a permanent one."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "del erase role",
      "Take a prefix that ends within a name: shop also matches shopping/."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "rollout",

@@ -1,5 +1,5 @@
 /* tierkv history --prefix: prints the revisions that have changed a prefix, newest first, each with
- * its keys.
+ * its keys. With --count it adds them up for each author instead, one page at a time.
  *
  * The server limits its work for one page of GET /history, so a page may be short or even empty.
  * Pages are joined until they have enough revisions, or the history ends. The result has the form
@@ -10,6 +10,8 @@
 #include "base/progress.h"
 #include "client/cli/access/access.h"
 #include "client/cli/history_columns.h"
+#include "client/cli/history_count.h"
+#include "client/cli/options.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -19,19 +21,46 @@
 
 #define LIMIT_DEFAULT 100
 
+struct reading {
+    struct cli *cli;
+    const char *prefix;
+    uint64_t since;
+    json_t *page;                /* The last page that was read */
+    json_t *revisions;           /* Those to print */
+    struct history_count *count; /* With --count this takes the revisions instead */
+};
+
 /* ---- Reading the pages ---- */
 
-/* Reads up to `limit` revisions older than `before`. Call json_decref() on *ret_page, even after a
- * failure. Returns 0 or a TIERKV_ code. */
-static int page_read(struct cli *cli, const char *prefix, uint64_t before, size_t limit,
-                     json_t **ret_page)
+void prefix_history_cut(json_t *page, const char *name, uint64_t since)
 {
+    json_t *entries = json_object_get(page, name);
+    size_t n = json_array_size(entries);
+
+    while (n > 0 && row_number(json_array_get(entries, n - 1), "revision") <= since) {
+        json_array_remove(entries, --n);
+    }
+    if (since != 0 && row_number(page, "next") - 1 <= since) {
+        json_object_del(page, "next");
+    }
+}
+
+/* Reads up to `limit` revisions older than `before`. Unless `start` is NULL, it omits the keys before
+ * that one. Call json_decref() on *ret_page, even after a failure. Returns 0 or a TIERKV_ code. */
+static int page_read(const struct reading *reading, uint64_t before, size_t limit,
+                     const char *start, size_t start_len, json_t **ret_page)
+{
+    const struct cli *cli = reading->cli;
     char query[128];
 
     snprintf(query, sizeof(query), "&values=false&level=%s&before=%" PRIu64 "&limit=%zu",
              call_levels[cli->level], before, limit);
-    char *target = endpoint_key_target("/history?prefix=", prefix, strlen(prefix), query);
-    if (target != NULL && cli->author != NULL) {
+    char *target =
+        endpoint_key_target("/history?prefix=", reading->prefix, strlen(reading->prefix), query);
+    /* `start` continues a known revision. A search for its author would read many others. */
+    if (start != NULL) {
+        target = endpoint_parameter_add(target, "start", start, start_len);
+    } else if (cli->author != NULL) {
         target = endpoint_parameter_add(target, "author", cli->author, strlen(cli->author));
     }
     if (target == NULL) {
@@ -51,29 +80,89 @@ static int page_read(struct cli *cli, const char *prefix, uint64_t before, size_
     return 0;
 }
 
-/* Appends the revisions of all needed pages to the array `revisions`. *ret_page is the last page;
- * call json_decref() on it, even after a failure. Returns 0 or a TIERKV_ code. */
-static int pages_read(struct cli *cli, const char *prefix, json_t *revisions, json_t **ret_page)
+/* Reads the page whose first revision continues `revision`, behind the last key that this lists.
+ * Returns like page_read(). */
+static int sequel_read(const struct reading *reading, const json_t *revision, json_t **ret_page)
 {
-    const size_t limit = cli->limit != 0 ? cli->limit : LIMIT_DEFAULT;
-    uint64_t before = cli->before != 0 ? cli->before : UINT64_MAX;
+    const json_t *changes = json_object_get(revision, "changes");
+    char *last = NULL;
+    size_t last_len = 0;
 
-    while (before != 0 && json_array_size(revisions) < limit) {
-        json_decref(*ret_page);
-        *ret_page = NULL;
-        const int status =
-            page_read(cli, prefix, before, limit - json_array_size(revisions), ret_page);
+    int status = row_bytes_read(json_array_get(changes, json_array_size(changes) - 1), "key", &last,
+                                &last_len);
+    if (status != 0 || last == NULL) {
+        return status;
+    }
+    /* With its NUL, the last key becomes the next possible one. */
+    status =
+        page_read(reading, row_number(revision, "revision") + 1, 1, last, last_len + 1, ret_page);
+    free(last);
+    return status;
+}
+
+/* Counts a revision, and its keys. A page lists only the first keys of a large revision. */
+static int revision_count(const struct reading *reading, const json_t *revision)
+{
+    const uint64_t number = row_number(revision, "revision");
+    json_t *page = NULL;
+
+    int code = history_count_revision(reading->count, revision);
+    while (code == CLI_OK && row_number(revision, "revision") == number &&
+           history_count_keys(reading->count, json_object_get(revision, "changes")) &&
+           row_number(revision, "more") > 0) {
+        json_t *sequel = NULL;
+        progress_show(0, 0, "reading the history: revision %" PRIu64, number);
+        const int status = sequel_read(reading, revision, &sequel);
         if (status != 0) {
-            return status;
+            code = cli_report(reading->cli, status);
         }
-        if (json_array_extend(revisions, json_object_get(*ret_page, "revisions")) != 0) {
-            return TIERKV_NO_MEMORY;
+        json_decref(page);
+        page = sequel;
+        revision = json_array_get(json_object_get(page, "revisions"), 0);
+    }
+    json_decref(page);
+    return code;
+}
+
+static int revision_take(const struct reading *reading, json_t *revision)
+{
+    if (reading->count != NULL) {
+        return revision_count(reading, revision);
+    }
+    if (json_array_append(reading->revisions, revision) != 0) {
+        return cli_no_memory();
+    }
+    return CLI_OK;
+}
+
+/* Takes the revisions of all needed pages. A count leaves reading->revisions empty, so no limit ends
+ * it. */
+static int pages_read(struct reading *reading)
+{
+    const struct cli *cli = reading->cli;
+    const size_t usual = reading->count != NULL ? PREFIX_HISTORY_LIMIT_MAX : LIMIT_DEFAULT;
+    const size_t limit = cli->limit != 0 ? cli->limit : usual;
+    uint64_t before = cli->before != 0 ? cli->before : UINT64_MAX;
+    int code = CLI_OK;
+
+    while (code == CLI_OK && before != 0 && json_array_size(reading->revisions) < limit) {
+        json_decref(reading->page);
+        reading->page = NULL;
+        const int status = page_read(reading, before, limit - json_array_size(reading->revisions),
+                                     NULL, 0, &reading->page);
+        if (status != 0) {
+            return cli_report(cli, status);
         }
-        before = row_number(*ret_page, "next");
+        prefix_history_cut(reading->page, "revisions", reading->since);
+        const json_t *revisions = json_object_get(reading->page, "revisions");
+        for (size_t i = 0; i < json_array_size(revisions) && code == CLI_OK; i++) {
+            code = revision_take(reading, json_array_get(revisions, i));
+        }
+        before = row_number(reading->page, "next");
         progress_show(0, 0, "reading the history: revision %" PRIu64, before);
     }
     progress_clear();
-    return 0;
+    return code;
 }
 
 /* ---- Printing ---- */
@@ -116,14 +205,23 @@ static int revision_print(const json_t *revision, struct history_columns widths)
     return 0;
 }
 
-/* Tells on standard error how to get the older revisions, or else where the history ends. */
-static void end_tell(const json_t *page)
+/* Tells on standard error how to get the older revisions, or else where the history ends, if
+ * that is after --since. */
+static void end_tell(const struct reading *reading)
 {
+    const json_t *page = reading->page;
+    const bool has_since = cli_item(reading->cli, "since") != NULL;
     const uint64_t next = row_number(page, "next");
     const char *oldest_time = row_text(page, "oldest_time");
 
     if (next != 0) {
         fprintf(stderr, "tierkv: for older revisions: --before %" PRIu64 "\n", next);
+        if (has_since) {
+            fputs("tierkv: for all of them, counted by author: --count\n", stderr);
+        }
+        return;
+    }
+    if (has_since && reading->since + 1 >= row_number(page, "oldest")) {
         return;
     }
     fprintf(stderr, "tierkv: the history ends here; it is complete since revision %" PRIu64,
@@ -134,9 +232,8 @@ static void end_tell(const json_t *page)
     fputc('\n', stderr);
 }
 
-static int table_print(const struct cli *cli, const json_t *page)
+static int revisions_print(const struct cli *cli, const json_t *revisions)
 {
-    const json_t *revisions = json_object_get(page, "revisions");
     const struct history_columns widths = history_columns_measure(revisions);
 
     for (size_t i = 0; i < json_array_size(revisions); i++) {
@@ -145,42 +242,72 @@ static int table_print(const struct cli *cli, const json_t *page)
             return cli_report(cli, status);
         }
     }
-    const int code = cli_print_finish();
-    end_tell(page);
+    return cli_print_finish();
+}
+
+static int authors_print(const json_t *page)
+{
+    char *text = cli_json_text(page);
+
+    if (text == NULL) {
+        return cli_no_memory();
+    }
+    const int code = cli_print_table(text, "authors");
+    free(text);
     return code;
 }
 
-int prefix_history(struct cli *cli, const char *prefix)
+/* Puts the result into the last page, and prints that. */
+static int result_print(const struct reading *reading)
 {
-    json_t *revisions = json_array(), *page = NULL;
-    int code;
+    const struct cli *cli = reading->cli;
+    json_t *page = reading->page, *result = reading->revisions;
 
-    const int status = pages_read(cli, prefix, revisions, &page);
-    if (status != 0) {
-        code = cli_report(cli, status);
-        goto done;
+    if (reading->count != NULL) {
+        result = history_count_result(reading->count, !cli->json);
+        json_object_del(page, "revisions");
+        if (json_object_set_new(page, "authors", result) != 0) {
+            return cli_no_memory();
+        }
+    } else if (json_object_set(page, "revisions", result) != 0) {
+        return cli_no_memory();
     }
-    if (json_object_set(page, "revisions", revisions) != 0) {
-        code = cli_no_memory();
-        goto done;
-    }
-    const bool has_none = json_array_size(revisions) == 0 && cli->before == 0;
+    const bool has_none = json_array_size(result) == 0 && cli->before_text == NULL;
     if (has_none) {
         fprintf(stderr, "tierkv: found no change%s of a key that begins with \"",
                 cli->author != NULL ? " by that author" : "");
-        cli_write_line(stderr, prefix, strlen(prefix), SIZE_MAX);
+        cli_write_line(stderr, reading->prefix, strlen(reading->prefix), SIZE_MAX);
         fputs("\"\n", stderr);
     }
+    int code;
     if (cli->json) {
         code = access_json_print(page);
+    } else if (reading->count != NULL) {
+        code = authors_print(page);
     } else {
-        code = table_print(cli, page);
+        code = revisions_print(cli, result);
     }
-    if (code == CLI_OK && has_none) {
-        code = CLI_NO;
+    if (!cli->json) {
+        end_tell(reading);
     }
-done:
-    json_decref(revisions);
-    json_decref(page);
+    return code == CLI_OK && has_none ? CLI_NO : code;
+}
+
+int prefix_history(struct cli *cli, const char *prefix, uint64_t since)
+{
+    struct history_count count = {0};
+    struct reading reading = {.cli = cli,
+                              .prefix = prefix,
+                              .since = since,
+                              .revisions = json_array(),
+                              .count = cli_item(cli, "count") != NULL ? &count : NULL};
+
+    int code = pages_read(&reading);
+    if (code == CLI_OK) {
+        code = result_print(&reading);
+    }
+    history_count_free(&count);
+    json_decref(reading.revisions);
+    json_decref(reading.page);
     return code;
 }

@@ -31,7 +31,11 @@ static int resolve(struct cli *cli, const char *name, const char *text, uint64_t
         fprintf(stderr, "tierkv: %s is before the store's first write: name a later time\n", text);
         return CLI_REFUSED;
     }
-    fprintf(stderr, "tierkv: %s is revision %" PRIu64 "\n", text, revision);
+    if (revision == 0) {
+        fprintf(stderr, "tierkv: %s is before the first write\n", text);
+    } else {
+        fprintf(stderr, "tierkv: %s is revision %" PRIu64 "\n", text, revision);
+    }
     *ret_revision = revision;
     return CLI_OK;
 }

@@ -75,7 +75,7 @@ TEST(a_history_names_author_note_and_keys)
     run("t put h/a 1; t put other 1; t put h/$'\\e\\xff' 1 --note $'two\\nlines';"
         "echo '{\"then\":[{\"put\":\"h/b\",\"value\":\"2\"},{\"delete\":\"h/a\"}]}' |"
         "t txn - --by Zoë --note move");
-    expect_only("t history --prefix h/ 2>said | sed -E 's/^[0-9]+ +[0-9-]{10} [0-9:]{8}/WHEN/'", 0,
+    expect_only("t history --prefix h/ 2>said | sed -E 's/^[0-9]+ +[0-9-]{10}T[^ ]+/WHEN/'", 0,
                 "WHEN  root  127.0.0.1  by Zoë: move  2 keys\n"
                 "    delete  h/a\n"
                 "    put     h/b\n"

@@ -182,7 +182,7 @@ TEST(commands_take_a_time_and_name_its_revision)
     expect_script("t history a --before $SECOND --limit 1", 0, "two");
     expect_script("t backup --revision $SECOND a.backup", 0, "is revision 12");
     expect_script("t watch a --after 1d --exec 'cat; kill $PPID' || true", 0,
-                  "1d is revision 0\none");
+                  "1d is before the first write\none");
     expect_script("t history a --author nobody", 1, "by that author");
 }
 
