@@ -49,14 +49,16 @@ int change_set_add(struct change_set *change_set, struct tierkv_operation operat
     return CLI_OK;
 }
 
-void change_set_change_print(struct cli *cli, const struct tierkv_row *stored,
+void change_set_change_print(struct changes *changes, const struct tierkv_row *stored,
                              const struct tierkv_row *wanted,
                              const struct tierkv_operation *operation)
 {
+    changes->n_puts += wanted != NULL;
+    changes->n_deletes += wanted == NULL;
     progress_clear();
     if (stored == NULL || wanted == NULL || !row_equal(stored, wanted, false) ||
         operation->flags != stored->flags) {
-        input_difference_print(cli, stored, wanted);
+        input_difference_print(changes->cli, stored, wanted);
     } else if (operation->ttl_ms == CALL_PERMANENT && stored->expires_ms != 0) {
         fputs("~ ", stdout);
         cli_print_line(stored->key, stored->key_len, SIZE_MAX);
@@ -197,7 +199,7 @@ static int steps_write(const struct change_set *change_set)
 int change_set_count_refuse(size_t n, bool at_least)
 {
     fprintf(stderr, "tierkv: %s%zu keys differ, and a transaction takes %d\n" STEPS_ADVICE,
-            at_least ? "at least " : "", n, CHANGE_SET_TRANSACTION_KEYS_MAX);
+            at_least ? "at least " : "", n, STEP_CHANGES_MAX);
     return CLI_REFUSED;
 }
 
@@ -236,22 +238,24 @@ int change_set_write(const struct change_set *change_set)
     if (change_set->source != NULL) {
         return steps_write(change_set);
     }
-    if (change_set->n > CHANGE_SET_TRANSACTION_KEYS_MAX && !change_set->in_steps) {
+    if (change_set->n > STEP_CHANGES_MAX && !change_set->in_steps) {
         return change_set_count_refuse(change_set->n, false);
     }
     if (change_set->n == 0) {
         return CLI_OK;
     }
-    if (change_set->n > CHANGE_SET_TRANSACTION_KEYS_MAX ||
+    if (change_set->n > STEP_CHANGES_MAX ||
         (change_set->in_steps && change_set->bytes > ATTEMPT_BYTES_MAX)) {
         return steps_write(change_set);
     }
-    const unsigned options = (changes->transients.n_kept > 0 ? CALL_KEEPS : 0) |
-                             (cli->dry_run ? CALL_DRY : 0) | CALL_MAY_SPLIT;
-    const int status = call_txn(cli->client, change_set->conditions, change_set->n,
-                                change_set->operations, change_set->n, options, &changes->revision);
+    struct step step = {.operations = change_set->operations,
+                        .conditions = change_set->conditions,
+                        .n = change_set->n,
+                        .n_conditions = change_set->n,
+                        .options = (changes->transients.n_kept > 0 ? CALL_KEEPS : 0) |
+                                   (cli->dry_run ? CALL_DRY : 0)};
+    const int status = changes_send(changes, &step);
     if (status == 0) {
-        changes->total = change_set->n;
         return CLI_OK;
     }
     if (dry_run_lacks_right(cli)) {

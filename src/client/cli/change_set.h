@@ -1,5 +1,5 @@
 /* A change set collects changes that belong together. They are written in one transaction, provided
- * that none of their keys has changed meanwhile. A large change set may be split into several
+ * that none of their keys has changed meanwhile; with changes->lets_keys_stay, only those keys are omitted. A large change set may be split into several
  * transactions, called steps.
  *
  * The functions that can fail return an exit code, and report their failures.
@@ -8,9 +8,6 @@
 #define TIERKV_CLIENT_CLI_CHANGE_SET_H
 
 #include "client/cli/changes.h"
-
-/* The most changes of one transaction. */
-#define CHANGE_SET_TRANSACTION_KEYS_MAX 4096
 
 struct change_set;
 
@@ -50,8 +47,9 @@ struct change_set {
 int change_set_add(struct change_set *change_set, struct tierkv_operation operation,
                    uint64_t present);
 /* Prints the effect of an operation for --dry-run: the difference between the key as it is stored
- * and as it should become. NULL for `stored` or `wanted` means that the key is absent. */
-void change_set_change_print(struct cli *cli, const struct tierkv_row *stored,
+ * and as it should become. NULL for `stored` or `wanted` means that the key is absent. Counts the
+ * operation in `changes`. */
+void change_set_change_print(struct changes *changes, const struct tierkv_row *stored,
                              const struct tierkv_row *wanted,
                              const struct tierkv_operation *operation);
 /* Returns the index after the last operation of the step that begins at the index `first`. */

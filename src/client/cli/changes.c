@@ -2,10 +2,9 @@
  * called a step. */
 #include "client/cli/changes.h"
 
+#include "base/number.h"
 #include "base/progress.h"
-#include "client/cli/key.h"
 #include "client/library/call.h"
-#include "client/library/row.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -28,12 +27,17 @@ int changes_fail(const struct cli *cli, int status, const struct tierkv_operatio
 {
     const char *place = cli->client->place;
     const size_t i = strncmp(place, "then[", 5) == 0 ? strtoul(place + 5, NULL, 10) : n;
+    if (status == TIERKV_CHANGED) {
+        progress_clear();
+        fputs("tierkv: another client has changed one of the keys meanwhile; try again. With "
+              "--in-steps, an import writes the other keys\n",
+              stderr);
+        return CLI_NO;
+    }
     const int code = cli_report(cli, status);
     if (i < n) {
         fprintf(stderr, "tierkv: that is the key %.*s\n", (int)operations[i].key_len,
                 (const char *)operations[i].key);
-    } else if (status == TIERKV_CHANGED) {
-        fputs("tierkv: another client has changed one of the keys meanwhile; try again\n", stderr);
     }
     return code;
 }
@@ -57,24 +61,21 @@ size_t changes_step_limit(const struct changes *changes, size_t n)
     return changes->step_max > 0 && changes->step_max < n ? changes->step_max : n;
 }
 
-/* Those of the collected changes that are sent in one request. */
-struct step {
-    const struct tierkv_operation *operations;
-    const struct tierkv_condition *conditions;
-    size_t n, n_conditions;
-};
-
-/* Returns the step that begins with the change `first`, and with the condition `first_condition`. A
- * condition points to the same copy of the key as its operation. */
+/* Returns the step that begins with the change `first`, and with the condition `first_condition`. */
 static struct step step_of(const struct changes *changes, size_t first, size_t first_condition)
 {
     struct step step = {.operations = &changes->operations[first],
                         .conditions = &changes->conditions[first_condition],
-                        .n = changes_step_limit(changes, changes->n - first)};
+                        .n = changes_step_limit(changes, changes->n - first),
+                        /* Only a single large value can exceed CHANGES_BYTES_MAX. */
+                        .is_plain_put = changes->bytes > CHANGES_BYTES_MAX};
     for (size_t i = 0; i < step.n && first_condition + step.n_conditions < changes->n_conditions;
          i++) {
         step.n_conditions += step.conditions[step.n_conditions].key == step.operations[i].key;
     }
+    /* A key that is written without a condition may have got a lease or TTL since it was read, so
+     * ask the server to keep the keys' leases and TTLs. */
+    step.options = changes->transients.n_kept > 0 || step.n_conditions < step.n ? CALL_KEEPS : 0;
     return step;
 }
 
@@ -93,29 +94,21 @@ bool changes_rate_wait(const struct changes *changes, int status, bool is_first)
     return true;
 }
 
-/* Sends a step. Returns 0 or a TIERKV_ code. */
-static int changes_send(struct changes *changes, const struct step *step)
+int changes_send(struct changes *changes, struct step *step)
 {
-    struct tierkv_client *client = changes->cli->client;
-    const uint64_t *present = step->n_conditions > 0 ? &step->conditions[0].number : NULL;
-    /* A key that is written without a condition may have got a lease or TTL since it was read, so
-     * ask the server to keep the keys' leases and TTLs. */
-    const bool keeps = changes->transients.n_kept > 0 || step->n_conditions < step->n;
-    const unsigned options = keeps ? CALL_KEEPS : 0;
-    for (bool is_first = true;; is_first = false) {
-        int status;
-        if (changes->bytes > CHANGES_BYTES_MAX) {
-            /* Only a single large value can exceed CHANGES_BYTES_MAX. Send it with a plain PUT. */
-            status =
-                changes_put_alone(client, step->operations, present, options, &changes->revision);
-        } else {
-            status = call_txn(client, step->conditions, step->n_conditions, step->operations,
-                              step->n, options | CALL_MAY_SPLIT, &changes->revision);
-        }
-        if (!changes_rate_wait(changes, status, is_first)) {
-            return status;
-        }
+    int status;
+    bool is_first = true;
+    step->lets_keys_stay = changes->lets_keys_stay;
+    while ((status = step_send(changes->cli->client, step)) != 0 &&
+           changes_rate_wait(changes, status, is_first)) {
+        is_first = false;
     }
+    if (status == 0) {
+        changes->total += step->n_written;
+        changes->n_stayed += step->n_stayed;
+        changes->revision = number_most(changes->revision, step->revision);
+    }
+    return status;
 }
 
 /* Says what Ctrl-C leaves behind, and lets the signal end the process. */
@@ -147,10 +140,9 @@ int changes_finish(struct changes *changes)
 {
     int code = CLI_OK;
     for (size_t first = 0, first_condition = 0; first < changes->n && code == CLI_OK;) {
-        const struct step step = step_of(changes, first, first_condition);
+        struct step step = step_of(changes, first, first_condition);
         const int status = changes_send(changes, &step);
         if (status == 0) {
-            changes->total += step.n;
             first += step.n;
             first_condition += step.n_conditions;
         } else if (!changes_step_halve(changes, status, step.n)) {
@@ -162,44 +154,6 @@ int changes_finish(struct changes *changes)
         changes_tell_earlier(changes);
     }
     return code;
-}
-
-int changes_put_alone(struct tierkv_client *client, const struct tierkv_operation *operation,
-                      const uint64_t *present, unsigned options, uint64_t *ret_revision)
-{
-    const bool is_dry = (options & CALL_DRY) != 0;
-    const bool is_permanent = operation->ttl_ms == CALL_PERMANENT;
-    char query[128], condition[CLI_CONDITION_BYTES], *target = NULL;
-    json_t *root = NULL;
-    int n = snprintf(query, sizeof(query), "?flags=%" PRIu64 "%s%s", operation->flags,
-                     (options & CALL_KEEPS) != 0 && !is_permanent ? "&keep" : "",
-                     is_dry ? "&dry_run" : "");
-    if (operation->lease != 0) {
-        snprintf(query + n, sizeof(query) - (size_t)n, "&lease=%" PRIu64, operation->lease);
-    } else if (operation->ttl_ms != 0 && !is_permanent) {
-        snprintf(query + n, sizeof(query) - (size_t)n, "&ttl=%" PRIu64 "ms", operation->ttl_ms);
-    }
-    int status = call_target(client, "/key/", operation->key, operation->key_len, query, &target);
-    if (status != 0) {
-        return status;
-    }
-    status = call_write(
-        client,
-        &(struct call){.method = "PUT",
-                       .target = target,
-                       .body = operation->value,
-                       .body_len = operation->value_len,
-                       .content_type = "application/octet-stream",
-                       .header = present != NULL ? cli_key_condition(*present, condition) : NULL,
-                       .write = !is_dry,
-                       .once = !is_dry},
-        &root);
-    free(target);
-    if (status == 0) {
-        *ret_revision = row_number(root, "revision");
-    }
-    json_decref(root);
-    return status;
 }
 
 bool changes_lack_room(size_t n, size_t bytes, const struct tierkv_operation *operation)
@@ -241,9 +195,8 @@ int changes_add(struct changes *changes, const struct tierkv_operation *operatio
     return CLI_OK;
 }
 
-int changes_report(const struct changes *changes)
+static void written_print(const struct changes *changes)
 {
-    transients_report(&changes->transients);
     if (changes->cli->json) {
         printf("{\"keys\":%zu,\"revision\":%" PRIu64, changes->total, changes->revision);
         if (changes->transients.n_left_out > 0) {
@@ -259,5 +212,29 @@ int changes_report(const struct changes *changes)
     } else {
         puts("0 keys");
     }
-    return cli_print_finish();
+}
+
+int changes_report(const struct changes *changes)
+{
+    const size_t n_stayed = changes->n_stayed;
+    const char *stay = n_stayed == 1 ? "key stays" : "keys stay";
+
+    transients_report(&changes->transients);
+    if (!changes->cli->dry_run) {
+        written_print(changes);
+    }
+    const int code = cli_print_finish();
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (changes->cli->dry_run) {
+        fprintf(stderr, "tierkv: dry run: %zu put%s, %zu delete%s, %zu %s\n", changes->n_puts,
+                changes->n_puts == 1 ? "" : "s", changes->n_deletes,
+                changes->n_deletes == 1 ? "" : "s", n_stayed, stay);
+    } else if (n_stayed > 0) {
+        fprintf(stderr,
+                "tierkv: %zu %s. See tierkv history KEY, and tierkv rollback KEY REVISION\n",
+                n_stayed, stay);
+    }
+    return n_stayed > 0 ? CLI_NO : CLI_OK;
 }

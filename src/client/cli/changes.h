@@ -2,6 +2,7 @@
 #ifndef TIERKV_CLIENT_CLI_CHANGES_H
 #define TIERKV_CLIENT_CLI_CHANGES_H
 
+#include "client/cli/step.h"
 #include "client/cli/transient.h"
 
 #define CHANGES_MAX 1000
@@ -15,7 +16,9 @@ struct changes {
     struct tierkv_operation operations[CHANGES_MAX];
     size_t n_conditions, n, bytes;
     size_t total;    /* Number of changes that were written so far */
-    size_t n_stayed; /* Keys that an undo has not changed, because of other writes */
+    size_t n_stayed; /* Keys that were not changed, because of other writes, rules or rights */
+    size_t n_puts, n_deletes; /* The changes that a dry run has printed */
+    bool lets_keys_stay;      /* See struct step */
     uint64_t revision;
     /* The most changes of a transaction, once the server has found a larger one too slow to check.
      * Until then 0. */
@@ -48,11 +51,8 @@ int changes_add(struct changes *changes, const struct tierkv_operation *operatio
                 const uint64_t *present);
 /* Sends the changes that are still queued. Returns an exit code. */
 int changes_finish(struct changes *changes);
-/* Sets one key with a plain PUT request. This is for large values, which would exceed the server's
- * limit as JSON. `options` may have CALL_KEEPS (keep the key's lease and expiry) and CALL_DRY (a
- * dry run). Returns 0 or a TIERKV_ code. */
-int changes_put_alone(struct tierkv_client *client, const struct tierkv_operation *operation,
-                      const uint64_t *present, unsigned options, uint64_t *ret_revision);
+/* Sends a step, and adds its results to `changes`. Returns 0 or a TIERKV_ code. */
+int changes_send(struct changes *changes, struct step *step);
 /* Reports that a transaction with these operations failed with the TIERKV_ code `status`, and names
  * the key at fault if it is known. Returns the exit code. */
 int changes_fail(const struct cli *cli, int status, const struct tierkv_operation *operations,
@@ -65,8 +65,8 @@ bool changes_rate_wait(const struct changes *changes, int status, bool is_first)
 void changes_interruption_announce(void);
 /* After a failure, tells how many keys were changed before it, if any. */
 void changes_tell_earlier(const struct changes *changes);
-/* Prints how many keys were changed, and how many were skipped because they have a lease, a lock or
- * a TTL. Returns an exit code. */
+/* Prints how many keys were changed, or would be after a dry run, and how many were skipped because
+ * they have a lease, a lock or a TTL. Returns an exit code, which is CLI_NO if some keys stay. */
 int changes_report(const struct changes *changes);
 /* Frees the changes that are still queued, without sending them. */
 void changes_close(struct changes *changes);

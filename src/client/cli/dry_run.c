@@ -55,18 +55,20 @@ static int part_send(const struct dry_run *dry_run, size_t first, size_t n)
     const unsigned options =
         CALL_DRY | (change_set->changes->transients.n_kept > 0 ? CALL_KEEPS : 0);
     size_t n_conditions = 0;
-    uint64_t revision;
     for (size_t i = first; i < first + n; i++) {
         if (change_set->conditions[i].number != CHANGE_SET_UNGUARDED) {
             conditions[n_conditions++] = change_set->conditions[i];
         }
     }
-    if (operations->key_len + operations->value_len > CHANGES_BYTES_MAX) {
-        return changes_put_alone(dry_run->cli->client, operations,
-                                 n_conditions > 0 ? &conditions->number : NULL, options, &revision);
-    }
-    return call_txn(dry_run->cli->client, conditions, n_conditions, operations, n,
-                    options | CALL_MAY_SPLIT, &revision);
+    struct step step = {.operations = operations,
+                        .conditions = conditions,
+                        .n = n,
+                        .n_conditions = n_conditions,
+                        .options = options,
+                        .is_plain_put =
+                            operations->key_len + operations->value_len > CHANGES_BYTES_MAX,
+                        .lets_keys_stay = change_set->changes->lets_keys_stay};
+    return step_send(dry_run->cli->client, &step);
 }
 
 static void size_tell(const struct tierkv_operation *put)

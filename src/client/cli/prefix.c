@@ -36,6 +36,16 @@ enum prefix_finding prefix_history_search(const struct cli *cli, const char *pre
     return PREFIX_UNKNOWN;
 }
 
+bool prefix_is_unknown(const struct cli *cli, const char *prefix)
+{
+    const struct tierkv_list_options first = {
+        .prefix = prefix, .prefix_len = strlen(prefix), .limit = 1, .keys_only = 1, .peek = 1};
+    struct tierkv_rows *rows = NULL;
+    const bool is_empty = tierkv_list(cli->client, &first, &rows) == 0 && rows->n == 0;
+    tierkv_rows_free(rows);
+    return is_empty && prefix_history_search(cli, prefix, SIZE_MAX) == PREFIX_ABSENT;
+}
+
 void prefix_separators_advise(const struct cli *cli, const char *prefix)
 {
     char longer[TIERKV_LONG_KEY_BYTES_MAX + 1];

@@ -12,6 +12,8 @@ int prefix_check(const struct cli *cli, const char *prefix);
 int prefix_of_dump_check(const struct cli *cli, const char *prefix);
 /* The same for a prefix of service names, which have no folders. */
 int prefix_of_services_check(const struct cli *cli, const char *prefix);
+/* Whether it is certain that neither the store nor its history has a key with the prefix. */
+bool prefix_is_unknown(const struct cli *cli, const char *prefix);
 /* Names the prefix with each separator that follows it in a present or recently deleted key. */
 void prefix_separators_advise(const struct cli *cli, const char *prefix);
 

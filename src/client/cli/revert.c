@@ -51,5 +51,5 @@ int cli_run_revert(struct cli *cli, char **arguments, int n)
     if (code != CLI_OK) {
         return code;
     }
-    return undo_report(&changes);
+    return changes_report(&changes);
 }

@@ -1,7 +1,10 @@
 /* tierkv rollback: gives one key, or all keys with a prefix, the values of an earlier revision. */
+#include "client/cli/prefix.h"
 #include "client/cli/rollout/rivals.h"
 #include "client/cli/undo.h"
 #include "client/cli/when.h"
+
+#include <string.h>
 
 static int key_rollback(const struct undo *undo, struct changes *changes)
 {
@@ -10,7 +13,7 @@ static int key_rollback(const struct undo *undo, struct changes *changes)
         return code;
     }
     if (changes->cli->dry_run) {
-        return cli_print_finish();
+        return changes_report(changes);
     }
     return cli_print_revision(changes->revision, changes->cli->json);
 }
@@ -23,7 +26,7 @@ static int prefix_try(const struct undo *undo, struct changes *changes, struct r
     if (code != CLI_OK) {
         return code;
     }
-    changes->n_stayed = 0;
+    changes->n_stayed = changes->n_puts = changes->n_deletes = 0;
     changes->transients = (struct transients){0};
     code = undo_run(undo, changes);
     if (code != CLI_OK) {
@@ -43,7 +46,15 @@ static int prefix_rollback(const struct undo *undo, struct changes *changes)
     if (code != CLI_OK) {
         return code;
     }
-    return undo_report(changes);
+    /* A mistyped prefix must not look like a finished rollback. */
+    if (changes->total == 0 && !rivals.has_displaced &&
+        prefix_is_unknown(changes->cli, undo->prefix)) {
+        fputs("tierkv: neither the store nor its history has a key that begins with \"", stderr);
+        cli_write_line(stderr, undo->prefix, strlen(undo->prefix), SIZE_MAX);
+        fputs("\"\n", stderr);
+        return CLI_NO;
+    }
+    return changes_report(changes);
 }
 
 int cli_run_rollback(struct cli *cli, char **arguments, int n)

@@ -7,7 +7,6 @@
 #include "client/cli/change_set.h"
 #include "client/cli/options.h"
 #include "client/cli/prefix.h"
-#include "client/cli/revision_diff.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -69,8 +68,6 @@ static int failure_report(const struct pages *pages, int status)
     const int code = cli_report(cli, status);
     if (strcmp(error, "needs_steps") == 0) {
         change_set_steps_advise(cli);
-    } else if (revision_diff_is_withheld(cli) && pages->undo->key == NULL) {
-        fputs("tierkv: ask an administrator, or choose a prefix without the secret key\n", stderr);
     }
     return code;
 }
@@ -106,6 +103,7 @@ static int page_fetch(struct pages *pages)
 
 /* One key of a page. `now` and `then` have no `key` if it is absent now, or was so then. */
 struct entry {
+    const json_t *object;
     const char *action, *reason;
     struct tierkv_row name, now, then;
 };
@@ -142,14 +140,31 @@ static void transient_tell(struct transients *transients, const struct entry *en
     }
 }
 
+/* Prints a line with the key between two texts, and the violation of a rule if the entry has one. */
+static void key_tell(const char *before, const struct entry *entry, const char *after)
+{
+    const char *message = row_text(entry->object, "message");
+    fprintf(stderr, "tierkv: %s: ", before);
+    cli_write_line(stderr, entry->name.key, entry->name.key_len, SIZE_MAX);
+    if (*message != '\0') {
+        fprintf(stderr, " (rule \"%s\": %s)", row_text(entry->object, "rule"), message);
+    }
+    fprintf(stderr, " %s\n", after);
+}
+
+/* Names a key that stays, with the cause and the way on. */
 static void stay_tell(const struct entry *entry)
 {
-    fputs("tierkv: stays: ", stderr);
-    cli_write_line(stderr, entry->name.key, entry->name.key_len, SIZE_MAX);
-    if (entry->now.key != NULL) {
-        fprintf(stderr, " has revision %" PRIu64 "\n", entry->now.revision);
+    const json_t *last = json_object_get(entry->object, "last");
+    if (strcmp(entry->reason, "rule") == 0) {
+        key_tell("stays", entry, "needs --force");
+    } else if (strcmp(entry->reason, "forbidden") == 0) {
+        key_tell("stays", entry, "needs a user with the right write");
+    } else if (strcmp(entry->reason, "secret") == 0) {
+        key_tell("stays", entry, "is secret, and needs a user with the right admin");
     } else {
-        fputs(" was deleted\n", stderr);
+        step_stay_tell(entry->name.key, entry->name.key_len, entry->now.key == NULL,
+                       last != NULL ? last : json_object_get(entry->object, "now"));
     }
 }
 
@@ -160,13 +175,15 @@ static void entry_print(struct changes *changes, const struct entry *entry)
         stay_tell(entry);
         return;
     }
+    if (*row_text(entry->object, "message") != '\0') {
+        key_tell("warning", entry, "goes back only because of --force");
+    }
     transient_tell(&changes->transients, entry);
     if (changes->cli->dry_run && strcmp(entry->action, "leave") != 0) {
         const struct tierkv_operation put = {
             .flags = entry->then.flags,
             .ttl_ms = strcmp(entry->reason, "loses_ttl") == 0 ? CALL_PERMANENT : 0};
-        change_set_change_print(changes->cli, if_present(&entry->now), if_present(&entry->then),
-                                &put);
+        change_set_change_print(changes, if_present(&entry->now), if_present(&entry->then), &put);
     }
 }
 
@@ -181,7 +198,8 @@ static int member_read(const json_t *object, const char *name, struct tierkv_row
 
 static int entry_take(struct changes *changes, const json_t *object)
 {
-    struct entry entry = {.action = row_text(object, "action"),
+    struct entry entry = {.object = object,
+                          .action = row_text(object, "action"),
                           .reason = row_text(object, "reason")};
     int status = row_read(object, &entry.name);
     if (status != 0) {
@@ -252,12 +270,14 @@ static int unchecked_tell(const struct cli *cli)
 }
 
 /* A mistyped author, prefix or time must not look like a finished revert. */
-static int none_found_tell(const struct undo *undo)
+static int none_found_tell(const struct pages *pages)
 {
-    fprintf(stderr,
-            "tierkv: found no change%s to take back. tierkv history --prefix PREFIX lists the "
-            "changes, with their times and authors\n",
-            undo->author != NULL ? " by that author" : "");
+    const bool has_no_keys = json_is_true(json_object_get(pages->last, "no_keys"));
+    fprintf(stderr, "tierkv: found no change%s to take back. %s\n",
+            pages->undo->author != NULL && !has_no_keys ? " by that author" : "",
+            has_no_keys
+                ? "No key has that prefix"
+                : "tierkv history --prefix PREFIX --count lists the authors and their times");
     return CLI_NO;
 }
 
@@ -276,8 +296,11 @@ static int pages_run(struct pages *pages)
         is_unchecked |= json_is_true(json_object_get(pages->last, "unchecked"));
     } while (json_is_string(json_object_get(pages->last, "next")));
     progress_clear();
+    if (json_is_true(json_object_get(pages->last, "partial"))) {
+        fputs("tierkv: note: this covers only the keys that you may read\n", stderr);
+    }
     if (pages->n_found == 0 && pages->undo->kind != UNDO_TO) {
-        return none_found_tell(pages->undo);
+        return none_found_tell(pages);
     }
     if (is_unchecked) {
         return unchecked_tell(pages->changes->cli);
@@ -297,23 +320,6 @@ int undo_run(const struct undo *undo, struct changes *changes)
         changes_tell_earlier(changes);
     }
     return code;
-}
-
-int undo_report(const struct changes *changes)
-{
-    int code;
-    if (changes->cli->dry_run) {
-        transients_report(&changes->transients);
-        code = cli_print_finish();
-    } else {
-        code = changes_report(changes);
-    }
-    if (code != CLI_OK || changes->n_stayed == 0) {
-        return code;
-    }
-    fprintf(stderr, "tierkv: %zu %s, because of other writes. tierkv history KEY shows them\n",
-            changes->n_stayed, changes->n_stayed == 1 ? "key stays" : "keys stay");
-    return CLI_NO;
 }
 
 int undo_prefix_check(const struct cli *cli, const char *prefix)

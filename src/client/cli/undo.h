@@ -24,8 +24,6 @@ struct undo {
  * left out. With --dry-run it prints each change, and writes nothing. Returns CLI_NO if a revert
  * finds no change to take back. */
 int undo_run(const struct undo *undo, struct changes *changes);
-/* Prints the results of undo_run() for many keys. Returns CLI_NO if some of them have stayed. */
-int undo_report(const struct changes *changes);
 /* Refuses an empty prefix, or one that ends within a name, unless --force is given. */
 int undo_prefix_check(const struct cli *cli, const char *prefix);
 

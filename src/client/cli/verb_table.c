@@ -206,34 +206,24 @@ static const char history_details[] =
     "Keys that you may not read are left out. Standard error says how to get older revisions, or\n"
     "where the history ends. The exit code is 1 if the history has no change of the prefix.\n"
     "\n"
-    "To undo a revision of the list:\n"
+    "--count adds up all these revisions, and puts the author with the most different keys first.\n"
+    "A + marks a lower bound.\n"
     "\n"
-    "  tierkv history --prefix shop/\n"
-    "  tierkv revert 41 --dry-run\n";
+    "  tierkv history --prefix shop/ --since 2h --count\n";
 
 static const char revert_details[] =
-    "Takes back one REVISION, or the changes of --prefix after --since. Each key gets the value\n"
-    "from before its first chosen change, or is deleted. A key that another write has changed\n"
-    "since then stays, and is named. The exit code is then 1.\n"
+    "Takes back one REVISION, or the changes of --prefix after --since. A key goes back if it\n"
+    "still has a value that these changes gave it. Other keys stay, and are named. The exit code\n"
+    "is then 1.\n"
     "\n"
     "  tierkv revert 41\n"
-    "  tierkv revert --prefix tenants/ --since 2h --author nightly-job --dry-run\n"
-    "\n"
-    "More than 4096 keys, or max-body-bytes, need --in-steps. Keys with a lease, a lock or a TTL\n"
-    "are treated as by rollback --prefix.\n" PREFIX_DETAILS;
+    "  tierkv revert --prefix tenants/ --since 2h --author nightly-job --dry-run\n" PREFIX_DETAILS;
 
 static const char rollback_details[] =
     "The key gets the value that it had at REVISION, which may be a time (RFC 3339) or an age\n"
     "(10m). With --prefix all keys that begin with KEY become what they were. To keep the changes\n"
-    "of others, use tierkv revert. More than 4096 keys, or max-body-bytes, need --in-steps. A key\n"
-    "that is written while --prefix runs stays, and is named. The exit code is then 1.\n"
-    "\n"
-    "A key keeps its lease or lock. It loses a TTL that it did not have, and a permanent key "
-    "stays\n"
-    "permanent. A key that has ended comes back only by name, and with --force. --prefix changes\n"
-    "no key that has or had a lease or a lock, and deletes none with a TTL. It names the keys "
-    "that\n"
-    "it leaves out.\n" PREFIX_DETAILS;
+    "of others, use tierkv revert. If keys stay, they are named, and the exit code is "
+    "1.\n" PREFIX_DETAILS;
 
 static const char import_details[] =
     "FILE is .env, .properties, JSON or YAML; - reads standard input. Nested names are joined by "

@@ -86,6 +86,66 @@ TEST(a_choice_that_matches_no_change_is_no_success)
            "has typo/ 'typo/a good'");
 }
 
+TEST(a_rollback_of_an_unknown_prefix_is_no_success)
+{
+    expect("empty=$(revision put elsewhere 1); good=$(revision put known/a 1)\n"
+           "for mode in '' --dry-run --in-steps; do\n"
+           "  ends 1 rollback --prefix /known/ $good $mode; grep 'begins with \"/known/\"' said\n"
+           "  ends 0 rollback --prefix known/ $good $mode\n"
+           "done\n"
+           "for _ in 1 2; do ends 0 rollback --prefix known/ $empty; has known/ ''; done");
+}
+
+TEST(a_dry_run_keeps_its_lines_whole_and_ends_with_totals)
+{
+    expect("fill() { seq -f K%g=$1 $2 >sum.env; revision import sum.env --into sum/ --by $1; }\n"
+           "good=$(fill good 900); fill job 1000; t put sum/K1 x --by ann\n"
+           "t del sum/K500 --by bob; t put sum/K899 x --by ann\n"
+           "ends 1 revert --prefix sum/ --since $good --author job --dry-run >/dev/null\n"
+           "test $(grep -cvE '^([-+] sum/K[0-9]+.(good|job)|tierkv: .*|[+]+ /.*)$' said) = 0\n"
+           "grep -E 'stays: sum/K1 was written by ann at 2[^ ]*, revision [0-9]+$' said\n"
+           "grep 'stays: sum/K500 was deleted by bob at 2' said\n"
+           "tail -n 1 said | grep '897 puts, 100 deletes, 3 keys stay$'\n"
+           "ends 0 rollback --prefix sum/ $good --dry-run >/dev/null\n"
+           "tail -n 1 said | grep '900 puts, 100 deletes, 0 keys stay$'");
+}
+
+TEST(the_history_takes_a_span)
+{
+    expect("first=$(revision put past/a 1); second=$(revision put past/a 2)\n"
+           "last=$(revision put past/a 3)\n"
+           "lists() { test \"$(t history \"${@:2}\" | grep -o '^[0-9]*' | xargs)\" = \"$1\"; }\n"
+           "for what in past/a '--prefix past/'; do\n"
+           "  lists \"$last $second\" $what --since $first\n"
+           "  lists $second $what --since $first --until $second\n"
+           "  lists $first $what --until $second --before $second\n"
+           "  lists \"$last $second $first\" $what --since 1h --until 0s\n"
+           "  ends 0 history $what --since $first --limit 1; grep -e \"--before $last\" said\n"
+           "  ends 0 history $what --since $first --limit 2 --json\n"
+           "  test $(grep -cE \"next|revision.:$first,\" said) = 0\n"
+           "  ends 1 history $what --since $last; ends 1 history $what --until 0\n"
+           "done");
+}
+
+TEST(the_history_counts_different_keys_for_each_author)
+{
+    expect("good=$(revision put count/old 1 --by earlier)\n"
+           "for value in 1 2; do\n"
+           "  seq -f K%g=$value 250 >count.env; t import count.env --into count/ --by job\n"
+           "done\n"
+           "curl -sf -X PUT -H 'tierkv-by: busy' -d 1 "
+           "\"$TIERKV_ENDPOINTS/key/count/K1?ttl=[1001-2100]s\" >/dev/null\n"
+           "t put count/K2 1\n"
+           "counts() { t history --prefix count/ --count \"$@\" | awk 'NR > 1 { print $1, $2, $3 "
+           "}' | xargs; }\n"
+           "test \"$(counts --since $good)\" = 'job 250 500 - 1 1 busy 1 1100'\n"
+           "test \"$(counts --author job)\" = 'job 250 500'\n"
+           "test \"$(counts --until $((good + 1)))\" = 'job 250 250 earlier 1 1'\n"
+           "ends 0 history --prefix count/ --count --json\n"
+           "grep '\"by\":\"job\",\"keys\":250,\"changes\":500,\"revisions\":2,' said\n"
+           "ends 1 history --prefix cuont/ --count; ends 2 history count/K1 --count");
+}
+
 TEST(until_and_prefix_bound_the_changes)
 {
     expect("good=$(revision put span/a 1); t put span/a 2; t put spanner 2\n"
@@ -97,7 +157,8 @@ TEST(until_and_prefix_bound_the_changes)
 TEST(an_age_stands_for_a_revision)
 {
     expect("t put age/a 1 --by job; t put age/b 1\n"
-           "ends 0 revert --prefix age/ --since 1h --author job; grep '1h is revision' said\n"
+           "ends 0 revert --prefix age/ --since 1h --author job; grep '1h is before the first "
+           "write' said\n"
            "has age/ 'age/b 1'");
 }
 

@@ -58,6 +58,8 @@ class Troubles(ThreadingHTTPServer):
     def lasts(self, trouble: str) -> bool:
         return time.monotonic() - self.began.setdefault(trouble, time.monotonic()) < TIMEOUT_S + .2
 
+    def before_write(self) -> None:
+        pass
 
 class Relay(BaseHTTPRequestHandler):
     server: Troubles
@@ -95,6 +97,8 @@ class Relay(BaseHTTPRequestHandler):
             return self.refuse(503)
         if proxy.refused in step and proxy.lasts("step"):
             return self.refuse(429)
+        if self.command == "PUT" or b'"put"' in body:
+            proxy.before_write()
         status, content = self.forward(self.command, self.path, body)
         if proxy.first in step and status == 200:
             with proxy.lock:
@@ -105,6 +109,24 @@ class Relay(BaseHTTPRequestHandler):
         return self.answer(status, content)
 
     do_POST = do_PUT = do_GET
+
+
+class PromptRelay(Relay):
+    protocol_version = "HTTP/1.1"  # Spares each request the wait for "100 Continue"
+
+
+class Overtaker(Troubles):
+    """A proxy that calls `interfere` before each write or dry run."""
+
+    def __init__(self, node: Node, interfere: Callable[[], None]) -> None:
+        super().__init__(node, "", "", lambda: None)
+        self.RequestHandlerClass, self.interfere = PromptRelay, interfere
+
+    def lasts(self, trouble: str) -> bool:
+        return False
+
+    def before_write(self) -> None:
+        self.interfere()
 
 
 class Dumps(unittest.TestCase):
@@ -308,6 +330,48 @@ class Dumps(unittest.TestCase):
             first.kill()
         self.assertIn("30000 keys", self.tierkv("import", dump))
         self.assert_stored(keys)
+
+    def overtaken_import(self, source: str, code: int, interfere: Callable[[], None], *options: str) -> str:
+        """Another client writes after the comparison, and before each transaction."""
+        with Overtaker(self.cluster.nodes[0], interfere) as proxy:
+            threading.Thread(target=proxy.serve_forever, args=[.02]).start()
+            try:
+                return self.tierkv("-e", f"{HOST}:{proxy.server_port}", "import", source, *options, code=code)
+            finally:
+                proxy.shutdown()
+
+    def test_busy_keys_stay_and_the_others_come_back(self) -> None:
+        node, keys = self.cluster.nodes[0], self.numbered(4200)
+        large = {f"{self.prefix}large".encode(): (b"v" * (600 << 10), 0)}
+        for wanted, options in ((self.numbered(20), ()), ({**keys, **large}, ("--in-steps",))):
+            names = sorted(key.decode() for key in wanted)
+            busy = [names[0], names[7], names[-1], f"{self.prefix}extra"]
+
+            def interfere() -> None:
+                for name in busy:
+                    node.api("PUT", f"/key/{name}", b"busy")
+                node.api("PUT", f"/key/{names[3]}", b"v")
+
+            self.tierkv("put", busy[-1], "old", "--by", "ann")
+            dump = self.stage.write("dump", self.export_of(wanted))
+            self.overtaken_import(dump, 0, interfere, "--delete", "--dry-run", *options)
+            self.tierkv("del", names[3])
+            output = self.overtaken_import(dump, 1, interfere, "--delete", "--json", *options)
+            self.assertEqual([json.loads(output)[name] for name in ("keys", "stayed")], [len(wanted) - 4, 4])
+            self.assertCountEqual(re.findall(r"stays: (\S+) was written at 2", self.said), busy, self.said)
+            self.assert_stored({**wanted, **{name.encode(): (b"busy", 0) for name in busy}})
+            self.tierkv("del", "--prefix", self.prefix)
+
+    def test_a_file_of_settings_is_written_whole_unless_steps_are_allowed(self) -> None:
+        def interfere() -> None:
+            self.cluster.nodes[0].api("PUT", f"/key/{self.prefix}a", b"busy")
+
+        file = self.stage.write("settings.json", {"a": "1", "b": "2"})
+        self.overtaken_import(file, 1, interfere, "--into", self.prefix)
+        self.assertIn("--in-steps", self.said)
+        self.assertEqual(len(self.stored()), 1)
+        self.overtaken_import(file, 1, interfere, "--into", self.prefix, "--in-steps")
+        self.assertEqual([value for value, _ in self.stored().values()], [b"busy", b"2"])
 
     def troubled_import(self, node: Node, after_first: Callable[[], None], *options: str) -> None:
         """Another client changes a key of the first step, before that step is repeated."""

@@ -1,7 +1,7 @@
 /* tierkv import FILE|DIR: compares the input with the cluster, and collects the puts and deletes
  * for the keys that differ in a change set. The change set is written in one transaction, unless
- * --in-steps allows several. A transaction fails if any of its keys has changed since the
- * comparison.
+ * --in-steps allows several. No key is written that has changed since the comparison:
+ * see lets_keys_stay().
  *
  * Without options, the output of `tierkv export` is written in steps, with no comparison.
  *
@@ -87,7 +87,7 @@ static int size_refuse(const struct comparison *comparison, bool is_counted)
 {
     struct cli *cli = comparison->change_set->changes->cli;
     progress_clear();
-    if (comparison->n > CHANGE_SET_TRANSACTION_KEYS_MAX) {
+    if (comparison->n > STEP_CHANGES_MAX) {
         return change_set_count_refuse(comparison->n, !is_counted);
     }
     const int code = cli_report(cli, call_fail(cli->client, TIERKV_REFUSED, comparison->refusal));
@@ -110,7 +110,7 @@ static int change_add(struct comparison *comparison, const struct tierkv_operati
         return CLI_FAILED;
     }
     const size_t bytes = change_set->bytes + operation->key_len + operation->value_len;
-    comparison->is_too_large |= comparison->n > CHANGE_SET_TRANSACTION_KEYS_MAX;
+    comparison->is_too_large |= comparison->n > STEP_CHANGES_MAX;
     if (!comparison->is_too_large && bytes > comparison->held_bytes &&
         size_try(comparison, bytes) != CLI_OK) {
         return CLI_FAILED;
@@ -157,7 +157,7 @@ static int difference_add(void *context, const struct tierkv_row *own,
         operation.flags = input_flags(input, own, stored);
     }
     if (cli->dry_run) {
-        change_set_change_print(cli, stored, own, &operation);
+        change_set_change_print(change_set->changes, stored, own, &operation);
     }
     if (cli->dry_run && operation.ttl_ms != 0 && operation.ttl_ms != CALL_PERMANENT) {
         fputs("~ ", stdout);
@@ -417,6 +417,15 @@ static bool has_file_options(const struct cli *cli)
            cli_import_options.in_steps || cli->allow_empty || rollout_is_asked(cli);
 }
 
+/* Whether a key that another client changes meanwhile stays, while the others are written. A file
+ * of settings or a folder is written whole or not at all, unless the user allows steps. Otherwise two
+ * imports at once could publish a mixture of both. A rollout aborts if one of its keys changes. */
+static bool lets_keys_stay(const struct cli *cli, const struct input *input)
+{
+    return (input->is_dump || cli_import_options.in_steps) && cli_item(cli, "rollout") == NULL &&
+           cli_item(cli, "hosts") == NULL;
+}
+
 static int file_import(struct cli *cli, const char *path)
 {
     static struct changes changes;
@@ -434,7 +443,7 @@ static int file_import(struct cli *cli, const char *path)
         cli_import_options.in_steps = cli->allow_empty = true;
     }
     for (bool is_due = code == CLI_OK; is_due; is_due = code == RIVALS_AGAIN) {
-        changes = (struct changes){.cli = cli};
+        changes = (struct changes){.cli = cli, .lets_keys_stay = lets_keys_stay(cli, &input)};
         if (is_plain && !cli->dry_run) {
             code = all_write(&input, &changes);
         } else {
@@ -445,10 +454,6 @@ static int file_import(struct cli *cli, const char *path)
     input_free(&input);
     if (code != CLI_OK) {
         return code;
-    }
-    if (cli->dry_run) {
-        transients_report(&changes.transients);
-        return cli_print_finish();
     }
     return rollout_report(&changes);
 }

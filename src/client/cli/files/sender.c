@@ -106,16 +106,16 @@ static int transaction_send(struct sender *sender)
     return status;
 }
 
-static int step_send(struct sender *sender)
+static int attempt_send(struct sender *sender)
 {
     const struct change_set *step = &sender->step;
     if (step->bytes <= CHANGES_BYTES_MAX) {
         return transaction_send(sender);
     }
     const uint64_t *present = &step->conditions->number;
-    return changes_put_alone(sender->client, step->operations,
-                             *present != CHANGE_SET_UNGUARDED ? present : NULL, sender->options,
-                             &sender->revision);
+    return step_put_alone(sender->client, step->operations,
+                          *present != CHANGE_SET_UNGUARDED ? present : NULL, sender->options,
+                          &sender->revision);
 }
 
 static void sender_run(void *context)
@@ -125,7 +125,7 @@ static void sender_run(void *context)
     struct patience patience = patience_begin();
     bool is_in_doubt = false;
     for (;;) {
-        sender->status = step_send(sender);
+        sender->status = attempt_send(sender);
         is_in_doubt |= sender->status == TIERKV_OUTCOME_UNKNOWN;
         if (!patience_waits(&patience, client, sender->status)) {
             break;

@@ -122,8 +122,7 @@ static int operations_send(struct target *target, const struct tierkv_operation 
     for (;;) {
         int status;
         if (alone) {
-            status =
-                changes_put_alone(client, operations, &conditions->number, options, ret_revision);
+            status = step_put_alone(client, operations, &conditions->number, options, ret_revision);
         } else {
             status = call_txn(client, conditions, n, operations, n, options, ret_revision);
         }

@@ -53,7 +53,7 @@ static int call_repeat(struct tierkv_client *client, struct retry *retry, const 
 
 /* Posts `step` to /import, and releases it. `ret_revision` may be NULL. Returns 0 or a TIERKV_
  * code. */
-static int step_send(struct tierkv_client *client, struct retry *retry, json_t *step,
+static int step_post(struct tierkv_client *client, struct retry *retry, json_t *step,
                      uint64_t *ret_revision)
 {
     char *body = NULL;
@@ -178,7 +178,7 @@ static int run_begin(struct revisions *revisions, struct target *target)
     }
     revisions->run = (revisions->run >> 12) + 1;
     revisions->number = 0;
-    const int status = step_send(target->cli->client, &target->retry,
+    const int status = step_post(target->cli->client, &target->retry,
                                  json_pack("{ss ss sI}", "step", "begin", "source",
                                            revisions->source, "run", (json_int_t)revisions->run),
                                  NULL);
@@ -232,7 +232,7 @@ static int raising_begin(struct target *target)
     if (cli_copy_options.no_raise) {
         return CLI_OK;
     }
-    (void)step_send(cli->client, &target->retry, json_object(), NULL);
+    (void)step_post(cli->client, &target->retry, json_object(), NULL);
     const char *obstacle = obstacle_find(cli->client);
     if (obstacle != NULL) {
         return raising_refuse(target, obstacle, "Nothing was written");
@@ -343,7 +343,7 @@ static int numbered_send(struct revisions *revisions, struct target *target, jso
     }
     json_object_set_new(step, "run", json_integer((json_int_t)revisions->run));
     json_object_set_new(step, "number", json_integer((json_int_t)revisions->number + 1));
-    status = step_send(target->cli->client, &target->retry, step, ret_revision);
+    status = step_post(target->cli->client, &target->retry, step, ret_revision);
     revisions->number += status == 0;
     revisions->is_in_doubt = retry_helps(status);
     return status;
@@ -410,7 +410,7 @@ static int last_sweep(struct target *target)
 int revisions_give_up(struct revisions *revisions, struct target *target)
 {
     struct cli *cli = target->cli;
-    const int status = step_send(
+    const int status = step_post(
         cli->client, NULL, json_pack("{ss sI}", "step", "abort", "run", (json_int_t)revisions->run),
         &revisions->kept_until);
     target->keeps_revisions = status != 0;
@@ -465,7 +465,7 @@ int revisions_end(struct revisions *revisions, struct target *target)
         return CLI_OK;
     }
     const int status =
-        step_send(cli->client, &target->retry,
+        step_post(cli->client, &target->retry,
                   json_pack("{ss sI}", "step", "raise", "revision", (json_int_t)head), &revision);
     if (status != 0) {
         const char *obstacle = obstacle_find(cli->client);
@@ -483,7 +483,7 @@ int revisions_note(struct target *target, const char *name, uint64_t revision,
 {
     struct cli *cli = target->cli;
     const int status =
-        step_send(cli->client, &target->retry,
+        step_post(cli->client, &target->retry,
                   json_pack("{ss ss sI sI}", "step", "note", "source", name, "revision",
                             (json_int_t)revision, "other_revision", (json_int_t)other_revision),
                   NULL);
@@ -511,7 +511,7 @@ void revisions_close(struct revisions *revisions, struct target *target)
 int revisions_abort(struct cli *cli)
 {
     uint64_t revision = 0;
-    const int status = step_send(cli->client, NULL, json_pack("{ss}", "step", "abort"), &revision);
+    const int status = step_post(cli->client, NULL, json_pack("{ss}", "step", "abort"), &revision);
     if (status != 0) {
         return cli_report(cli, status);
     }

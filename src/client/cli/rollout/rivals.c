@@ -541,12 +541,16 @@ int rivals_overrule(struct rivals *rivals, const struct change_set *change_set)
     if (rivals->are_ignored) {
         return CLI_OK;
     }
+    if (change_set->changes->n_stayed > 0 &&
+        conflict_check(rivals, change_set, CLI_NO) == RIVALS_AGAIN) {
+        return RIVALS_AGAIN;
+    }
     return abort_remaining_rivals(rivals, change_set, known);
 }
 
 /* Aborts one rollout if it began before the command, and changes a key of the scope. Returns like
  * rival_end(). */
-static int scope_defend(const struct rivals *rivals, const struct rival *rival)
+static int scope_defend(struct rivals *rivals, const struct rival *rival)
 {
     static const struct change_set nothing;
     enum rival_conflict rivalry;
@@ -554,6 +558,7 @@ static int scope_defend(const struct rivals *rivals, const struct rival *rival)
     if (status != 0 || rivalry == RIVAL_CONFLICT_NONE || !rival_is_earlier(rivals, rival)) {
         return status;
     }
+    rivals->has_displaced = true;
     if (rivals->cli->dry_run) {
         rival_tell("note: writing this would abort", rival, rivalry, "");
         return 0;
@@ -570,7 +575,7 @@ static int scope_defend(const struct rivals *rivals, const struct rival *rival)
     return rival_end(rivals->cli, rival, rivalry, is_ending);
 }
 
-int rivals_abort_in_scope(const struct rivals *rivals)
+int rivals_abort_in_scope(struct rivals *rivals)
 {
     for (size_t i = 0; i < rivals->n; i++) {
         const int status = scope_defend(rivals, &rivals->list[i]);

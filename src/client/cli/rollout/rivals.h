@@ -90,7 +90,7 @@ void rivals_mention(const struct rivals *rivals, const struct change_set *change
 int rivals_overrule(struct rivals *rivals, const struct change_set *change_set);
 /* Call this after the server has rolled the scope back. Aborts the rollouts that rivals_read() has
  * found before, if they change a key of the scope. May return RIVALS_AGAIN. */
-int rivals_abort_in_scope(const struct rivals *rivals);
+int rivals_abort_in_scope(struct rivals *rivals);
 /* Aborts the rivals that started before the command, without writing `change_set`. If the server
  * refuses a dry run of the change set, no rival is aborted. May return RIVALS_AGAIN. */
 int rivals_displace(struct rivals *rivals, const struct change_set *change_set);

@@ -93,7 +93,7 @@ int cli_run_check(struct cli *cli, char **arguments, int n)
     }
     put.value = value;
     put.flags = *query != '\0' ? strtoull(query + strlen("?flags="), NULL, 10) : 0;
-    const int status = changes_put_alone(cli->client, &put, NULL, CALL_DRY, &revision);
+    const int status = step_put_alone(cli->client, &put, NULL, CALL_DRY, &revision);
     if (status != 0) {
         code = cli_report(cli, status);
         goto done;
