@@ -61,6 +61,7 @@ class Troubles(ThreadingHTTPServer):
     def before_write(self) -> None:
         pass
 
+
 class Relay(BaseHTTPRequestHandler):
     server: Troubles
 
