@@ -45,6 +45,9 @@ struct history_change {
 
 /* Chooses the changes that an undo takes back. */
 struct history_choice {
+    /* The journal lacks the oldest changes, so the kept versions of each key are used. The caller
+     * puts the present rows that are newer than `after` into the query's `changes`, in key order. */
+    bool from_versions;
     uint64_t until; /* The last chosen revision; 0: the query has no choice */
     char author[HISTORY_AUTHOR_BYTES_MAX]; /* See history_authorship_is() */
     size_t author_len;                     /* 0: anybody */

@@ -297,9 +297,11 @@ bool history_changes_may_hold(struct history_changes *changes, size_t bytes);
  * (revisions.c). */
 int history_revisions_find(struct period *period, struct history_changes *changes,
                            uint64_t revision);
+/* Like history_changes_find, for a choice with `from_versions` (choice_versions.c). */
+int history_choice_find(struct period *period, struct history_changes *changes, uint64_t revision);
 /* Answers a query for the revision at a time, up to `revision` (instant.c). May return STEP_PAUSED,
  * and the history may change in any way before the next step. */
-int history_instant_find(struct period *period, struct history_instant *instant, uint64_t revision,
+int history_instant_find(struct period *present, struct history_instant *instant, uint64_t revision,
                          uint64_t until_ms);
 /* Copies a change's author, note, user and client address into a zeroed struct. */
 void history_authorship_copy(const struct volume_entry_change *change,

@@ -97,6 +97,9 @@ static int query_run(struct history *history, struct history_query *query, uint6
     if (query->changes != NULL && history_instant_is_asked(&query->changes->instant)) {
         return history_instant_find(period, &query->changes->instant, query->before, until_ms);
     }
+    if (query->changes != NULL && query->changes->choice.from_versions) {
+        return history_choice_find(period, query->changes, query->before);
+    }
     if (query->changes != NULL) {
         return history_changes_step(period, query->changes, query->before, &query->search,
                                     until_ms);

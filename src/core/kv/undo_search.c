@@ -4,7 +4,8 @@
  * - Usually the history finds the keys with chosen changes, and both versions. So the cost follows
  *   the changes, and no value moves between tiers.
  * - The history may have dropped the changes, and yet have each key's last versions. A rollback
- *   then compares the list at its revision with the present list.
+ *   then compares the list at its revision with the present list. A revert gives the present list
+ *   to the history, which follows each key's versions.
  * - A key that the user has named is read from the engine, because its value may be damaged.
  *
  * A page lies in call->work, and is freed before the next one is read.
@@ -17,6 +18,7 @@
 #include "runtime/expiry_time.h"
 #include "state/rules/rules.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define PAGE_BYTES (1u << 20)
@@ -492,7 +494,7 @@ static enum kv_step changes_taken(struct kv_call *call)
     if (call->status == 0 && call->reply->changes->upto > undo->cursor.since) {
         return changes_keep(call, call->reply->changes) ? page_judge(call) : kv_fail_memory(call);
     }
-    if (undo->is_rollback) {
+    if (!undo->search.compares_lists) {
         undo->search.compares_lists = true;
         return page_ask(call);
     }
@@ -500,17 +502,59 @@ static enum kv_step changes_taken(struct kv_call *call)
     return kv_fail(call, KV_COMPACTED);
 }
 
+/* Copies the rows that are newer than changes->after into the query. Returns false if out of memory.
+ */
+static bool present_attach(struct history_changes *changes, const struct kv_rows *rows)
+{
+    changes->choice.from_versions = true;
+    changes->changes = calloc(rows->n + 1, sizeof(*changes->changes));
+    for (size_t i = 0; i < rows->n && changes->changes != NULL; i++) {
+        const struct kv_row *row = &rows->rows[i];
+        if (row->mod_revision <= changes->after) {
+            continue;
+        }
+        char *key = malloc(row->key.n + row->value.n);
+        if (key == NULL) {
+            return false;
+        }
+        char *value = mempcpy(key, row->key.at, row->key.n);
+        if (row->value.n > 0) {
+            memcpy(value, row->value.at, row->value.n);
+        }
+        changes->changes[changes->n++] = (struct history_change){.key = key,
+                                                                 .key_len = row->key.n,
+                                                                 .value = value,
+                                                                 .value_len = row->value.n,
+                                                                 .revision = row->mod_revision,
+                                                                 .created = row->create_revision,
+                                                                 .version = row->version,
+                                                                 .flags = row->flags,
+                                                                 .expires_ms = row->expires_ms,
+                                                                 .claims = row->claims};
+    }
+    return changes->changes != NULL;
+}
+
+/* With `compares_lists`, call->fetch has the present rows. */
 static enum kv_step changes_ask(struct kv_call *call)
 {
-    const struct kv_undo *undo = call->context;
-    const struct kv_span *span = &undo->search.span;
+    struct kv_undo *undo = call->context;
+    struct undo_search *search = &undo->search;
     const size_t bytes = number_least(PAGE_BYTES, budget_max(call->account.budget) / 32);
 
+    if (search->compares_lists && call->fetch.is_lost) {
+        return fetch_lost(call, page_ask);
+    }
     if (!budget_account_reserve(&call->account, 2 * bytes)) {
         return kv_fail_memory(call);
     }
-    struct replica_operation *operation = replica_changes_new(
-        span->from.at, span->from.n, span->to.at, span->to.n, undo->cursor.since, bytes);
+    if (search->compares_lists) {
+        search->page_end = call->fetch.next;
+    }
+    const struct kv_bytes from = search->span.from;
+    const struct kv_bytes to = search->page_end.n > 0 ? search->page_end : search->span.to;
+    struct replica_operation *operation =
+        replica_changes_new(from.at, from.n, to.at, to.n, undo->cursor.since, bytes);
     if (operation != NULL) {
         struct history_changes *changes = operation->changes;
         changes->keys_max = UNDO_KEYS_MAX;
@@ -521,6 +565,10 @@ static enum kv_step changes_ask(struct kv_call *call)
         changes->choice.author_len = undo->author.n;
         if (undo->author.n > 0) {
             memcpy(changes->choice.author, undo->author.at, undo->author.n);
+        }
+        if (search->compares_lists && !present_attach(changes, &call->fetch.rows)) {
+            replica_operation_free(operation);
+            operation = NULL;
         }
     }
     return kv_submit(call, operation, changes_taken);
@@ -555,8 +603,11 @@ static enum kv_step page_ask(struct kv_call *call)
     if (undo->until == undo->cursor.since || !part_choose(&undo->view, search)) {
         return search_end(call, (struct kv_bytes){0});
     }
-    if (search->compares_lists) {
+    if (search->compares_lists && undo->is_rollback) {
         return list_ask(call, search->span, undo->cursor.since, earlier_listed);
+    }
+    if (search->compares_lists) {
+        return list_ask(call, search->span, 0, changes_ask);
     }
     return changes_ask(call);
 }

@@ -135,6 +135,12 @@ TEST_WITH(a_document_that_is_too_large_for_the_node_can_be_forced, NULL, cluster
     cluster_stop(cluster);
 }
 
+static bool has_dropped(uint64_t revision)
+{
+    expect(VIA(0), "GET /history/noise/64?limit=1", 200, "");
+    return answered_number("oldest") > revision + 1;
+}
+
 /* Writes more than the history holds, and waits until it has dropped the changes after `revision`. */
 static void push_out(uint64_t revision)
 {
@@ -144,7 +150,7 @@ static void push_out(uint64_t revision)
         random_text(seed, value, sizeof(value));
         expect(NODE(cluster, 0, .body = value), "PUT /key/noise/" REVISION, 200, "", seed);
     }
-    eventually(VIA(0), "POST /undo?prefix=m/&dry_run&since=" REVISION, 410, "~compacted", revision);
+    WAIT_UNTIL(has_dropped(revision));
 }
 
 TEST_WITH(cold_values_come_back_after_their_own_writes_have_left_the_history, NULL,
@@ -161,7 +167,6 @@ TEST_WITH(cold_values_come_back_after_their_own_writes_have_left_the_history, NU
     push_out(good);
     eventually(VIA(0), "GET /key?prefix=m/changed&details", 200, "{'keys':[{'tier':'cold'}]}");
 
-    /* A revert needs the changes. A rollback needs only the versions. */
     static const char *const undos[] = {"revert", "prefix=m/&to"};
     for (size_t i = 0; i < 2; i++) {
         expect(VIA(0), "POST /key {'m/changed':'x','m/new':'x'}", 200, "");
