@@ -345,24 +345,26 @@ static int piece_next(void *context, const void **ret_bytes, size_t *ret_n)
 }
 
 /* Raises the state's revision, so that new changes come after every revision that clients may have
- * seen. Then restores the history, if the backup has one. */
+ * seen. Then restores the history, or begins an empty one, so that it has the new log from its
+ * first entry on. */
 static int state_finish(struct restore *restore, const struct datadir_next *next,
                         const char *history_path)
 {
     const struct backup_head *head = &restore->reader.head;
-    struct history_restore history = {.directory = history_path,
-                                      .revision = head->revision,
-                                      .next = piece_next,
-                                      .context = restore};
+    struct history_restore history = {
+        .directory = history_path, .revision = head->revision, .context = restore};
     struct tiers_position position;
     int error = storage_bump_revision(next->warm_path, next->cold_path, restore->map_bytes,
                                       head->revision, &position, &history.erased);
-    if (error != 0 || !head->has_history) {
+    if (error != 0) {
         return report_step_result(restore, error, tiers_strerror(error));
     }
     history.place = (struct history_place){
         .index = position.index, .revision = position.revision, .cluster_id = head->cluster_id};
-    backup_reader_appendix(&restore->reader);
+    if (head->has_history) {
+        backup_reader_appendix(&restore->reader);
+        history.next = piece_next;
+    }
     /* The location of the last damage found is remembered for error messages. Clear it, so that the
      * message below does not name damage that an earlier step has skipped. */
     damage_site_clear();

@@ -71,6 +71,13 @@ bool native_call_failed(struct runner *runner, bool is_write)
         respond_error(request_take(request), runner->loop, 409, "ambiguous_time", message,
                       RESPOND_OUTCOME_NOT_APPLIED);
         break;
+    case KV_AMBIGUOUS_AGE:
+        snprintf(message, sizeof(message),
+                 "the cluster's clock was set %" PRIu64 "s ago: name a shorter age, or a revision",
+                 call->oldest / 1000);
+        respond_error(request_take(request), runner->loop, 409, "ambiguous_time", message,
+                      RESPOND_OUTCOME_NOT_APPLIED);
+        break;
     case KV_COMPACTED:
         if (call->cause != 0) {
             respond_replica_error(request, call->cause, false);

@@ -6,40 +6,16 @@
  *    by reading the volume once.
  * 3. Read the entries of that stretch.
  *
- * The search does not rely on rising times. Damage fails the query.
+ * If that leaves the revision open, it reads the timeline (timeline.h). The search does not rely on rising times. Damage fails the query.
  *
  * history.h defines the other terms.
  */
 #include "base/number.h"
 #include "cluster/history/history.h"
-#include "cluster/history/period.h"
 #include "cluster/history/step.h"
+#include "cluster/history/timeline.h"
 
 #include <errno.h>
-
-/* An entry, as far as the search needs it. */
-struct stamp {
-    uint64_t time_ms;   /* 0: the entry has no time */
-    uint64_t revision;  /* The store's revision after the entry */
-    uint64_t following; /* The offset of the next entry */
-};
-
-static int stamp_read(struct volume_entry_reader *reader, const struct volume *volume,
-                      struct volume_start at, struct stamp *ret_stamp)
-{
-    const int error = volume_entry_load(reader, volume, at.position);
-    if (error != 0) {
-        return error;
-    }
-    struct command_entry_view entry = reader->entry;
-    struct command_view command = {0};
-    if (entry.count > 0) {
-        command_entry_view_next(&entry, &command);
-    }
-    *ret_stamp =
-        (struct stamp){command.time_ms, volume_entry_revision(reader, at.before), reader->end};
-    return 0;
-}
 
 /* ---- Filling a volume's table of times ---- */
 
@@ -75,17 +51,17 @@ static int times_extend(struct volume_entry_reader *reader, struct volume *volum
         times->next = (struct volume_start){VOLUME_FIRST, volume->tree.revision};
     }
     while (times->next.position < volume->entries_end) {
-        struct stamp stamp;
-        const int error = stamp_read(reader, volume, times->next, &stamp);
+        const int error = volume_entry_load(reader, volume, times->next.position);
         if (error != 0) {
             return error;
         }
+        const struct timeline_stamp stamp = timeline_stamp_read(reader, times->next.before);
         while (times->next.position / times->stretch_bytes >= VOLUME_STRETCHES) {
             times_coarsen(times);
         }
         stretch_join(&times->stretches[times->next.position / times->stretch_bytes],
                      (struct volume_stretch){times->next, stamp.time_ms, stamp.time_ms});
-        times->next = (struct volume_start){stamp.following, stamp.revision};
+        times->next = (struct volume_start){reader->end, stamp.revision};
         if (times->next.position < volume->entries_end && step_is_over(until_ms)) {
             return STEP_PAUSED;
         }
@@ -102,16 +78,36 @@ struct search {
     uint64_t time_ms;
     uint64_t until_ms;
     bool is_found;
+    bool
+        is_reached; /* An entry has had exactly that time, so any other time is late from here on */
     uint64_t revision; /* As in struct history_instant */
 };
 
-/* Whether entries with these extreme times include one on the wanted side. */
+/* Whether the search must look at entries with these extreme times. */
 static bool has_side(const struct search *search, uint64_t earliest_ms, uint64_t latest_ms)
 {
-    if (search->side == SIDE_LATE) {
-        return latest_ms > search->time_ms;
+    if (latest_ms == 0) {
+        return false;
     }
-    return latest_ms != 0 && earliest_ms <= search->time_ms;
+    if (search->side == SIDE_LATE) {
+        return latest_ms >= search->time_ms || search->is_reached;
+    }
+    return earliest_ms <= search->time_ms;
+}
+
+/* Looks at the next entry in the order of the log. Returns true if the later ones do not matter. */
+static bool stamp_take(struct search *search, struct timeline_stamp stamp)
+{
+    if (!has_side(search, stamp.time_ms, stamp.time_ms)) {
+        return false;
+    }
+    if (search->side == SIDE_LATE && stamp.time_ms == search->time_ms) {
+        search->is_reached = true;
+        return false;
+    }
+    search->is_found = true;
+    search->revision = search->side == SIDE_LATE ? stamp.before : stamp.revision;
+    return search->side == SIDE_LATE;
 }
 
 /* Returns which of n items in the order of the log the search visits in its round `round`. */
@@ -126,20 +122,15 @@ static int stretch_search(struct search *search, struct volume_entry_reader *rea
     const struct volume_times *times = &volume->times;
     const uint64_t end = number_least((i + 1) * times->stretch_bytes, times->next.position);
     for (struct volume_start at = times->stretches[i].start; at.position < end;) {
-        struct stamp stamp;
-        const int error = stamp_read(reader, volume, at, &stamp);
+        const int error = volume_entry_load(reader, volume, at.position);
         if (error != 0) {
             return error;
         }
-        if (has_side(search, stamp.time_ms, stamp.time_ms)) {
-            search->is_found = true;
-            if (search->side == SIDE_LATE) {
-                search->revision = at.before;
-                break;
-            }
-            search->revision = stamp.revision;
+        const struct timeline_stamp stamp = timeline_stamp_read(reader, at.before);
+        if (stamp_take(search, stamp)) {
+            break;
         }
-        at = (struct volume_start){stamp.following, stamp.revision};
+        at = (struct volume_start){reader->end, stamp.revision};
     }
     return 0;
 }
@@ -192,31 +183,70 @@ static int journal_search(struct search *search, struct volume_series *journal)
     return error;
 }
 
-int history_instant_find(struct period *period, struct history_instant *instant, uint64_t revision,
+/* A query, and what all sources so far have shown. */
+struct bounds {
+    uint64_t time_ms;
+    uint64_t revision; /* The present one */
+    uint64_t early, late;
+    bool has_early;
+};
+
+static void bounds_narrow(struct bounds *bounds, const struct search *early,
+                          const struct search *late)
+{
+    if (early->is_found) {
+        bounds->has_early = true;
+        bounds->early = number_most(bounds->early, number_least(early->revision, bounds->revision));
+    }
+    if (late->is_found) {
+        bounds->late = number_least(bounds->late, late->revision);
+    }
+}
+
+static bool run_search(void *context, struct timeline_reader *run)
+{
+    struct bounds *bounds = context;
+    struct search early = {.side = SIDE_EARLY, .time_ms = bounds->time_ms};
+    struct search late = {.side = SIDE_LATE, .time_ms = bounds->time_ms};
+
+    while (timeline_next(run)) {
+        (void)stamp_take(&early, run->stamp);
+        if (!late.is_found) {
+            (void)stamp_take(&late, run->stamp);
+        }
+    }
+    bounds_narrow(bounds, &early, &late);
+    return early.is_found;
+}
+
+int history_instant_find(struct period *present, struct history_instant *instant, uint64_t revision,
                          uint64_t until_ms)
 {
-    uint64_t skipped_upto = 0;
-    instant->early = 0;
-    instant->late = revision;
-    for (; period != NULL; period = period->older) {
-        struct search early = {SIDE_EARLY, instant->when.value, until_ms, false, 0};
-        struct search late = {SIDE_LATE, instant->when.value, until_ms, false, revision};
-        int error = journal_search(&early, &period->journal);
+    struct bounds bounds = {.time_ms = instant->when.value, .revision = revision, .late = revision};
+    int error = 0;
+
+    for (struct period *period = present; period != NULL && error == 0; period = period->older) {
+        struct search early = {.side = SIDE_EARLY, .time_ms = bounds.time_ms, .until_ms = until_ms};
+        struct search late = {.side = SIDE_LATE, .time_ms = bounds.time_ms, .until_ms = until_ms};
+        error = journal_search(&early, &period->journal);
         if (error == 0) {
             error = journal_search(&late, &period->journal);
         }
-        if (error != 0) {
-            return error;
-        }
-        instant->early = number_most(instant->early, number_least(early.revision, revision));
-        instant->late = number_least(instant->late, late.revision);
-        if (early.is_found && early.revision == period_end(period)) {
-            skipped_upto = number_most(skipped_upto, period->resumes);
+        bounds_narrow(&bounds, &early, &late);
+    }
+    for (struct period *period = present; period != NULL && error == 0; period = period->older) {
+        if (bounds.early < bounds.late) {
+            error = timeline_visit(period, run_search, &bounds);
         }
     }
     /* Between a backup and its restore, this store has made no change. */
-    if (instant->early < instant->late && instant->late <= skipped_upto) {
-        instant->early = instant->late;
+    for (const struct period *period = present; period != NULL; period = period->older) {
+        if (bounds.has_early && bounds.early == period_end(period) && bounds.early < bounds.late &&
+            bounds.late <= period->resumes) {
+            bounds.early = bounds.late;
+        }
     }
-    return 0;
+    instant->early = bounds.early;
+    instant->late = bounds.late;
+    return error;
 }

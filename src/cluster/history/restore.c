@@ -44,7 +44,8 @@ int history_restore(const struct history_restore *restore, uint8_t command_type)
     const void *bytes;
     size_t n;
     int error = present_make(restore, &options), more;
-    while (error == 0 && (more = restore->next(restore->context, &bytes, &n)) != 0) {
+    while (error == 0 && restore->next != NULL &&
+           (more = restore->next(restore->context, &bytes, &n)) != 0) {
         uint64_t closed = 0;
         if (more < 0) {
             error = more;

@@ -17,7 +17,7 @@ struct history_restore {
     struct history_place place; /* The log position and revision of the restored state */
     uint64_t erased;            /* The serial of the restored state's last erasure */
     /* Lends the next piece of the copy. Returns 1, 0 at the end, or a negative code, which ends the
-     * restore. */
+     * restore. NULL if there is no copy. */
     int (*next)(void *context, const void **ret_bytes, size_t *ret_n);
     void *context;
 };

@@ -1,9 +1,9 @@
 /* Retires the oldest volumes of a journal (retire.h).
  *
  * The volumes are taken in groups, as large as the memory for their indexes allows:
- * 1. If a volume may have deletes, authors or notes, read all its entries. Its index shows neither
- *    authors, nor a delete whose command has created the key again. Add the deletes to their
- *    summary.
+ * 1. Read each volume's entries. Its index shows neither times, nor authors, nor a delete whose
+ *    command has created the key again. Add the deletes to their summary, and the times to the
+ *    timeline.
  * 2. Load the group's indexes, and find each version's successors in the journal (successors.h).
  * 3. Copy the versions that are still needed to the version stores (survivors.h).
  * 4. Entries have arrived meanwhile, and may have replaced more of the group's versions. Hand the
@@ -24,6 +24,7 @@
 #include "cluster/history/delete_summary.h"
 #include "cluster/history/step.h"
 #include "cluster/history/survivors.h"
+#include "cluster/history/timeline.h"
 #include "cluster/history/volume_cut.h"
 
 #include <assert.h>
@@ -35,6 +36,9 @@
  * size or limit, whichever is more. */
 #define GROWTH_BYTES (16u << 20)
 #define GROWTH_SHARE 8
+/* A volume is a flood if it has more than FLOOD_BYTES beyond this pace. */
+#define FLOOD_BYTES        (4u << 20)
+#define FLOOD_BYTES_PER_MS (16u << 10)
 
 enum phase {
     PHASE_CUT,    /* Copy the part of the last volume that stays. Next: SURVEY */
@@ -65,6 +69,8 @@ struct retirement {
 
     size_t n_surveyed;
     uint64_t position; /* The offset of the next entry to survey */
+    uint64_t revision; /* The store's revision before that entry */
+    struct timeline_run times;
     struct rows deletes;
     struct delete_summary *summary;
 
@@ -154,7 +160,7 @@ static int cut_step(struct retirement *retirement, struct period *period, uint64
     return 0;
 }
 
-/* ---- Step 1: scanning the entries for deletes, authors and notes ---- */
+/* ---- Step 1: scanning the entries for times, deletes, authors and notes ---- */
 
 static bool has_names(struct command_entry_view entry)
 {
@@ -172,13 +178,24 @@ static bool has_names(struct command_entry_view entry)
     return false;
 }
 
-/* Collects the next entry's deletes, and notes whether it has an author or a note. */
-static int entry_survey(struct retirement *retirement, struct volume_series *journal)
+/* Collects the next entry's time and deletes, and notes whether it has an author or a note. */
+static int entry_survey(struct retirement *retirement, struct period *period)
 {
-    struct volume_entry_reader *reader = &journal->reader;
-    int error =
-        volume_entry_load(reader, &journal->volumes[retirement->n_surveyed], retirement->position);
+    struct volume_entry_reader *reader = &period->journal.reader;
+    const struct volume *volume = &period->journal.volumes[retirement->n_surveyed];
+    if (retirement->position == VOLUME_FIRST) {
+        retirement->revision = volume->tree.revision;
+    }
+    int error = volume_entry_load(reader, volume, retirement->position);
     retirement->position = reader->end;
+    if (error != 0) {
+        return error;
+    }
+    const struct timeline_stamp stamp = timeline_stamp_read(reader, retirement->revision);
+    retirement->revision = stamp.revision;
+    if (stamp.revision <= period->retiring_upto && volume->lost == 0) {
+        error = timeline_add(period, &retirement->times, stamp, retirement->plan.now_ms);
+    }
     if (error != 0 || reader->is_puts) {
         return error;
     }
@@ -210,14 +227,22 @@ static void survey_end(struct retirement *retirement)
     retirement->phase = retirement->n_surveyed < retirement->end ? PHASE_SURVEY : PHASE_LOAD;
 }
 
+/* A flood of plain puts is not read only for its times, because the history might fall behind. */
+static bool needs_survey(const struct volume *volume)
+{
+    return !volume->is_plain ||
+           volume->entries_end <=
+               FLOOD_BYTES + (volume->last_ms - volume->first_ms) * FLOOD_BYTES_PER_MS;
+}
+
 /* Damage is no error here: the deletes stay unknown, but versions may still be readable. */
 static int survey_step(struct retirement *retirement, struct period *period, uint64_t until_ms)
 {
     struct volume_series *journal = &period->journal;
     const struct volume *volume = &journal->volumes[retirement->n_surveyed];
     int result = volume_series_file_open(journal, retirement->n_surveyed);
-    while (result == 0 && !volume->is_plain && retirement->position < volume->entries_end) {
-        result = entry_survey(retirement, journal);
+    while (result == 0 && needs_survey(volume) && retirement->position < volume->entries_end) {
+        result = entry_survey(retirement, period);
         if (result == 0 && step_is_over(until_ms)) {
             result = STEP_PAUSED;
         }
@@ -225,12 +250,12 @@ static int survey_step(struct retirement *retirement, struct period *period, uin
     volume_series_file_release(journal, retirement->n_surveyed);
     if (result == -EBADMSG) {
         survey_end(retirement);
-        return 0;
-    }
-    if (result == 0) {
+    } else if (result == 0) {
         retirement->phase = PHASE_SUMMARY;
+    } else {
+        return result;
     }
-    return result;
+    return timeline_store(period, &retirement->times, retirement->plan.now_ms);
 }
 
 static int summary_step(struct retirement *retirement, struct period *period, uint64_t until_ms)

@@ -54,6 +54,7 @@ enum kv_error {
     KV_FORGOTTEN_TIME,
     /* The clock was set back. It has shown the time at call->oldest, and again at call->revision. */
     KV_AMBIGUOUS_TIME,
+    KV_AMBIGUOUS_AGE,    /* The clock was set within the age, call->oldest milliseconds ago */
     KV_ANSWER_TOO_LARGE, /* The response exceeds the request's size limit */
     KV_NO_ROOM,          /* The request needs more memory than one request may use */
     KV_TOO_MANY_WAITERS,

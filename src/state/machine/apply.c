@@ -383,14 +383,25 @@ static int command_refusal(const struct state *state, enum command_type type)
                : 0;
 }
 
+/* A correction of the time of day up to this size does not count as a step. */
+#define CLOCK_STEP_MS 1000
+
 static int apply_clock(struct state *state, struct command_view *command)
 {
     struct command_op op;
     command_view_next(command, &op);
-    const struct state_clock clock = {.time_ms = op.flags,
-                                      .unix_ahead_ms = (int64_t)(command->time_ms - op.flags),
-                                      .machine = command_id_decode(op.key),
-                                      .machine_ms = op.expires_ms};
+    const struct state_clock *last = &state->store.clock;
+    struct state_clock clock = {.time_ms = op.flags,
+                                .unix_ahead_ms = (int64_t)(command->time_ms - op.flags),
+                                .machine = command_id_decode(op.key),
+                                .machine_ms = op.expires_ms,
+                                .stepped_ms = last->stepped_ms};
+    const int64_t step_ms =
+        (int64_t)((uint64_t)clock.unix_ahead_ms - (uint64_t)last->unix_ahead_ms);
+    if (state->cluster_version >= CLUSTER_VERSION_OF_CLOCK_STEPS && last->time_ms != 0 &&
+        (step_ms > CLOCK_STEP_MS || step_ms < -CLOCK_STEP_MS)) {
+        clock.stepped_ms = clock.time_ms;
+    }
     return store_clock_put(&state->store, &clock);
 }
 

@@ -90,6 +90,7 @@ struct state_clock {
     int64_t unix_ahead_ms;
     /* Id of the machine that took the reading, and its own clock at that moment. */
     uint64_t machine, machine_ms;
+    uint64_t stepped_ms; /* The time_ms at which unix_ahead_ms last jumped; 0: never */
 };
 
 /* A request to erase earlier versions of the keys in [from, to): all versions that were replaced or

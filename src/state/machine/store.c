@@ -17,9 +17,10 @@
 #include <xxhash.h>
 
 #define BOUND_KEY "bound"
-/* The row that stores struct state_clock, as four little-endian u64. */
-#define CLOCK_KEY   "clock"
-#define CLOCK_BYTES 32
+/* The row that stores struct state_clock, as five little-endian u64. The last is omitted if it is 0. */
+#define CLOCK_KEY         "clock"
+#define CLOCK_BYTES       40
+#define CLOCK_SHORT_BYTES 32
 
 static bool row_has_key(const struct tiers_row *row, const char *key)
 {
@@ -29,10 +30,12 @@ static bool row_has_key(const struct tiers_row *row, const char *key)
 bool store_load(struct store *store, const struct tiers_row *row)
 {
     const unsigned char *value = row->value;
-    if (row_has_key(row, CLOCK_KEY) && value != NULL && row->value_len == CLOCK_BYTES) {
+    if (row_has_key(row, CLOCK_KEY) && value != NULL &&
+        (row->value_len == CLOCK_BYTES || row->value_len == CLOCK_SHORT_BYTES)) {
         store->clock = (struct state_clock){
             bytes_little_endian_get(value, 8), (int64_t)bytes_little_endian_get(value + 8, 8),
-            bytes_little_endian_get(value + 16, 8), bytes_little_endian_get(value + 24, 8)};
+            bytes_little_endian_get(value + 16, 8), bytes_little_endian_get(value + 24, 8),
+            row->value_len == CLOCK_BYTES ? bytes_little_endian_get(value + 32, 8) : 0};
         return true;
     }
     const bool is_bound = row_has_key(row, BOUND_KEY);
@@ -47,8 +50,10 @@ int store_clock_put(struct store *store, const struct state_clock *clock)
     bytes_little_endian_put(value + 8, (uint64_t)clock->unix_ahead_ms, 8);
     bytes_little_endian_put(value + 16, clock->machine, 8);
     bytes_little_endian_put(value + 24, clock->machine_ms, 8);
+    bytes_little_endian_put(value + 32, clock->stepped_ms, 8);
     store->clock = *clock;
-    return store_row_put(store, CLOCK_KEY, strlen(CLOCK_KEY), value, sizeof(value));
+    return store_row_put(store, CLOCK_KEY, strlen(CLOCK_KEY), value,
+                         clock->stepped_ms != 0 ? CLOCK_BYTES : CLOCK_SHORT_BYTES);
 }
 
 uint64_t store_revision(struct store *store)

@@ -2,6 +2,7 @@
  * twice. */
 #include "integration/backup/backup_fixture.h"
 
+#include "base/when.h"
 #include "lib/expect.h"
 #include "lib/folder_copy.h"
 #include "lib/whole_file.h"
@@ -22,6 +23,19 @@ static void backup_make(void)
     struct cluster *cluster = cluster_start(1, flags);
     TIERKV(0, "revision", cluster, "put", "kept", "from the backup");
     TIERKV(0, "revision", cluster, "backup", file);
+    cluster_stop(cluster);
+}
+
+BACKUP_TEST(a_time_after_a_restore_without_history_names_the_restored_state)
+{
+    backup_make();
+    struct cluster *cluster = cluster_new(1, flags);
+    flag_add(cluster, 0, "restore", file);
+    cluster_node_run(cluster, 0);
+    eventually(NODE(cluster, 0), "GET /key/kept?revision=100ms", 200, "~from the backup");
+    const struct when_text good = when_format(clock_wall_ms() - 50, WHEN_UTC);
+    TIERKV(0, "revision", cluster, "put", "kept", "bad");
+    expect(NODE(cluster, 0), "GET /key/kept?revision=%s", 200, "~from the backup", good.text);
     cluster_stop(cluster);
 }
 

@@ -157,6 +157,85 @@ TEST_WITH(a_prefix_is_rolled_back_after_a_busy_neighbour, NULL, cluster_teardown
     cluster_stop(cluster);
 }
 
+static bool is_past(uint64_t revision)
+{
+    expect(NODE(cluster, 0), "GET /revision?at=5ms", 200, "");
+    return answered_number("revision") == revision;
+}
+
+/* Returns the time of the transaction, which no later one shares. */
+static const char *txn_by(const char *author, const char *changes, char ret_time[static 64])
+{
+    expect(NODE(cluster, 0), "POST /txn\ntierkv-by: %s\n\n{\"then\":[%s]}", 200, "", author,
+           changes);
+    const uint64_t revision = answered_number("revision");
+    WAIT_UNTIL(is_past(revision));
+    expect(NODE(cluster, 0), "GET /history?prefix=web/&limit=1", 200, "");
+    snprintf(ret_time, 64, "%s", answered_text("revisions.0.time"));
+    return ret_time;
+}
+
+#define PUT(key, value) "{\"put\":\"web/" key "\",\"value\":\"" value "\"}"
+#define DELETE(key)     "{\"delete\":\"web/" key "\"}"
+
+TEST_WITH(an_author_is_reverted_since_a_time_beside_a_busy_key, NULL, cluster_teardown)
+{
+    char good[64], bad[64], later[64];
+    cluster = cluster_start(1, flags);
+    txn_by("ann",
+           PUT("changed", "good") "," PUT("deleted", "good") "," PUT("remade", "good") "," PUT(
+               "fixed", "good") "," PUT("twice", "good") "," PUT("late", "good"),
+           good);
+    const uint64_t revision = present();
+    txn_by("job",
+           PUT("added", "bad") "," PUT("changed", "bad") "," DELETE("deleted") "," DELETE(
+               "remade") "," PUT("remade", "bad") "," PUT("fixed", "bad") "," PUT("twice", "bad"),
+           bad);
+    txn_by("bob", PUT("fixed", "bob") "," PUT("own", "bob"), later);
+    push_out();
+    cluster_node_kill(cluster, 0);
+    cluster_node_run(cluster, 0);
+    txn_by("job", PUT("twice", "worse") "," DELETE("late"), later);
+
+    expect(NODE(cluster, 0), "GET /revision?at=%s", 200,
+           textf("{'revision':%" PRIu64 "}", revision), good);
+    expect(NODE(cluster, 0), "GET /revision?at=%s", 200,
+           textf("{'revision':%" PRIu64 "}", revision + 1), bad);
+    expect(NODE(cluster, 0), "POST /undo?prefix=web/&since=%s&dry_run", 200, "{'changed':8}", good);
+    expect(NODE(cluster, 0), "POST /undo?prefix=web/&to=%s&dry_run", 200, "{'changed':8}", good);
+    /* The busy key's own earlier versions are gone, and only an undo that needs them is refused. */
+    expect(NODE(cluster, 0), "POST /undo?prefix=&since=%" PRIu64 "&dry_run", 410, "~busy",
+           revision + 3);
+    expect(NODE(cluster, 0), "POST /undo?prefix=&changed_by=job&since=%s", 200,
+           "{'changed':6,'stayed':1}", good);
+    expect(NODE(cluster, 0), "GET /key?prefix=web/", 200,
+           "{'keys':[{'key':'web/changed','value':'good'},{'key':'web/deleted','value':'good'},"
+           "{'key':'web/fixed','value':'bob'},{'key':'web/late','value':'good'},"
+           "{'key':'web/own','value':'bob'},{'key':'web/remade','value':'good'},"
+           "{'key':'web/twice','value':'good'}]}");
+    cluster_stop(cluster);
+}
+
+/* The history keeps no author for each key of such a load. */
+TEST_WITH(a_bulk_load_is_reverted_in_pages_after_a_busy_neighbour, NULL, cluster_teardown)
+{
+    enum { KEYS = 3000 };
+    static char body[KEYS * 16];
+    char good[64];
+    cluster = cluster_start(1, flags);
+    txn_by("ann", PUT("same", "good"), good);
+    char *at = body;
+    for (size_t i = 0; i < KEYS; i++) {
+        at += sprintf(at, "%c\"web/%zu\":1", i == 0 ? '{' : ',', i);
+    }
+    expect(NODE(cluster, 0), "POST /key %s}", 200, "", body);
+    push_out();
+    expect(NODE(cluster, 0), "POST /undo?prefix=web/&changed_by=job&since=%s", 410, "", good);
+    expect(NODE(cluster, 0), "POST /undo?prefix=web/&since=%s", 200, "{'changed':3000}", good);
+    expect(NODE(cluster, 0), "GET /key?prefix=web/", 200, "{'keys':[{'key':'web/same'}]}");
+    cluster_stop(cluster);
+}
+
 /* More keys than a page has, so that the rest is only counted. */
 TEST_WITH(a_count_of_the_past_has_the_keys_that_were_deleted_since, NULL, cluster_teardown)
 {

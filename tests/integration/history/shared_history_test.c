@@ -245,6 +245,7 @@ TEST_WITH(a_replaced_leader_answers_before_its_copy_has_ended, NULL, teardown)
     endless_copy_begin(2);
     WAIT_UNTIL(TIERKV("members", "transfer", "n2") == 0);
     expect_past(2, good);
+    expect(NODE(cluster, 2), "POST /undo?prefix=app/&dry_run&since=%" PRIu64, 503, "", good);
     WAIT_UNTIL(http_metric(cluster_address(cluster, 2), "tierkv_history_received_bytes_total") >
                sizeof(large));
 

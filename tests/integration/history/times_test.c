@@ -186,6 +186,12 @@ TEST(commands_take_a_time_and_name_its_revision)
     expect_script("t history a --author nobody", 1, "by that author");
 }
 
+TEST(the_time_beside_a_version_names_it_in_any_zone)
+{
+    expect_script("export TZ=WEST3:30; t get a --revision $(t history a | awk '/two/ {print $2}')",
+                  0, "-03:30 is revision 12\ntwo");
+}
+
 TEST(a_repeated_rollback_to_an_age_is_applied_once)
 {
     for (size_t i = 0; i < 2; i++) {

@@ -119,6 +119,27 @@ TEST_WITH(a_leader_with_a_wrong_clock_goes_on_with_the_cluster_s, NULL, cluster_
     cluster_stop(cluster);
 }
 
+TEST_WITH(an_age_across_a_step_of_the_clock_is_refused, NULL, cluster_teardown)
+{
+    nodes_start(1, (const int64_t[]){0});
+    eventually(LEADER, "PUT /key/a old", 200, "");
+    expect(LEADER, "GET /revision?at=30m", 200, "{'revision':0}");
+    for (int64_t ahead_s = HOUR_S, i = 0; i < 2; ahead_s -= 2 * HOUR_S, i++) {
+        const size_t n_steps = (size_t)i + 1;
+        clock_set(0, ahead_s);
+        cluster_wait_logged(cluster, 0, "step_ms=", n_steps);
+        eventually(LEADER, "PUT /key/a new", 200, "");
+        const uint64_t revision = answered_number("revision");
+        expect(LEADER, "GET /revision?at=30m", 409, "~name a shorter age");
+        eventually(LEADER, "GET /key/a?revision=100ms", 200, "~new");
+        eventually(LEADER, "GET /revision?at=100ms", 200, textf("{'revision':%d}", (int)revision));
+    }
+    cluster_node_stop(cluster, 0);
+    node_start(0, -HOUR_S, false);
+    eventually(LEADER, "GET /revision?at=30m", 409, "~name a shorter age");
+    cluster_stop(cluster);
+}
+
 static bool history_file_has(const char *text)
 {
     static char bytes[1 << 16];

@@ -3,7 +3,9 @@
 
 #include "base/when.h"
 
+#include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #define NOON_MS 1709208000000 /* 2024-02-29T12:00:00Z */
 
@@ -66,4 +68,33 @@ TEST(a_text_that_needs_a_guess_is_refused)
         }
     }
     assert_false(when_parse("10m\0", 4, &when));
+}
+
+TEST(a_printed_time_is_read_back_in_any_zone)
+{
+    static const struct {
+        const char *zone, *text;
+    } cases[] = {{"UTC0", "2024-02-29T12:00:00.007Z"},
+                 {"WEST3:30", "2024-02-29T08:30:00.007-03:30"},
+                 {"EAST-13", "2024-03-01T01:00:00.007+13:00"}};
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        setenv("TZ", cases[i].zone, 1);
+        tzset();
+        assert_string_equal(when_format(NOON_MS + 7, WHEN_LOCAL).text, cases[i].text);
+        assert_string_equal(when_format(NOON_MS + 7, WHEN_UTC).text, cases[0].text);
+        assert_int_equal(when_time_ms(cases[i].text), NOON_MS + 7);
+    }
+}
+
+TEST(a_time_with_a_revision_means_that_revision)
+{
+    static const char text[] = "2024-02-29T12:00:00.007Z@12";
+    struct when when;
+
+    assert_true(when_parse(text, strlen(text), &when));
+    assert_int_equal(when.kind, WHEN_REVISION);
+    assert_int_equal(when.value, 12);
+    assert_false(when_parse(text, strlen(text) - 2, &when));
+    assert_false(when_parse("10m@12", 6, &when));
 }

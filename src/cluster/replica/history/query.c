@@ -11,6 +11,7 @@
 #include "base/number.h"
 #include "cluster/replica/history/answers.h"
 #include "cluster/replica/history/sharing.h"
+#include "cluster/replica/history_feed.h"
 #include "cluster/replica/lease/timekeeper.h"
 #include "cluster/replica/replica_private.h"
 
@@ -255,14 +256,25 @@ static bool members_can_answer(const struct replica *replica,
     return operation->type != REPLICA_HISTORY_COPY && history_sharing_is_possible(replica);
 }
 
+static bool history_is_copying(const struct replica *replica)
+{
+    struct replica_status status = {0};
+    history_feed_status(replica, &status);
+    return status.history_copying && replica->driver.raft.configuration.n > 1;
+}
+
 /* Continues on the Raft loop after an incomplete or failed local answer. Queues the inquiry to ask
  * other members, if that is possible. */
 static void continue_with_members(struct history_lookup *lookup)
 {
     struct history_inquiry *inquiry = (struct history_inquiry *)lookup;
     struct replica *replica = lookup->replica;
-    if (!members_can_answer(replica, lookup->operation)) {
-        inquiry_end(replica, inquiry, lookup->operation->status);
+    const struct replica_operation *operation = lookup->operation;
+    if (!members_can_answer(replica, operation)) {
+        const bool awaits_copy =
+            operation->type == REPLICA_CHANGES && operation->changes->choice.from_versions &&
+            operation->changes->upto <= operation->changes->after && history_is_copying(replica);
+        inquiry_end(replica, inquiry, awaits_copy ? REPLICA_BUSY : operation->status);
         return;
     }
     inquiry->began_ms = replica_now_ms(replica);
@@ -307,18 +319,24 @@ static uint64_t changes_floor(const struct replica *replica, const struct histor
 }
 
 /* Measures an age by the cluster's clock, which has stamped the entries. Then asks the history,
- * unless the time is in the future. */
+ * unless the time is in the future, or the clock was set within the age. */
 static void instant_take(struct replica *replica, struct replica_operation *operation,
                          struct history_moment moment)
 {
     struct history_instant *instant = &operation->changes->instant;
     const uint64_t now_ms = timekeeper_unix_ms(replica);
     if (instant->when.kind == WHEN_AGE) {
+        const struct state_clock *clock = state_clock(replica->state);
+        const uint64_t stepped_ms = clock->stepped_ms + (uint64_t)clock->unix_ahead_ms;
+        const uint64_t ago_ms = now_ms - number_least(stepped_ms, now_ms);
+        if (clock->stepped_ms != 0 && instant->when.value > ago_ms) {
+            instant->stepped_ago_ms = number_most(ago_ms, 1);
+        }
         instant->when =
             (struct when){WHEN_TIME, now_ms - number_least(instant->when.value, now_ms)};
     }
     instant->is_future = instant->when.value > now_ms + AHEAD_MS_MAX;
-    if (instant->is_future) {
+    if (instant->is_future || instant->stepped_ago_ms != 0) {
         queue_return(replica, operation, 0);
         return;
     }

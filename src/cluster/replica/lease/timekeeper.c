@@ -35,6 +35,8 @@
 /* How often it is written otherwise. These notes prove to the history that an idle store had no
  * change, after the entry of its last change was dropped (cluster/history/instant.h). */
 #define NOTE_IDLE_EVERY_MS 3600000
+/* A history with a short age limit needs this many notes within it. */
+#define NOTES_PER_HISTORY_AGE 4
 
 /* Returns the machine's monotonic time. CLOCK_BOOTTIME also counts while the machine is suspended.
  */
@@ -258,6 +260,13 @@ static raft_index note_propose(struct replica *replica, struct expiry_reading no
     return write_own(replica, command, bytes);
 }
 
+static uint64_t note_every_ms(const struct replica *replica, bool has_ttl)
+{
+    const uint64_t usual_ms = has_ttl ? NOTE_EVERY_MS : NOTE_IDLE_EVERY_MS;
+    const uint64_t needed_ms = replica->options.history_age_ms / NOTES_PER_HISTORY_AGE;
+    return needed_ms != 0 && needed_ms < usual_ms ? needed_ms : usual_ms;
+}
+
 /* Proposes a COMMAND_CLOCK if the offset to Unix time must change, or if the last note is old or
  * from another machine. Only one is in flight at a time. */
 static void note_if_due(struct replica *replica, struct expiry_reading now,
@@ -270,12 +279,13 @@ static void note_if_due(struct replica *replica, struct expiry_reading now,
     const int64_t ahead_ms =
         expiry_clock_unix_ahead(clock, now, voters->witnesses, voters->n_witnesses, voters->n);
     const uint64_t expires_ms = state_expires_first_ms(replica->state);
-    const uint64_t every_ms = expires_ms != UINT64_MAX ? NOTE_EVERY_MS : NOTE_IDLE_EVERY_MS;
+    const uint64_t every_ms = note_every_ms(replica, expires_ms != UINT64_MAX);
+    const uint64_t imported = state_import(replica->state)->ended;
     const bool is_old = time_ms >= note->time_ms + every_ms && expires_ms > time_ms;
     if (replica->driver.applied < timekeeper->noting ||
         replica_now_ms(replica) < timekeeper->note_ms ||
         !(ahead_ms != note->unix_ahead_ms || ahead_ms != clock->unix_ahead_ms || is_old ||
-          (machine != 0 && machine != note->machine))) {
+          imported != timekeeper->imported || (machine != 0 && machine != note->machine))) {
         return;
     }
     if (ahead_ms != clock->unix_ahead_ms) {
@@ -284,6 +294,7 @@ static void note_if_due(struct replica *replica, struct expiry_reading now,
                  LOG_I64("step_ms", ahead_ms - clock->unix_ahead_ms));
     }
     expiry_clock_set(clock, now, time_ms);
+    timekeeper->imported = imported;
     timekeeper->note_ms = replica_now_ms(replica) + NOTE_AGAIN_MS;
     timekeeper->noting = note_propose(replica, now, time_ms, ahead_ms);
 }

@@ -10,6 +10,7 @@
  *
  * - when the last record is from another machine or boot;
  * - when the wall clocks of most voters were changed;
+ * - after an import, with which the history starts over;
  * - once a minute while any key has a TTL, and otherwise once an hour.
  *
  * Failure: lost messages and commands are repeated. Runs on the Raft loop.
@@ -46,6 +47,7 @@ struct timekeeper {
      * stalled. */
     raft_index noting;
     raft_index removing; /* The same for the removals of expired API tokens (token_expiry.h) */
+    uint64_t imported;   /* state_import.ended at the last COMMAND_CLOCK */
     struct timekeeper_answer answers[STATE_MEMBERS_MAX];
     struct forward_batch batch;
 };

@@ -5,6 +5,7 @@
 #include "cluster/history/history.h"
 #include "cluster/history/period_list.h"
 #include "cluster/history/step.h"
+#include "cluster/history/timeline.h"
 
 #include <stdio.h>
 
@@ -123,6 +124,34 @@ TEST_WITH(a_time_that_the_clock_has_shown_twice_names_both_revisions, set_up, te
     expect_at(500, 50, 50);
     expect_at(700, 130, 70);
     expect_at(1200, 180, 180);
+}
+
+TEST_WITH(the_time_of_the_last_write_before_a_step_back_names_no_later_one, set_up, tear_down)
+{
+    volume_add(10, 100);
+    puts_add(505, 3);
+    expect_at(1000, 103, 100);
+    expect_at(1001, 103, 103);
+}
+
+TEST_WITH(the_timeline_knows_the_times_that_have_left_the_journal, set_up, tear_down)
+{
+    enum { N = 20000 }; /* More than one run */
+    static struct timeline_run run;
+
+    volume_add(10, N);
+    puts_add(10 * N + 10, 1);
+    for (uint64_t i = 1; i <= N; i++) {
+        assert_int_equal(timeline_add(&period, &run, (struct timeline_stamp){10 * i, i - 1, i}, 1),
+                         0);
+    }
+    assert_int_equal(timeline_store(&period, &run, 1), 0);
+    assert_int_equal(period_flush(&period), 0);
+    assert_int_equal(volume_series_remove_oldest(&period.journal, 1), 0);
+    for (uint64_t time_ms = 0; time_ms < 10 * N + 10; time_ms += time_ms / 100 == 818 ? 5 : 95) {
+        expect_at(time_ms, time_ms / 10, time_ms / 10);
+    }
+    expect_at(10 * N + 5, N, N);
 }
 
 TEST_WITH(a_time_before_the_history_or_in_a_gap_is_not_known, set_up, tear_down)
