@@ -96,7 +96,7 @@ export async function write(method, path, {patienceMs = PATIENCE_MS, repeating, 
       const isOutage = [0, 502, 503, 504].includes(error.status);
       mayHaveApplied ||= (isOutage || error.status === 500) && error.body?.error?.outcome !== 'not applied';
       deadlineMs ||= Date.now() + patienceMs;
-      if (!isOutage || Date.now() >= deadlineMs) {
+      if (!isOutage || error.code === 'result_forgotten' || Date.now() >= deadlineMs) {
         if (mayHaveApplied) error.message += '. The change may have been made: check that before you repeat it';
         throw error;
       }

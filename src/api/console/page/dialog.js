@@ -34,7 +34,7 @@ export function form(body, buttons, submit) {
     try {
       await submit(new FormData(element));
     } catch (error) {
-      // The user may have closed the dialog while it waited.
+      // The end of the session may have closed the dialog while it waited.
       if (element.isConnected) update(problem, failure(error));
       else announce(failure(error));
     }
@@ -44,19 +44,29 @@ export function form(body, buttons, submit) {
 }
 
 /**
- * Asks a question, or only informs if there is no `action`. The dialog stays open while `submit` throws.
+ * Asks a question, or only informs if there is no `action`. The dialog stays open while `submit` throws. The user
+ * cannot close it while `submit` runs, because that would not stop a request.
  * @param {string} title @param {Child} body
- * @param {{action?: string, submit?: (fields: FormData) => unknown, wide?: boolean}} options
+ * @param {{action?: string, submit?: (fields: FormData) => unknown, wide?: boolean, mustBeRead?: boolean}} options
+ *   with `mustBeRead`, the title gets the focus, so that a second Enter from the step before does nothing
  * @returns {Promise<boolean>} whether the action was done
  */
-export function dialog(title, body, {action, submit, wide} = {}) {
-  const buttons = [
-    h('button', {click: () => element.close()}, action ? 'Cancel' : 'Close'),
-    action && h('button.primary', {type: 'submit'}, action),
-  ];
+export function dialog(title, body, {action, submit, wide, mustBeRead} = {}) {
+  // The second half of a double click was not aimed at these buttons.
+  const cancel = h('button', {click: event => event.detail > 1 || element.close()}, action ? 'Cancel' : 'Close');
+  const agree = action
+    && h('button.primary', {type: 'submit', click: event => event.detail > 1 && event.preventDefault()}, action);
+  const heading = h('h2', mustBeRead ? {tabindex: -1, autofocus: true} : null, title);
   /** @type {HTMLDialogElement} */
-  const element = modal(wide ? 'wide' : '', title, form([h('h2', null, title), body], buttons, async fields => {
-    await submit?.(fields);
+  const element = modal(wide ? 'wide' : '', title, form([heading, body], [cancel, agree], async fields => {
+    cancel.disabled = true;
+    element.setAttribute('closedby', 'none');
+    try {
+      await submit?.(fields);
+    } finally {
+      cancel.disabled = false;
+      element.removeAttribute('closedby');
+    }
     element.close('done');
   }));
   return new Promise(resolve => element.addEventListener('close', () => resolve(element.returnValue === 'done')));

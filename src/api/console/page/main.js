@@ -48,7 +48,9 @@ async function show() {
   // A screen is built again when the user's rights change, so that no refusal and no control outlasts its cause.
   const rights = refused ? '' : rightsText();
   if (page === shown.page && rights === shown.rights) return;
-  if (page !== shown.page) for (const dialog of document.querySelectorAll('dialog')) dialog.close();
+  // A dialog that waits for its request stays until it can show the outcome.
+  const dialogs = document.querySelectorAll('dialog');
+  if (page !== shown.page) for (const dialog of dialogs) if (refused || !dialog.matches('[closedby]')) dialog.close();
   shown = {page, rights};
   visit.abort();
   visit = new AbortController();
