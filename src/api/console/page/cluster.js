@@ -1,9 +1,9 @@
 // The Cluster screen: whether writes are safe, the members, the leader's last hour, events, locks and leases.
 import {get} from './api.js';
 import {h, update} from './dom.js';
-import {clock, micros, moment, short} from './format.js';
+import {micros, short} from './format.js';
 import {findingList, summary} from './ops/findings.js';
-import {exactClock, hourCard, hourSource} from './ops/hour.js';
+import {hourCard, hourSource} from './ops/hour.js';
 import {lead} from './ops/lead.js';
 import {lockCards} from './ops/locks.js';
 import {changeMember, showBackup, showJoin, transfer} from './ops/members.js';
@@ -12,7 +12,7 @@ import {nodeGroups} from './ops/nodes.js';
 import {ask, loadRoster, Removed, withoutLeader} from './ops/roster.js';
 import {panel, Source} from './panel.js';
 import {may, onSession, session, setSession} from './session.js';
-import {card, icon, table} from './widgets.js';
+import {card, icon, table, time} from './widgets.js';
 
 /** @typedef {import('./ops/hour.js').NodeEvent & {node: string}} Event */
 
@@ -43,7 +43,7 @@ async function loadEvents(signal) {
 
 /** @param {Event[]} events */
 const eventTable = events => table(['Time', 'Seen by', 'What happened'],
-  events.map(({time_ms: ms, node, message}) => [moment(ms).replace(clock(ms), exactClock(ms)), node, message]),
+  events.map(({time_ms, node, message}) => [time(time_ms), node, message]),
   events.map(({time_ms, node}) => `${time_ms} ${node}`));
 
 /** @param {AbortSignal} signal */

@@ -38,13 +38,16 @@ export function duration(ms) {
   return seconds < 48 * 3600 ? `${count(seconds / 3600)} h` : `${count(seconds / 86400)} days`;
 }
 
-/** The local time of day. @param {number | string} time Unix milliseconds, or RFC 3339 */
-export const clock = time => new Date(time).toTimeString().slice(0, 5);
-
-/** The time of day, with the date unless it is today's. @param {number | string} time */
-export function moment(time) {
-  const [then, now] = [new Date(time), new Date()];
-  if (then.toDateString() === now.toDateString()) return clock(time);
-  const day = then.toLocaleDateString('en-GB', {day: 'numeric', month: 'short'});
-  return `${day} ${then.getFullYear() === now.getFullYear() ? clock(time) : then.getFullYear()}`;
+/**
+ * Prints a time as the command line does: local, with its offset, as one word that can be pasted. The time of a version
+ * ends with its revision, because several revisions can share a millisecond.
+ * @param {number | string} time Unix milliseconds, or RFC 3339 @param {number} [revision]
+ */
+export function moment(time, revision) {
+  const then = new Date(time);
+  const aheadMs = -60000 * then.getTimezoneOffset();
+  const zone = aheadMs ? (aheadMs < 0 ? '-' : '+') + new Date(Math.abs(aheadMs)).toISOString().slice(11, 16) : 'Z';
+  // A host may report a time that is not valid.
+  const local = new Date(then.getTime() + aheadMs).toJSON() ?? '–';
+  return local.replace('Z', zone) + (revision ? `@${revision}` : '');
 }

@@ -1,7 +1,7 @@
 // The small parts that all screens use.
 import {HIDDEN, spell} from './bytes.js';
 import {h, update} from './dom.js';
-import {count, percent, sentence} from './format.js';
+import {count, moment, percent, sentence} from './format.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {'hot' | 'warm' | 'cold'} Tier */
@@ -43,6 +43,8 @@ export const success = (...text) => h('span.good', null, icon('ok'), h('span', n
 export const fact = (name, ...value) => h('div', null, h('dt', null, name), h('dd', null, value));
 /** @param {Child} label @param {Child} control */
 export const labeled = (label, control) => h('label.field', null, h('span', null, label), control);
+/** A time that one click selects. @param {number | string} when @param {number} [revision] */
+export const time = (when, revision) => h('time', {datetime: moment(when)}, moment(when, revision));
 
 /** Shows a tier by position as well as by color. Without a tier, it is the logo. @param {Tier} [tier] */
 export function mark(tier) {

@@ -1,8 +1,8 @@
 // Shows the status that `tierkv sync`, `render` and `exec` report. The server does not verify these reports.
 import {fieldOf} from '../bytes.js';
 import {h} from '../dom.js';
-import {count, duration, moment} from '../format.js';
-import {spelled, visible, warning} from '../widgets.js';
+import {count, duration} from '../format.js';
+import {spelled, time, visible, warning} from '../widgets.js';
 
 /**
  * @typedef {{command: string, host?: string, applied?: number, run?: string, serial?: number,
@@ -50,7 +50,7 @@ export const whereOutputIs = ({command}) =>
 export function failureOf(delivery) {
   const {failure} = delivery;
   return failure && h(`p.failure.${isFailing(delivery) ? 'care' : 'muted'}`, null, 'Last failure',
-    failure.revision ? `, at #${count(failure.revision)}` : '', failure.time ? `, ${moment(failure.time)}` : '', ': ',
+    failure.revision ? `, at #${count(failure.revision)}` : '', failure.time && [', ', time(failure.time)], ': ',
     spelled(fieldOf(failure, 'message')), isFailing(delivery) && ['. ', whereOutputIs(delivery)]);
 }
 

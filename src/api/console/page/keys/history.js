@@ -27,10 +27,10 @@ export class KeyHistory {
     this.#entry = entry;
     this.source = new Source(entry.signal, signal => readVersions(key, {limit: this.#limit}, signal));
     this.element = card('', 'History', null, panel(this.source, 'read', page => [
-      h('span.muted.corner', {title: 'The history has all changes from then on'}, since(page)),
       whyNoPast(key) && h('p.muted.small.withheld', null, visible(sentence(whyNoPast(key)))),
       page.versions.length ? h('ol.history', null, page.versions.map((version, i) => this.#item(version, i === 0)))
         : empty('No versions in this part of the history.'),
+      h('p.muted.small', null, 'The history has all changes ', since(page)),
       page.next && this.#limit < VERSIONS_MAX && h('button', {click: () => this.#showOlder()}, 'Older'),
     ]));
     masks.addEventListener('change', () => this.source.redraw(), {signal: entry.signal});

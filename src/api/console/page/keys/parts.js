@@ -2,10 +2,10 @@
 import {url} from '../api.js';
 import {fieldOf, shellQuote} from '../bytes.js';
 import {h} from '../dom.js';
-import {count, moment} from '../format.js';
+import {count} from '../format.js';
 import {lazy} from '../lazy.js';
 import {grantedFolders, link, mayWrite} from '../session.js';
-import {attempt, visible} from '../widgets.js';
+import {attempt, time, visible} from '../widgets.js';
 import {folderOf, foldersOf} from './store.js';
 
 /**
@@ -52,15 +52,15 @@ export function firstWrite(prefix) {
 
 /** Who made a change, and when. `by` is only the client's claim. @param {import('./store.js').Version} version */
 export function byline(version) {
-  const {user, from, time} = version;
+  const {user, from, revision} = version;
   const by = fieldOf(version, 'by');
   return [
     h('b', {title: from}, visible(user ?? (from ? 'anonymous' : 'no user'))),
     by && h('span.muted.small', null, 'as ', visible(by)),
-    time && h('time.muted.small', {datetime: time, title: time}, moment(time)),
+    version.time && h('span.muted.small', null, time(version.time, revision)),
   ];
 }
 
 /** How far back the history goes. @param {import('./store.js').Reach} reach */
 export const since = ({oldest = 1, oldest_time}) =>
-  `since ${oldest_time ? moment(oldest_time) : `revision ${count(oldest)}`}`;
+  ['since ', oldest_time ? time(oldest_time, oldest) : `revision ${count(oldest)}`];

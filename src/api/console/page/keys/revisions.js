@@ -160,8 +160,8 @@ export class Revisions {
       this.#before && h('p.notice', null, `Before revision ${count(this.#before)}. `,
         h('button.link', {click: () => this.turnTo()}, 'Show the newest')),
       revisions.length ? h('ol.revisions', null, revisions.map(entry => this.#item(entry)))
-        : empty(`No changes ${since(next ? {oldest: next} : page)}.`, firstWrite(this.#prefix)),
-      h('div.row.foot', null, h('span.muted.small', null, `The history has all changes ${since(page)}.`),
+        : empty(['No changes ', since(next ? {oldest: next} : page), '.'], firstWrite(this.#prefix)),
+      h('div.row.foot', null, h('span.muted.small', null, 'The history has all changes ', since(page)),
         next && h('button.push', {click: () => this.turnTo(next)}, 'Older')),
     ];
   }

@@ -1,7 +1,7 @@
 // Charts of a node's last hour. If the node started later, its uptime fills the whole width.
 import {get} from '../api.js';
 import {h} from '../dom.js';
-import {clock} from '../format.js';
+import {moment} from '../format.js';
 import {empty, panel, Source} from '../panel.js';
 import {card, table, tierLegend} from '../widgets.js';
 import {BOTTOM, Chart, gridLine, LEFT, lineLegend, polyline, roundStep, sum, TOP} from './chart.js';
@@ -19,9 +19,6 @@ const STEP_MS = 10000;
 const STEPS_MAX = 360;
 const TICK_MINUTES = [1, 2, 5, 10, 15];
 const TICK_WIDTH = 70;
-
-/** @param {number} ms */
-export const exactClock = ms => new Date(ms).toTimeString().slice(0, 8);
 
 /**
  * Returns a source for a node's last hour. Each refresh requests only the new samples.
@@ -42,9 +39,9 @@ export function hourSource(signal, whose) {
 /** @param {number} first @param {number} last @param {(ms: number) => number} x @param {number} y */
 function timeAxis(first, last, x, y) {
   const every = 60000 * (TICK_MINUTES.find(minutes => x(60000 * minutes) - x(0) >= TICK_WIDTH) ?? 30);
-  const labels = [h('text.tick.end', {x: x(last), y}, exactClock(last))];
+  const labels = [h('text.tick.end', {x: x(last), y}, moment(last).slice(11, 19))];
   for (let ms = Math.ceil(first / every) * every; x(ms) < x(last) - TICK_WIDTH - 12; ms += every) {
-    labels.push(h('text.tick.middle', {x: x(ms), y}, clock(ms)));
+    labels.push(h('text.tick.middle', {x: x(ms), y}, moment(ms).slice(11, 16)));
   }
   return labels;
 }
@@ -95,7 +92,7 @@ const draw = ({steps, events}, layers, {format, stacked}) => (width, height) => 
 /** @param {Step[]} steps @param {Layer[]} layers @param {Plot} plot */
 function tabulate(steps, layers, {format}) {
   return table(['Time', ...layers.map(({name}) => `>${name}`)], steps.toReversed().map(step => [
-    exactClock(step.time_ms), ...layers.map(({of}) => of(step)).map(value => value === undefined ? '–' : format(value)),
+    moment(step.time_ms), ...layers.map(({of}) => of(step)).map(value => value === undefined ? '–' : format(value)),
   ]));
 }
 

@@ -2,12 +2,12 @@
 // for the one that ended in that revision.
 import {fieldOf, isPrefix} from '../bytes.js';
 import {h, stylesheet} from '../dom.js';
-import {count, moment, plural} from '../format.js';
+import {count, plural} from '../format.js';
 import {lead, subjectPage} from '../ops/lead.js';
 import {Source, empty, panel} from '../panel.js';
 import {STAGED} from '../rules/known.js';
 import {link, route} from '../session.js';
-import {card, spelled, success, table, visible, warning} from '../widgets.js';
+import {card, spelled, success, table, time, visible, warning} from '../widgets.js';
 import {loadEnds} from './ends.js';
 import {loadPlans, stageOf} from './plans.js';
 import {rolloutView} from './rollout.js';
@@ -41,9 +41,9 @@ function planTable(plans) {
 /** @param {import('./ends.js').End[]} ends */
 function endTable(ends) {
   if (!ends.length) return empty('The recent history has no rollout.');
-  return table(['Prefix', 'Result', 'Ended', 'Cause'], ends.map(({prefix, revision, outcome, time, cause}) => [
+  return table(['Prefix', 'Result', 'Ended', 'Cause'], ends.map(({prefix, revision, outcome, time: ended, cause}) => [
     rolloutLink(prefix, revision), {promoted: success, aborted: warning, ended: String}[outcome](outcome),
-    time && moment(time), spelled(cause),
+    ended && time(ended, revision), spelled(cause),
   ]), ends.map(({revision}) => String(revision)));
 }
 

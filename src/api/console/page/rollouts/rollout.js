@@ -3,7 +3,7 @@ import {ApiError, hasStatus, request, write} from '../api.js';
 import {field, fieldOf} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h, update} from '../dom.js';
-import {count, duration, moment, plural} from '../format.js';
+import {count, duration, plural} from '../format.js';
 import {diffView} from '../keys/diff.js';
 import {readKey} from '../keys/store.js';
 import {lead} from '../ops/lead.js';
@@ -11,7 +11,7 @@ import {Source, empty, panel} from '../panel.js';
 import {STAGED} from '../rules/known.js';
 import {veiled} from '../rules/secrets.js';
 import {keyLink, link, mayWrite} from '../session.js';
-import {attempt, card, icon, spelled, table, visible, warning} from '../widgets.js';
+import {attempt, card, icon, spelled, table, time, visible, warning} from '../widgets.js';
 import {loadEnd} from './ends.js';
 import {hostsCard} from './hosts.js';
 import {readPlan, stageOf} from './plans.js';
@@ -57,7 +57,8 @@ function finding(prefix, ended, {plan, end}) {
       end.outcome === 'ended' ? ' has ended' : ` was ${end.outcome}`),
     (end.cause || end.outcome === 'aborted') && h('p.cause', null,
       warning('Cause: ', spelled(end.cause || 'the client that aborted it has recorded none'))),
-    h('p', null, origin, end.time && ['Ended', end.user && [' by ', visible(end.user)], `, ${moment(end.time)}. `],
+    h('p', null, origin,
+      end.time && ['Ended', end.user && [' by ', visible(end.user)], ', ', time(end.time, end.revision), '. '],
       end.outcome !== 'ended' && result[end.outcome]),
     ended && h('p', null, 'The hosts are shown as they are now. ',
       h('a', {href: link('rollouts', prefix)}, 'Go to the latest rollout')),
