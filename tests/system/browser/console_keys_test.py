@@ -141,7 +141,8 @@ class KeysTest(KeysCase):
         self.click("Restore all of shop/")
         self.see("changes 1 key, brings back 1 and deletes 1", "dialog")
         self.see("Leaves out 2 keys", "dialog")
-        self.confirm("Restore")
+        self.click("Restore", "dialog")
+        self.see("Wrote 3 keys", "dialog h2")
         rows = self.api("GET", "/key?prefix=shop/")["keys"]
         self.assertEqual([(row["value"], row.get("flags")) for row in rows],
                          [(CHECKOUT.decode(), None), ("false", None), ("old", 2**64 - 1), ("up", None)])

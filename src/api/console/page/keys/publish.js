@@ -1,17 +1,18 @@
 // Turns drafts into one transaction, which applies only if no key has changed since its draft began.
 import {hasStatus, request, write} from '../api.js';
-import {encode, field, fieldOf} from '../bytes.js';
+import {encode, field, fieldOf, sizeOf} from '../bytes.js';
 
 /** @typedef {import('./drafts.js').Draft} Draft */
 /**
  * @typedef {{message: string, key?: string, rule?: string, line?: number, column?: number, pointer?: string}} Refusal
  */
 
-export const NOTE_BYTES_MAX = 200;
+const NOTE_BYTES_MAX = 200;
 /**
- * How long `publish` retries. This is well within the five minutes for which the cluster remembers an idempotency key.
+ * How long a write retries. This is well within the five minutes for which the cluster remembers an idempotency key.
  */
 const PATIENCE_MS = 120000;
+export const REPEATING = 'No confirmation yet. Trying again: the change applies at most once.';
 
 /** @param {Draft} draft */
 function operation({key, revision, value, baseFlags}) {
@@ -72,17 +73,20 @@ export async function rehearse(drafts, conflictsMax, signal) {
 }
 
 /**
- * Writes the drafts. Calls `repeating` while the cluster does not respond.
+ * Returns the options for a write that has a note, and outlasts an election.
+ * @param {string} note @param {() => void} repeating is called while the cluster does not respond
+ */
+export function patiently(note, repeating) {
+  if (sizeOf(note) > NOTE_BYTES_MAX) throw new Error(`a note has at most ${NOTE_BYTES_MAX} bytes`);
+  return {...note && {headers: {'tierkv-note': encode(note)}}, patienceMs: PATIENCE_MS, repeating};
+}
+
+/**
  * @param {Draft[]} drafts @param {string} note @param {() => void} repeating
  * @returns {Promise<{succeeded: boolean, revision: number}>}
  */
 export function publish(drafts, note, repeating) {
-  return write('POST', 'txn', {
-    body: transaction(drafts),
-    headers: note ? {'tierkv-note': encode(note)} : {},
-    patienceMs: PATIENCE_MS,
-    repeating,
-  }).catch(error => {
+  return write('POST', 'txn', {body: transaction(drafts), ...patiently(note, repeating)}).catch(error => {
     throw new Error(explained(error, drafts).message, {cause: error});
   });
 }

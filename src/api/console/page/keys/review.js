@@ -1,7 +1,6 @@
 // The diff of all drafts, their conflicts, what the server would refuse, and Publish. Afterwards it shows the
 // watchers catching up.
 import {hasStatus} from '../api.js';
-import {sizeOf} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h, keep, update} from '../dom.js';
 import {count, plural, sentence} from '../format.js';
@@ -15,7 +14,7 @@ import {diffView} from './diff.js';
 import {drafts, lengthOf} from './drafts.js';
 import {faultyLine} from './json.js';
 import {goTo, placeOf} from './place.js';
-import {NOTE_BYTES_MAX, publish, rehearse} from './publish.js';
+import {REPEATING, publish, rehearse} from './publish.js';
 import {readKey} from './store.js';
 import {loadWatchers, progress, reached} from './watchers.js';
 
@@ -166,9 +165,8 @@ export class Review {
 
   /** @param {Draft[]} sent */
   async #send(sent) {
-    if (sizeOf(drafts.note) > NOTE_BYTES_MAX) throw new Error(`a note has at most ${NOTE_BYTES_MAX} bytes`);
     const {succeeded, revision} = await publish(sent, drafts.note, () => {
-      this.#outcome = () => warning('No confirmation yet. Trying again: the change applies at most once.');
+      this.#outcome = () => warning(REPEATING);
       this.#draw();
     });
     if (!succeeded) {

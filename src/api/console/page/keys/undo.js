@@ -1,16 +1,16 @@
 // Restores and reverts. The server computes them (POST /undo): a dry run fills the review, and the real run repeats
 // the dry run's revisions. So a key that is written after the review stays.
-import {hasStatus, request} from '../api.js';
-import {encode, field, fieldOf, shellQuote, sizeOf} from '../bytes.js';
+import {hasStatus, request, write} from '../api.js';
+import {field, fieldOf, shellQuote} from '../bytes.js';
 import {dialog} from '../dialog.js';
-import {h} from '../dom.js';
-import {count, plural} from '../format.js';
+import {h, update} from '../dom.js';
+import {count, moment, plural} from '../format.js';
 import {Source, panel} from '../panel.js';
 import {rules} from '../rules/known.js';
 import {announce, command, labeled, success, visible, warning} from '../widgets.js';
-import {versionDiff} from './version_diff.js';
-import {NOTE_BYTES_MAX} from './publish.js';
-import {absent} from './store.js';
+import {REPEATING, patiently} from './publish.js';
+import {readRevisions} from './store.js';
+import {planView, showLeft} from './undo_views.js';
 
 /** @typedef {import('../dom.js').Child} Child */
 /** @typedef {import('../api.js').Query} Query */
@@ -18,33 +18,28 @@ import {absent} from './store.js';
 /**
  * What an undo does with one key.
  * @typedef {{action: 'put' | 'delete' | 'stay' | 'leave', reason?: string, drops_mark?: boolean, now?: any,
- *   then?: any}} Verdict
+ *   then?: any, last?: import('./store.js').Version, rule?: string, message?: string}} Verdict
  */
-/** @typedef {{reviewed: Undo, changes: Verdict[], stay: Verdict[], leave: Verdict[], unchecked: boolean}} Plan */
+/**
+ * @typedef {{reviewed: Undo, changes: Verdict[], stay: Verdict[], leave: Verdict[], unchanged: number,
+ *   unchecked?: boolean, partial?: boolean}} Plan
+ */
 
-const DIFFS_AT_FIRST = 10;
-const NAMES_AT_FIRST = 10;
-/** @type {Record<string, string>} */
-const REASONS = {
-  has_lease: 'has a lease', has_lock: 'has a lock', has_ttl: 'has a TTL',
-  had_lease: 'had a lease', had_lock: 'had a lock', had_ttl: 'had a TTL',
-  keeps_lease: 'keeps its lease', keeps_lock: 'keeps its lock', keeps_ttl: 'keeps its TTL',
-  loses_lease: 'loses its lease', loses_ttl: 'loses its TTL',
-};
+const AUTHORS_NAMED_MAX = 10;
 
 /** @param {string} name */
 const named = name => h('code', null, visible(name));
 /** @param {string} prefix */
-const keysUnder = prefix => prefix ? ['the keys under ', named(prefix)] : 'all keys';
+const keysUnder = prefix => prefix ? ['the keys under ', named(prefix)] : h('b', null, 'all keys');
 
-/** @param {Undo} undo @param {AbortSignal} signal @returns {Promise<Plan>} */
+/** @param {Undo} undo @param {AbortSignal} [signal] @returns {Promise<Plan>} */
 async function dryRun({query, body}, signal) {
   /** @type {Plan} */
-  const plan = {reviewed: {query, body}, changes: [], stay: [], leave: [], unchecked: false};
+  const plan = {reviewed: {query, body}, changes: [], stay: [], leave: [], unchanged: 0};
   const lists = {put: plan.changes, delete: plan.changes, stay: plan.stay, leave: plan.leave};
   let next;
   do {
-    /** @type {{since: number, until: number, next?: string, unchecked?: boolean, keys: Verdict[]}} */
+    /** @type {{since: number, until: number, next?: string, keys: Verdict[]} & Plan} */
     const page = await request('POST', 'undo',
       {query: {...plan.reviewed.query, dry_run: true, values: true, next}, body, signal});
     if (!query.revert) plan.reviewed.query = {...query, [query.to ? 'to' : 'since']: page.since, until: page.until};
@@ -54,13 +49,15 @@ async function dryRun({query, body}, signal) {
       list.push(list === plan.changes ? verdict
         : {...verdict, now: verdict.now && {revision: verdict.now.revision}, then: undefined});
     }
-    plan.unchecked ||= Boolean(page.unchecked);
+    plan.unchanged += page.unchanged;
+    plan.unchecked ||= page.unchecked;
+    plan.partial ||= page.partial;
     next = page.next;
   } while (next);
   return plan;
 }
 
-/** @param {Undo} undo @param {AbortSignal} signal @returns {Promise<Plan | 'too large'>} */
+/** @param {Undo} undo @param {AbortSignal} [signal] @returns {Promise<Plan | 'too large'>} */
 async function loadPlan(undo, signal) {
   await rules.load();
   try {
@@ -84,114 +81,51 @@ function commandOf({revert, to, since, until, changed_by, prefix}) {
 }
 
 /**
- * Returns a function that draws the first items of a list, and a button for more.
- * @param {number} limit @param {(verdict: Verdict) => Child} draw @param {() => void} redraw
+ * Runs a reviewed undo. Returns what it has written, and the keys that it has left.
+ * @param {Plan} plan @param {ReturnType<patiently>} options
  */
-function shortList(limit, draw, redraw) {
-  function showMore() {
-    limit *= 4;
-    redraw();
-  }
-  return (/** @type {Verdict[]} */ all) => [all.slice(0, limit).map(draw), all.length > limit && h('div.file', null,
-    h('button.link', {click: showMore}, `Show more (${count(all.length - limit)} left)`))];
-}
-
-/** @param {Verdict} verdict */
-function changeView(verdict) {
-  const {action, reason, drops_mark: dropsMark} = verdict;
-  const key = fieldOf(verdict);
-  const [now, then] = [verdict.now, verdict.then]
-    .map(row => row ? {...row, key, value: fieldOf(row, 'value')} : absent(key));
-  return h('div', null,
-    h('div.file', null, h('span.key', null, visible(key)),
-      action === 'delete' && h('span.tag.del', null, 'delete'), !now.revision && h('span.tag.ins', null, 'comes back'),
-      reason && warning(`This key ${REASONS[reason]}`), dropsMark && warning('A rule drops its byte-order mark')),
-    versionDiff(now, then));
-}
-
-/** @param {Verdict} verdict */
-function untouchedView(verdict) {
-  const {reason = '', now} = verdict;
-  return h('div.file', null, h('span.key', null, visible(fieldOf(verdict))), h('span.push.muted', null,
-    REASONS[reason] ?? (now ? `written in revision ${count(now.revision)}` : 'deleted')));
-}
-
-/** @param {Verdict[]} changes */
-function summary(changes) {
-  if (!changes.length) return 'Nothing would change.';
-  const deleted = changes.filter(({action}) => action === 'delete').length;
-  const created = changes.filter(({now}) => !now).length;
-  return `This changes ${plural(changes.length - deleted - created, 'key')}, brings back ${count(created)} and `
-    + `deletes ${count(deleted)}, in one revision.`;
-}
-
-/** Returns the function that draws a plan. @param {() => void} redraw */
-function planView(redraw) {
-  const diffs = shortList(DIFFS_AT_FIRST, changeView, redraw);
-  const [staying, leftOut] = [0, 1].map(() => shortList(NAMES_AT_FIRST, untouchedView, redraw));
-  return (/** @type {Plan} */ {reviewed, changes, stay, leave, unchecked}) => [
-    h('p', null, summary(changes)),
-    unchecked && h('p', null, warning('Not permitted. This needs the right write on each key.')),
-    reviewed.query.include_transient
-      && h('p', null, warning('This key had a lease, a lock or a TTL, and will now be permanent.')),
-    stay.length > 0 && h('section.staying', null,
-      h('p', null, warning(`${plural(stay.length, 'key stays', 'keys stay')}, because of later writes:`)),
-      h('div.framed', {tabindex: 0}, staying(stay))),
-    leave.length > 0 && h('section.left-out', null,
-      h('p', null, warning(`Leaves out ${plural(leave.length, 'key')} with a lease, a lock or a TTL:`)),
-      h('div.framed', {tabindex: 0}, leftOut(leave))),
-    changes.length > 0 && h('div.framed.undone', {tabindex: 0}, diffs(changes)),
-  ];
+async function apply(plan, options) {
+  /** @type {{revision?: number, changed: number, stayed: number, left_out: number, keys: Verdict[]}} */
+  const {revision, changed, stayed, left_out, keys} = await write('POST', 'undo', {...plan.reviewed, ...options})
+    .catch(error => {
+      throw hasStatus(error, 404, 409, 410, 413, 422) ? new Error(`nothing was written: ${error.message}`) : error;
+    });
+  const [stay, leave] = ['stay', 'leave'].map(action => keys.filter(verdict => verdict.action === action));
+  // A repeated or very long response does not name all keys.
+  const isComplete = stay.length + leave.length >= stayed + left_out;
+  return {
+    text: revision ? `Wrote ${plural(changed, 'key')} as revision ${count(revision)}` : 'Nothing was left to write',
+    left: isComplete ? {stay, leave} : await dryRun(plan.reviewed).catch(() => plan),
+  };
 }
 
 /**
- * Runs a reviewed undo. Returns the keys that the review has shown as changing, but that do not change.
- * @param {Plan} plan @param {string} note @returns {Promise<Verdict[]>}
- */
-async function apply({reviewed, changes}, note) {
-  if (sizeOf(note) > NOTE_BYTES_MAX) throw new Error(`a note has at most ${NOTE_BYTES_MAX} bytes`);
-  /** @type {{revision?: number, changed: number, keys: Verdict[]}} */
-  const {revision, changed, keys} = await request('POST', 'undo',
-    {...reviewed, headers: note ? {'tierkv-note': encode(note)} : {}}).catch(error => {
-    if (!hasStatus(error, 0, 502, 503, 504)) throw error;
-    throw new Error(`${error.message}. It is safe to try again: only the keys that still differ are written`);
-  });
-  announce(revision ? success(`Wrote ${plural(changed, 'key')} as revision ${count(revision)}`)
-    : warning('Nothing was left to write.'));
-  const promised = new Set(changes.map(verdict => fieldOf(verdict)));
-  return keys.filter(verdict => ['stay', 'leave'].includes(verdict.action) && promised.has(fieldOf(verdict)));
-}
-
-/**
- * Shows what an undo would do, and runs it if the user agrees.
+ * Shows what an undo would do, and runs it if the user chooses its button.
  * @param {string} title @param {'Restore' | 'Revert'} action @param {Child} aim @param {Undo} undo
- * @returns {Promise<boolean>} whether it was run
+ * @param {Plan | 'too large'} [loaded] @returns {Promise<boolean>} whether it was run
  */
-async function review(title, action, aim, undo) {
+async function review(title, action, aim, undo, loaded) {
   const open = new AbortController();
-  const source = new Source(open.signal, signal => loadPlan(undo, signal));
+  const source = new Source(open.signal, async signal => loaded ?? loadPlan(undo, signal));
   const draw = planView(() => source.redraw());
   const body = panel(source, 'read', plan => plan !== 'too large' ? draw(plan)
     : [h('p', null, 'This is too much for one revision. Use the command line:'), command(commandOf(undo.query))]);
-  const note = h('input', {placeholder: 'Optional', autocomplete: 'off'});
+  const note = h('input',
+    {placeholder: 'Optional', autocomplete: 'off', keydown: event => event.key === 'Enter' && event.preventDefault()});
+  const progress = h('p', {role: 'status'});
   const runnable = () => typeof source.data === 'object' && source.data.changes.length > 0 && !source.data.unchecked;
-  /** @type {Verdict[]} */
-  let overtaken = [];
-  const closed = dialog(title, [h('p', null, aim), h('div.undo', null, body), labeled('Note for the history', note)], {
-    wide: true,
-    action,
-    async submit() {
-      overtaken = await apply(/** @type {Plan} */ (source.data), note.value);
-    },
-  });
-  source.subscribe(() => note.form?.querySelector('[type=submit]')?.toggleAttribute('disabled', !runnable()));
-  const isDone = await closed;
-  open.abort();
-  if (overtaken.length) {
-    dialog(`${plural(overtaken.length, 'key has', 'keys have')} changed since the review`,
-      [h('p', null, 'These keys stay as they are:'), h('div.framed', {tabindex: 0}, overtaken.map(untouchedView))]);
+  async function submit() {
+    const options = patiently(note.value, () => update(progress, warning(REPEATING)));
+    update(progress, warning('Writing now. This cannot be cancelled.'));
+    const {text, left} = await apply(/** @type {Plan} */ (source.data), options).finally(() => update(progress));
+    closed.then(() => left.stay.length || left.leave.length ? showLeft(text, left) : announce(success(text)));
   }
-  return isDone;
+  const closed = dialog(title,
+    [h('p', null, aim), h('div.undo', null, body), labeled('Note for the history', note), progress],
+    {wide: true, mustBeRead: true, action, submit});
+  source.subscribe(() => note.form?.querySelector('[type=submit]')?.toggleAttribute('disabled', !runnable()));
+  addEventListener('beforeunload', event => note.form?.ariaBusy && event.preventDefault(), {signal: open.signal});
+  return closed.finally(() => open.abort());
 }
 
 /** @param {string} key */
@@ -215,16 +149,58 @@ export const revertKey = (key, revert) => review('Revert one change', 'Revert',
 export const revertRevision = (prefix, revert) => review(`Revert revision ${count(revert)}`, 'Revert',
   ['Takes back what this revision did to ', keysUnder(prefix), '.'], {query: {revert, prefix: prefix || undefined}});
 
-/** Asks for an author and a span of time, and reviews the revert of those changes. @param {string} prefix */
-export async function revertAuthor(prefix) {
+/**
+ * Reads one end of a span. `at` names it to the server, and `before` names the point just before it.
+ * @param {string} text a revision or a time as the console shows them, a time without date or zone, or an age
+ */
+function pointOf(text) {
+  const digits = /^(?:#|.+@)?(\d[\d,]*)$/.exec(text)?.[1];
+  if (digits) {
+    const at = Number(digits.replaceAll(',', ''));
+    return {at, before: Math.max(0, at - 1), label: `revision ${count(at)}`};
+  }
+  if (/^\d[\d.a-z]*[a-z]$/.test(text)) return {at: text, before: text, label: `${text} ago`};
+  const [isTime, date] = /^(\d{4}-\d\d-\d\d[T ])?\d\d?:\d\d/.exec(text) ?? [];
+  const then = new Date(date ? text : `${new Date().toDateString()} ${text}`);
+  if (!date && then > new Date()) then.setDate(then.getDate() - 1);
+  const ms = then.getTime();
+  if (!isTime || !ms) throw new Error(`“${text}” is not a revision, a time or an age`);
+  return {at: moment(ms), before: moment(ms - 1), label: moment(ms)};
+}
+
+/** Says who has changed keys in a span in which the wanted author has not. @param {Query} query of a dry run */
+async function whoElse({prefix, since, until, changed_by}) {
+  const {revisions} = await readRevisions({prefix: String(prefix), before: Number(until) + 1, limit: 100});
+  const names = new Set(revisions.filter(({revision}) => revision > Number(since))
+    .flatMap(entry => [fieldOf(entry, 'by'), entry.user]).filter(Boolean));
+  return `“${changed_by}” has changed nothing under this prefix in this span. `
+    + (names.size ? `The latest changes there are by “${[...names].slice(0, AUTHORS_NAMED_MAX).join('”, “')}”`
+      : 'Check the prefix, or begin earlier');
+}
+
+/** The fields of `revertAuthor`. They outlast its dialog, so that a second attempt begins with the same input. */
+const [author, scope, first, last] = [{required: true}, {}, {required: true, value: '1h'}, {placeholder: 'now'}]
+  .map(attributes => h('input', {spellcheck: 'false', ...attributes}));
+
+/** Asks for an author and a span, and reviews the revert of those changes. @param {string} shownPrefix */
+export function revertAuthor(shownPrefix) {
   const title = 'Revert an author’s changes';
-  const [author, since, until] = [{required: true}, {required: true, value: '1h'}, {placeholder: 'now'}]
-    .map(attributes => h('input', {spellcheck: 'false', ...attributes}));
-  const isChosen = await dialog(title, [
-    labeled('User or author', author), labeled('Since', since), labeled('Until', until),
-    h('p.muted', null, 'Give an age such as 10m, a time such as 2027-01-06T09:30:00Z, or a revision.'),
-  ], {action: 'Review'});
-  const query = {prefix, changed_by: author.value, since: since.value.trim(), until: until.value.trim() || undefined};
-  return isChosen && review(title, 'Revert', ['Takes back what ', named(author.value), ' did to ', keysUnder(prefix),
-    ` since ${query.since}, until ${query.until ?? 'now'}.`], {query});
+  // Only another filter of the screen replaces what the user has typed.
+  if (scope.defaultValue !== shownPrefix) scope.value = scope.defaultValue = shownPrefix;
+  async function submit() {
+    const [from, to] = [pointOf(first.value.trim()), last.value.trim() ? pointOf(last.value.trim()) : undefined];
+    const undo = {query: {prefix: scope.value, changed_by: author.value, since: from.before, until: to?.at}};
+    const plan = await loadPlan(undo);
+    if (plan !== 'too large' && !plan.unchanged && ![plan.changes, plan.stay, plan.leave].flat().length) {
+      throw new Error(await whoElse(plan.reviewed.query));
+    }
+    const aim = ['Takes back what ', named(author.value), ' did to ', keysUnder(scope.value),
+      ` from ${from.label} to ${to?.label ?? 'now'}, both included.`];
+    closed.then(isDone => isDone && review(title, 'Revert', aim, undo, plan));
+  }
+  const closed = dialog(title, [
+    labeled('User or author (case matters)', author), labeled('Prefix (empty for all keys)', scope),
+    labeled('First change (included)', first), labeled('Last change (included)', last),
+    h('p.muted', null, 'Paste a time or revision from the list, or type a time such as 23:10 or an age such as 10m.'),
+  ], {action: 'Review', submit});
 }
