@@ -57,7 +57,7 @@ function untouchedView(verdict, isLink) {
   const why = rule ? visible(`would break the rule “${rule}”: ${message}. The command line has --force for this`)
     : REASONS[reason] ?? (now ? `written in revision ${count(now.revision)}` : 'deleted');
   return h('div.file', null, h('a.key', {href: isLink && keyLink(key)}, visible(key)), h('span.push', null, why),
-    last && (last.time || last.user) && byline(last));
+    last && (last.time || last.user) && ['by ', byline(last)]);
 }
 
 /** Returns the function that draws the keys that an undo does not change. @param {() => void} redraw */
