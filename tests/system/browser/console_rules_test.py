@@ -204,7 +204,7 @@ class RulesTest(KeysCase):
         self.click("root", ".revisions")
         self.see(reason, ".details")
         self.click("Restore to before")
-        self.see('lacks the right admin, which the earlier value of the secret key "past/a" needs', "dialog")
+        self.see("past/a was secret, and needs a user with the right admin", "dialog .staying")
 
     def test_the_watchers_show_what_each_host_has_applied_and_its_last_failure(self) -> None:
         good = self.put("hosts/a", b"good")
