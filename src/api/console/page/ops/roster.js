@@ -57,8 +57,13 @@ async function loadReport(member, signal) {
  * @param {Node[]} before @param {AbortSignal} signal @returns {Promise<Roster>}
  */
 export async function loadRoster(before, signal) {
-  /** @type {Member[]} */
-  const known = (await get('members', {}, signal)).members.filter((/** @type {Member} */ {id}) => id);
+  /** @type {{members: Member[]}} */
+  const {members} = await get('members', {}, signal).catch(error => {
+    // A node that is being removed lists no members.
+    if (error.status === 503 && before.length && sessionStorage.getItem('removed')) return {members: before};
+    throw error;
+  });
+  const known = members.filter(({id}) => id);
   const self = await get('status', {}, signal);
   /** @type {[Roster['health'], (Report | undefined)[]]} */
   const [health, fresh] = await Promise.all([
