@@ -127,7 +127,8 @@ static void culprit_refuse(struct runner *runner, struct kv_bytes culprit)
         refuse(runner, 429, "quota_exceeded", message);
     } else if (call->error == KV_KEY_NOT_FOUND) {
         refuse(runner, 404, "not_found",
-               "the key did not exist at that revision: delete it to go back");
+               "the key did not exist at that revision. For a folder, name a prefix. To go back, "
+               "delete the key");
     } else {
         refuse(runner, 409, "ended",
                "the key had a lease, a lock or a TTL, and has ended: force brings it back as a "
