@@ -160,6 +160,8 @@ static void stay_tell(const struct entry *entry)
         key_tell("stays", entry, "needs --force");
     } else if (strcmp(entry->reason, "forbidden") == 0) {
         key_tell("stays", entry, "needs a user with the right write");
+    } else if (strcmp(entry->reason, "unknown") == 0) {
+        key_tell("stays", entry, "has changed so often that its versions of that time are gone");
     } else if (strcmp(entry->reason, "secret") == 0) {
         key_tell("stays", entry, "is secret, and needs a user with the right admin");
     } else {

@@ -38,6 +38,7 @@ struct history_change {
     bool follows_other; /* The key has an earlier change after the query's `after` */
     bool has_compared;  /* The answer depends on whether two values are equal */
     bool is_written;    /* The revision choice.written has changed the key */
+    bool is_unknown;    /* Some of the key's changes are gone, and only `latest` is set */
 };
 
 /* A key's value is compared with those of this many chosen changes, the newest ones. */

@@ -5,8 +5,9 @@
  * 2. For each key, find its unbroken chain of versions, from the newest one back.
  * 3. Pass the chain to choice_take(), oldest first.
  *
- * A chain that ends too early does harm only if its oldest version is the first to take back. If
- * the result for a key cannot be known, the answer is empty, as for a revision that is too old.
+ * A chain may end too early. Unless the missing changes are certain to be chosen, the key is marked
+ * as `is_unknown`. If anything else is missing, the answer is empty, as for a revision that is too
+ * old.
  *
  * history.h defines the terms.
  */
@@ -197,6 +198,25 @@ static int chain_choose(struct chain *chain)
     return 0;
 }
 
+/* Gives up on a key whose missing changes may or may not be chosen. */
+static int unknown_mark(const struct chain *chain)
+{
+    struct history_change *change = chain->result;
+
+    change->is_unknown = true;
+    if (chain->present == NULL) {
+        return 0;
+    }
+    const struct volume_series_change version = version_of(chain->present);
+    struct history_change *latest = malloc(sizeof(*latest));
+    if (latest == NULL || history_change_copy(&version, latest) != 0) {
+        free(latest);
+        return -ENOMEM;
+    }
+    change->latest = latest;
+    return 0;
+}
+
 /* Completes chain->result, which has only its key. */
 static int key_choose(struct chain *chain, const struct history_change *deleted, uint64_t revision)
 {
@@ -207,18 +227,22 @@ static int key_choose(struct chain *chain, const struct history_change *deleted,
     if (result < 0 || chain->n == 0) {
         return result < 0 ? result : UNKNOWABLE;
     }
-    result = chain_choose(chain);
+    const struct history_choice *choice = &chain->query->choice;
     const uint64_t oldest = chain->revisions[chain->n - 1];
-    if (result != 0 || chain->is_whole || change->revision != oldest) {
-        return result;
+    const bool is_new = was_absent(chain, deleted);
+    if (chain->is_whole ||
+        (is_new && (chain->created == oldest || chain->created > choice->until))) {
+        chain->follows_absence |= !chain->is_whole;
+        return chain_choose(chain);
     }
-    change->existed = !was_absent(chain, deleted);
-    if (chain->query->choice.author_len == 0) {
-        /* The missing changes are chosen too, so the version before all of them is wanted. */
-        change->revision = chain->query->after + 1;
-        return 0;
+    if (choice->author_len > 0 || oldest > choice->until) {
+        return unknown_mark(chain);
     }
-    return !change->existed && chain->created == oldest ? 0 : UNKNOWABLE;
+    /* The missing changes are chosen too, so the version before all of them is wanted. */
+    result = chain_choose(chain);
+    change->existed = !is_new;
+    change->revision = chain->query->after + 1;
+    return result;
 }
 
 /* ---- Step 1: listing the keys ---- */

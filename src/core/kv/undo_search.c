@@ -477,6 +477,10 @@ static bool changes_keep(struct kv_call *call, const struct history_changes *fou
                                      .has_compared = change->has_compared,
                                      .is_written = change->is_written,
                                      .lacks_then = change->existed && change->previous == NULL};
+        if (change->is_unknown) {
+            entry->is_unchosen = false;
+            entry->is_unknown = entry->is_overwritten = entry->lacks_then = true;
+        }
         if (!entry_keep(&call->work, entry)) {
             return false;
         }

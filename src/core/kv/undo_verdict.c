@@ -116,7 +116,7 @@ void undo_verdict_set(const struct undo_policy *policy, struct undo_entry *entry
         entry->action = UNDO_LEAVE;
     } else if (entry->is_overwritten) {
         entry->action = UNDO_STAY;
-        entry->reason = "changed";
+        entry->reason = entry->is_unknown ? "unknown" : "changed";
     } else if (exists(&entry->then)) {
         entry->action = UNDO_PUT;
         end_choose(policy, entry);

@@ -35,6 +35,7 @@ struct undo_entry {
     bool has_compared; /* That, or the wanted version, depends on whether two values are equal */
     bool is_written;   /* An earlier attempt of this request has written the key */
     bool lacks_then;   /* The wanted version is not known, or the caller may not know it */
+    bool is_unknown;   /* The history cannot tell whether the key has a chosen change */
     bool is_damaged;   /* The present value cannot be read */
     bool drops_mark;   /* A rule refuses the byte-order mark, so `then` no longer has it */
 

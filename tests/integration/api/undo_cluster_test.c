@@ -153,6 +153,38 @@ static void push_out(uint64_t revision)
     WAIT_UNTIL(has_dropped(revision));
 }
 
+static void put_by(const char *author, const char *key, const char *value)
+{
+    expect(VIA(0), "PUT /key/%s\ntierkv-by: %s\n\n%s", 200, "", key, author, value);
+}
+
+/* The history keeps only the last ten versions of each of these keys. */
+TEST_WITH(a_key_whose_chosen_changes_are_gone_stays_and_is_named, NULL, cluster_teardown)
+{
+    static const char *const flags[] = {"--history-bytes=2MiB", "--flush-interval=50ms", NULL};
+    cluster = cluster_start(1, flags);
+    expect(VIA(0), "POST /key {'m/again':'good','m/once':'good','m/quiet':'good'}", 200, "");
+    const uint64_t good = answered_number("revision");
+    expect(VIA(0), "POST /key\ntierkv-by: job\n\n{'m/again':'bad','m/once':'bad','m/quiet':'bad'}",
+           200, "");
+    for (int i = 0; i < 12; i++) {
+        put_by("mirror", "m/again", "bad");
+        put_by("mirror", "m/once", "bad");
+    }
+    put_by("job", "m/again", "worse");
+    put_by("job", "m/new", "bad");
+    push_out(answered_number("revision"));
+
+    eventually(VIA(0), "POST /undo?prefix=m/&dry_run&revert=" REVISION, 200,
+               "{'keys':[{'reason':'unknown'},{'reason':'unknown'},{'action':'put'}]}", good + 1);
+    expect(VIA(0), "POST /undo?prefix=m/&changed_by=job&since=" REVISION, 200,
+           "{'puts':1,'deletes':1,'keys':[{'key':'m/again','reason':'unknown'},{'key':'m/once'}]}",
+           good);
+    expect(VIA(0), "GET /key?prefix=m/", 200,
+           "{'keys':[{'value':'worse'},{'value':'bad'},{'value':'good'}]}");
+    cluster_stop(cluster);
+}
+
 TEST_WITH(cold_values_come_back_after_their_own_writes_have_left_the_history, NULL,
           cluster_teardown)
 {

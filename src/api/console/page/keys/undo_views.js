@@ -22,6 +22,7 @@ const REASONS = {
   keeps_lease: 'keeps its lease', keeps_lock: 'keeps its lock', keeps_ttl: 'keeps its TTL',
   loses_lease: 'loses its lease', loses_ttl: 'loses its TTL',
   forbidden: 'needs a user with the right write', secret: 'was secret, and needs a user with the right admin',
+  unknown: 'has changed so often that its versions of that time are gone',
 };
 
 /**
