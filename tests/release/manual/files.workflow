@@ -173,7 +173,7 @@ output       7
 output       8
 
 # The history of a prefix, and the differences between two.
-$ publish site/ '{banner: sale, greeting: hello}' --by bob > /dev/null && publish site/ '{greeting: hi}' --delete --by ann --note 'Drop the banner' > /dev/null && \
+$ todays_tierkv && publish site/ '{banner: sale, greeting: hello}' --by bob > /dev/null && publish site/ '{greeting: hi}' --delete --by ann --note 'Drop the banner' > /dev/null && \
     tierkv history --prefix site/ | sed -E 's/^[0-9]+ +[0-9-]+T[^ ]+/REVISION TIME/'
 exit 0
 output REVISION TIME  by ann: Drop the banner  2 keys
