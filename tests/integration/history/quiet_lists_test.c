@@ -207,7 +207,7 @@ TEST_WITH(an_author_is_reverted_since_a_time_beside_a_busy_key, NULL, cluster_te
     expect(NODE(cluster, 0), "POST /undo?prefix=&since=%" PRIu64 "&dry_run", 410, "~busy",
            revision + 3);
     expect(NODE(cluster, 0), "POST /undo?prefix=&changed_by=job&since=%s", 200,
-           "{'changed':6,'stayed':1}", good);
+           "{'changed':6,'keys':[{'key':'busy','reason':'unknown'},{'key':'web/fixed'}]}", good);
     expect(NODE(cluster, 0), "GET /key?prefix=web/", 200,
            "{'keys':[{'key':'web/changed','value':'good'},{'key':'web/deleted','value':'good'},"
            "{'key':'web/fixed','value':'bob'},{'key':'web/late','value':'good'},"
