@@ -2,23 +2,23 @@
 restoring one prefix and for coming from Redis. The last test needs redis-server and Python's package redis.
 """
 import base64
-import http.client
 import importlib.util
 import json
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import time
 import unittest
-from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from harness import PATIENT, ROOT, WAIT_S_MAX, Cluster, Node, Stage, send
+from harness import PATIENT, ROOT, WAIT_S_MAX, Cluster, Node, Stage
 
 TIERKVD = Path(sys.argv.pop(1)).resolve()
 N_READS = 1500  # A sample of one in 64 misses them all once in 10^10 runs
+N_PIPELINED = 100
 
 
 def blocks(page: str, heading: str) -> list[str]:
@@ -27,9 +27,15 @@ def blocks(page: str, heading: str) -> list[str]:
 
 
 def read_often(node: Node, path: str, body: Any = None) -> None:
-    with closing(http.client.HTTPConnection(node.address, timeout=WAIT_S_MAX)) as connection:
-        for _ in range(N_READS):
-            assert send(connection, "POST" if body else "GET", path, body, {})[0] in (200, 404)
+    """Pipelines the requests, because a node forgets its samples after a minute."""
+    method, content = ("POST", json.dumps(body)) if body else ("GET", "")
+    head = f"{method} {path} HTTP/1.1\r\nhost: {node.address}\r\ncontent-length: {len(content)}\r\n"
+    requests = f"{head}\r\n{content}" * (N_PIPELINED - 1) + f"{head}connection: close\r\n\r\n{content}"
+    host, port = node.address.split(":")
+    for _ in range(N_READS // N_PIPELINED):
+        with socket.create_connection((host, int(port)), WAIT_S_MAX) as link, link.makefile("rb") as answers:
+            link.sendall(requests.encode())
+            assert len(re.findall(rb"HTTP/1.1 (200|404) ", answers.read())) == N_PIPELINED
 
 
 def last_backup_s(node: Node) -> int:
@@ -37,7 +43,7 @@ def last_backup_s(node: Node) -> int:
     return int(re.findall(rb"(?m)^tierkv_backup_timestamp_seconds (\d+)$", metrics)[0])
 
 
-class Tenants(unittest.TestCase):
+class WithCluster(unittest.TestCase):
     stage: Stage
     cluster: Cluster
 
@@ -54,6 +60,57 @@ class Tenants(unittest.TestCase):
     def tierkv(self, *arguments: str) -> str:
         return self.stage.run("tierkv", "-t", "1m", *arguments)
 
+
+class Top(WithCluster):
+    """Has a cluster of its own, because any read of another test could be sampled."""
+
+    def await_writes(self) -> None:
+        """Reads no key: until a follower has it, each attempt would count as a read of an absent key."""
+        revision = self.leader.api("GET", "/status")["revision"]
+        self.stage.wait("all nodes have the keys", lambda: all(
+            node.api("GET", "/status")["revision"] >= revision for node in self.cluster.nodes))
+
+    def highest_write_rate(self) -> float:
+        return max(float(node.api("GET", "/tiers/top?by=prefix")["writes"][0]["writes"])
+                   for node in self.cluster.nodes)
+
+    def test_top_names_six_busy_tenants_among_40000(self) -> None:
+        for first in range(0, 40000, 4000):
+            self.leader.api("POST", "/key", {f"app/eu/{i:05}/k": "v" for i in range(first, first + 4000)})
+        one, two, three = self.cluster.nodes
+        self.await_writes()
+        for node in self.cluster.nodes:
+            read_often(node, "/key/app/eu/00001/k?level=stale")
+        read_often(two, "/v1/kv/app/eu/00002/k?stale")
+        read_often(one, "/key/app/eu/00003/absent?level=stale")
+        read_often(two, "/v1/kv/app/eu/00004/absent?stale")
+        read_often(three, "/v3/kv/range",
+                   {"key": base64.b64encode(b"app/eu/00005/absent").decode(), "serializable": True})
+        self.leader.api("POST", "/key", {f"app/eu/00006/{i % 100}/{i}": "v" for i in range(2000)})
+        self.await_writes()
+
+        rate_before = self.highest_write_rate()
+        page = json.loads(self.tierkv("top", "--json"))
+        rate_after = self.highest_write_rate()
+        self.assertEqual(page["missing"], [])
+        # Without writes each node's rate only falls. A sum over the nodes would exceed the first figure.
+        self.assertGreaterEqual(rate_before, page["writes"][0]["writes"])
+        self.assertGreaterEqual(page["writes"][0]["writes"], rate_after)
+        tenants = {load: [row["key"][7:12] for row in page[load] if row["key"].count("/") == 3]
+                   for load in ("top", "absent", "writes")}
+        self.assertEqual(set(tenants["top"]), {"00001", "00002"})
+        self.assertEqual(set(tenants["absent"]), {"00003", "00004", "00005"})
+        self.assertEqual(tenants["writes"][0], "00006")
+        self.assertRegex(self.tierkv("top"), r"(?s)READS/S.*00002/.*ABSENT/S.*00005/.*WRITES/S.*00006/\n")
+
+        alone = json.loads(self.tierkv("top", "--json", "--node", one.name))
+        self.assertEqual([row["key"] for row in alone["absent"]], ["app/eu/00003/"])
+        gone = self.cluster.followers()[0]
+        gone.kill()
+        self.assertRegex(self.tierkv("top"), rf"(?s)the reads of {gone.name} are missing.*00006/\n")
+
+
+class Tenants(WithCluster):
     def refusal(self, *arguments: str) -> str:
         result = subprocess.run(["tierkv", *arguments], cwd=self.stage.folder, env=self.stage.environment,
                                 capture_output=True, text=True, timeout=WAIT_S_MAX)
@@ -65,37 +122,6 @@ class Tenants(unittest.TestCase):
         for address in set(re.findall(r"127\.0\.0\.1:\d+", steps)):
             steps = steps.replace(address, self.stage.free_address())
         self.stage.run("bash", "-ec", f"trap 'jobs -p | xargs -r kill' EXIT\n{steps}")
-
-    def test_top_names_six_busy_tenants_among_40000(self) -> None:
-        for first in range(0, 40000, 4000):
-            self.leader.api("POST", "/key", {f"app/eu/{i:05}/k": "v" for i in range(first, first + 4000)})
-        one, two, three = self.cluster.nodes
-        self.stage.wait("all nodes have the keys", lambda: all(
-            node.request("GET", "/key/app/eu/39999/k?level=stale")[0] == 200 for node in self.cluster.nodes))
-        for node in self.cluster.nodes:
-            read_often(node, "/key/app/eu/00001/k?level=stale")
-        read_often(two, "/v1/kv/app/eu/00002/k?stale")
-        read_often(one, "/key/app/eu/00003/absent?level=stale")
-        read_often(two, "/v1/kv/app/eu/00004/absent?stale")
-        read_often(three, "/v3/kv/range",
-                   {"key": base64.b64encode(b"app/eu/00005/absent").decode(), "serializable": True})
-        self.leader.api("POST", "/key", {f"app/eu/00006/{i % 100}/{i}": "v" for i in range(2000)})
-
-        page = json.loads(self.tierkv("top", "--json"))
-        tenants = {load: [row["key"][7:12] for row in page[load] if row["key"].count("/") == 3]
-                   for load in ("top", "absent", "writes")}
-        self.assertEqual(set(tenants["top"][:2]), {"00001", "00002"})
-        self.assertEqual(set(tenants["absent"]), {"00003", "00004", "00005"})
-        self.assertEqual(tenants["writes"][0], "00006")
-        self.assertRegex(self.tierkv("top"), r"(?s)READS/S.*00002/.*ABSENT/S.*00005/.*WRITES/S.*00006/\n")
-
-        alone = json.loads(self.tierkv("top", "--json", "--node", one.name))
-        self.assertEqual([row["key"] for row in alone["absent"]], ["app/eu/00003/"])
-        self.assertLess(page["writes"][0]["writes"], 2.9 * max(
-            node.api("GET", "/tiers/top?by=prefix")["writes"][0]["writes"] for node in self.cluster.nodes))
-        gone = self.cluster.followers()[0]
-        gone.kill()
-        self.assertRegex(self.tierkv("top"), rf"(?s)the reads of {gone.name} are missing.*00006/\n")
 
     def test_a_backup_is_remembered_across_a_restart(self) -> None:
         sender, other = self.cluster.followers()
