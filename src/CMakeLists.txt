@@ -47,7 +47,7 @@ tierkv_module(security tierkv_runtime tierkv_grants tierkv_rules tierkv_naming t
               PkgConfig::TIERKV_XXHASH)
 
 tierkv_module(cluster/log tierkv_runtime PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_URING)
-tierkv_module(cluster/history tierkv_log tierkv_state PkgConfig::TIERKV_XXHASH)
+tierkv_module(cluster/history tierkv_log tierkv_state PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_LZ4)
 tierkv_module(cluster/peer tierkv_security PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_RAFT PkgConfig::TIERKV_UV)
 tierkv_module(cluster/raft tierkv_peer tierkv_log tierkv_state PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_RAFT)
 tierkv_module(cluster/replica tierkv_raft tierkv_peer tierkv_access_trace tierkv_history tierkv_state

@@ -55,6 +55,7 @@
     VERSION(8, 0, 10)                                                                              \
     FEATURE(CLUSTER_VERSION_OF_CHECK_NOTES)    /* A check's output changes without its status */   \
     FEATURE(CLUSTER_VERSION_OF_CLOCK_STEPS)    /* The state records when the clock was set */      \
+    FEATURE(CLUSTER_VERSION_OF_SPLIT_ENTRIES)  /* The history stores large entries in pieces */    \
     FEATURE(CLUSTER_VERSION_OF_FAREWELL)       /* A member is warned before its removal */         \
     FEATURE(CLUSTER_VERSION_OF_PRIORITIES)     /* Members tell their leader-priority */
 /* clang-format on */

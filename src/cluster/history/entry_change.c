@@ -1,5 +1,7 @@
 /* Finds one key's change in an entry of a volume: see volume_entry_change in volume.h.
  *
+ * A piece of a split entry (split_entry.h) has the change ready. Otherwise:
+ *
  * 1. Load the entry, and find the command. The reader remembers where each command begins.
  * 2. Replay the command's operations and its outcome for the key.
  * 3. Fill in the change from the key's last put or delete.
@@ -345,10 +347,36 @@ static void head_read(struct command_view command, struct volume_entry_change *c
     }
 }
 
-int volume_entry_change(struct volume_entry_reader *reader, const struct volume *volume,
-                        const struct tree_row *row, struct volume_entry_change *ret_change)
+/* Fills in the row's change from what its command has done to the key. `has_puts` tells whether the
+ * outcome has the metadata of puts. */
+static void change_fill(const struct tree_row *row, struct command_view command,
+                        const struct entry_key *key, bool has_puts,
+                        struct volume_entry_change *ret_change)
 {
-    const bool deleted = row->command % 2 != 0;
+    const bool deleted = tree_row_is_delete(row);
+    *ret_change = (struct volume_entry_change){
+        .op = {.type = COMMAND_OP_DELETE, .key = row->key, .key_len = row->key_len},
+        .number = deleted ? key->end_number : key->put_number,
+        .is_new = key->is_new,
+        .time_ms = command.time_ms,
+        .command = command};
+    head_read(command, ret_change);
+    if (deleted) {
+        return;
+    }
+    command_view_next(&(struct command_view){.next_op = key->put_op}, &ret_change->op);
+    if (has_puts) {
+        ret_change->put = key->put;
+        ret_change->op.flags = key->put.flags;
+        if ((ret_change->op.options & COMMAND_KEEP_EXPIRY) != 0) {
+            ret_change->op.expires_ms = key->put.expires_ms;
+        }
+    }
+}
+
+static int whole_entry_change(struct volume_entry_reader *reader, const struct volume *volume,
+                              const struct tree_row *row, struct volume_entry_change *ret_change)
+{
     struct cursor cursor;
     struct entry_key key;
     int error = volume_entry_load(reader, volume, row->position);
@@ -369,25 +397,27 @@ int volume_entry_change(struct volume_entry_reader *reader, const struct volume 
     if (error != 0) {
         return error;
     }
-    if (!deleted && key.put_op == NULL) {
+    if (!tree_row_is_delete(row) && key.put_op == NULL) {
         return DAMAGE_FOUND(-EBADMSG);
     }
-    *ret_change = (struct volume_entry_change){
-        .op = {.type = COMMAND_OP_DELETE, .key = row->key, .key_len = row->key_len},
-        .number = deleted ? key.end_number : key.put_number,
-        .is_new = key.is_new,
-        .time_ms = cursor.command.time_ms,
-        .command = cursor.command};
-    head_read(cursor.command, ret_change);
-    if (!deleted) {
-        command_view_next(&(struct command_view){.next_op = key.put_op}, &ret_change->op);
+    change_fill(row, cursor.command, &key, reader->outcome.has_puts, ret_change);
+    return 0;
+}
+
+int volume_entry_change(struct volume_entry_reader *reader, const struct volume *volume,
+                        const struct tree_row *row, struct volume_entry_change *ret_change)
+{
+    struct split_entry_change found;
+    const int error = volume_entry_piece_read(reader, volume, row, &found);
+    if (error == -ENOENT) {
+        return whole_entry_change(reader, volume, row, ret_change);
     }
-    if (!deleted && reader->outcome.has_puts) {
-        ret_change->put = key.put;
-        ret_change->op.flags = key.put.flags;
-        if ((ret_change->op.options & COMMAND_KEEP_EXPIRY) != 0) {
-            ret_change->op.expires_ms = key.put.expires_ms;
-        }
+    if (error != 0) {
+        return error;
     }
+    struct entry_key key = {
+        .put_op = found.op, .put_number = found.number, .end_number = found.number};
+    change_note(&key, &found.put);
+    change_fill(row, found.command, &key, true, ret_change);
     return 0;
 }

@@ -151,6 +151,11 @@ uint64_t history_report_limit(struct history *history, uint64_t index)
     return atomic_load(&history->upkeep.report_limit);
 }
 
+void history_allow_split(struct history *history)
+{
+    atomic_store_explicit(&history->intake.may_split, true, memory_order_relaxed);
+}
+
 bool history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,
                       uint64_t revision, const struct tiers_record *record, bool is_durable)
 {

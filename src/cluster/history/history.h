@@ -18,6 +18,7 @@
  * - An entry's outcome records the effects that the log entry does not show, such as its keys' new
  *   revisions.
  * - A volume is one file of the history: log entries, and an index of their keys.
+ * - A split entry is stored in pieces, so that one of its changes can be read alone.
  * - A row is an item of a volume's index. It locates one change of one key.
  * - The tree is a finished volume's index on disk, sorted by key.
  * - The journal is the series of volumes that holds the applied log entries.
@@ -142,6 +143,9 @@ void history_restart(struct history *history, uint64_t index, uint64_t revision)
  * version, the caller must report it with history_replaced(). Call this function before applying
  * the entry `index`. */
 uint64_t history_report_limit(struct history *history, uint64_t index);
+/* Lets the history store large entries in pieces (split_entry.h), which needs
+ * CLUSTER_VERSION_OF_SPLIT_ENTRIES. The call is cheap. */
+void history_allow_split(struct history *history);
 /* Reports that the entry being applied replaces a version whose revision is at most
  * history_report_limit() (tiers/replaced.h). Pass `needed` to history_outcome for that entry.
  * Returns true if the queue of such versions is so full that another entry's versions might be

@@ -67,6 +67,7 @@ struct history_intake_job {
     _Atomic uint64_t requested_index;
     atomic_bool is_urgent; /* The requested entry is needed at once (history_hurries) */
     atomic_int log_error;  /* The result of the last read from the log */
+    atomic_bool may_split; /* The cluster's version allows split entries (history_allow_split) */
     /* The index of the last log entry that the node has begun to apply. */
     _Atomic uint64_t applying_index;
     /* Counts the old versions of keys that the history has read from the storage engine;

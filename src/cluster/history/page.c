@@ -10,8 +10,8 @@
  * A query with a choice (choice.h) replaces step 2. Volume by volume, it reads the later changes of
  * the keys: all that the rule of an undo needs.
  *
- * An index is read forward, once for all keys. Entries are read in file order, so each is
- * decompressed once. A key counts as absent only if its first change says that it was new, or if
+ * An index is read forward, once for all keys. Entries are read in file order, and their
+ * changes in key order, so each entry or piece is decompressed once. A key counts as absent only if its first change says that it was new, or if
  * its version is a delete.
  *
  * Damage in step 3 only leaves versions out. In the other steps it fails the query. The same holds
@@ -35,6 +35,9 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* A late page is halved, and gets this share of a page's time before it is late again. */
+#define HALVING_SHARE 8
 
 struct place {
     struct volume_series *series; /* The series with the row; NULL: the row was not found yet */
@@ -78,6 +81,7 @@ struct page {
     uint64_t until_ms;
     uint64_t began_ms; /* The beginning of the work, if it had had no pauses */
     uint64_t paused_ms;
+    unsigned n_halvings; /* How often the page was late */
 
     size_t keys_max;
     /* The first change of each key, in key order, and a second array for merging. `firsts` owns the
@@ -167,7 +171,23 @@ static void key_free(const struct place *place)
     free((void *)(uintptr_t)place->row.key);
 }
 
-/* Advances to the next key that has changed after the revision `after`. Returns -ENOENT if there is
+/* Returns the first of the query's parts that ends after the row's key, or NULL. */
+static const struct history_span *part_find(const struct history_changes *changes,
+                                            const struct tree_row *row)
+{
+    size_t low = 0;
+    for (size_t high = changes->n_parts; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (row_span_ends_after(&changes->parts[middle], row)) {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    return low < changes->n_parts ? &changes->parts[low] : NULL;
+}
+
+/* Advances to the next wanted key that has changed after the revision `after`. Returns -ENOENT if there is
  * none before `end`, which may be NULL. */
 static int change_seek(const struct page *page, struct walk *walk, uint64_t after,
                        const struct tree_row *end)
@@ -176,7 +196,13 @@ static int change_seek(const struct page *page, struct walk *walk, uint64_t afte
     unsigned char key[TREE_KEY_BYTES_MAX];
     int error = 0;
     while (error == 0 && (end == NULL || key_order(row, end->key, end->key_len) < 0)) {
-        if (row->revision > page->revision) {
+        const struct history_span *part = part_find(page->changes, row);
+        if (part == NULL && page->changes->parts != NULL) {
+            break;
+        }
+        if (part != NULL && !row_span_has(part, row)) {
+            error = walk_seek(walk, part->from, part->from_len, UINT64_MAX);
+        } else if (row->revision > page->revision) {
             error = walk_next(walk);
         } else if (row->revision <= after) {
             error = walk_seek(walk, memcpy(key, row->key, row->key_len), row->key_len, 0);
@@ -343,13 +369,17 @@ static int readings_compare(const void *a, const void *b)
     if (x->series != y->series) {
         return (uintptr_t)x->series < (uintptr_t)y->series ? -1 : 1;
     }
-    return (x->row.revision > y->row.revision) - (x->row.revision < y->row.revision);
+    if (x->row.revision != y->row.revision) {
+        return x->row.revision < y->row.revision ? -1 : 1;
+    }
+    return key_order(&x->row, y->row.key, y->row.key_len);
 }
 
 static bool is_late(const struct page *page)
 {
+    const uint64_t page_ms = page->present->page_ms;
     return page->changes->n > PAGE_KEYS_SLOW &&
-           clock_now_ms() >= page->began_ms + page->present->page_ms;
+           clock_now_ms() >= page->began_ms + page_ms + page->n_halvings * page_ms / HALVING_SHARE;
 }
 
 static size_t value_bytes_of(const struct history_change *change)
@@ -366,7 +396,8 @@ static void answer_bound(struct page *page)
     struct history_changes *changes = page->changes;
     for (bool late;
          (late = is_late(page)) || (page->value_bytes > changes->bytes_max && changes->n > 1);) {
-        const size_t n = late ? PAGE_KEYS_SLOW : changes->n * 3 / 4;
+        const size_t n = late ? number_most(changes->n / 2, PAGE_KEYS_SLOW) : changes->n * 3 / 4;
+        page->n_halvings += late;
         page->present->page_keys = late ? n : page->present->page_keys;
         for (size_t i = n; i < changes->n; i++) {
             page->value_bytes -= value_bytes_of(&changes->changes[i]);

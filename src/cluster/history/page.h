@@ -12,8 +12,8 @@
 #include "cluster/history/period.h"
 
 #define PAGE_KEYS_MAX 10000
-/* On a hard disk each key may cost a seek. So a slow page is cut to this size, and pages grow again
- * while they are quick. */
+/* On a hard disk each key may cost a seek. So a slow page is halved until it is done or has
+ * this size. Pages grow again while they are quick. */
 #define PAGE_KEYS_SLOW 48
 
 /* The changes of one period after a revision. */

@@ -44,12 +44,12 @@ static int change_add(struct walk *walk, const struct volume *volume, const stru
     struct volume_entry_reader *reader = &walk->journal->reader;
     struct volume_series_change change = {
         .key = row->key, .key_len = row->key_len, .revision = row->revision};
-    const bool is_loaded = reader->volume == volume->number && reader->position == row->position;
+    const uint64_t n_loads = reader->n_loads;
     int error = volume_entry_change(reader, volume, row, &change.entry);
     if (error != 0) {
         return error;
     }
-    walk->work += WORK_CHANGE + (is_loaded ? 0 : reader->entry_bytes);
+    walk->work += WORK_CHANGE + (reader->n_loads == n_loads ? 0 : reader->entry_bytes);
     if (revision->n == 0) {
         revision->time_ms = change.entry.time_ms;
         history_authorship_copy(&change.entry, &revision->authorship);

@@ -199,9 +199,10 @@ struct log_entry rewrite_compress(struct command_compressor *compressor,
                                   const struct volume_entry_reader *reader,
                                   const unsigned char *copy)
 {
-    if (copy == NULL) {
+    if (copy == NULL && !reader->is_split) {
         return reader->stored;
     }
+    copy = copy != NULL ? copy : reader->plain;
     const struct log_entry plain = {reader->stored.term, reader->stored.type, copy,
                                     reader->plain_bytes};
     struct log_entry entry = plain;

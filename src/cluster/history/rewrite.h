@@ -58,8 +58,8 @@ int rewrite_entry(struct period *present, struct volume_entry_reader *reader,
                   const struct volume *volume, bool is_version_store, uint64_t revision,
                   unsigned char **ret_copy);
 /* Returns the reader's entry in the form to store: the result `copy` of rewrite_entry, compressed
- * if that pays, or the stored entry if `copy` is NULL. The result borrows from all three
- * arguments. */
+ * if that pays, or the stored entry if `copy` is NULL. A split entry comes joined, so that any
+ * member can read it. The result borrows from all three arguments. */
 struct log_entry rewrite_compress(struct command_compressor *compressor,
                                   const struct volume_entry_reader *reader,
                                   const unsigned char *copy);

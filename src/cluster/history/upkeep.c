@@ -495,6 +495,7 @@ void history_files_open(struct history *history)
     const struct volume_series_options volume_series_options = {
         .directory = options->directory,
         .bytes_max = options->bytes_max,
+        .may_split = &history->intake.may_split,
         .age_ms_max = options->age_ms_max,
         .free_bytes_min = options->free_bytes_min,
         .log_free_bytes_min = options->log_free_bytes_min,

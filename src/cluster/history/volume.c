@@ -2,7 +2,7 @@
  *
  * Loading an entry reads ahead, verifies the checksums of the entry and its outcome, and
  * decompresses and decodes them. Any mismatch gives -EBADMSG. volume_entry_hole_skip can then scan
- * for the next valid entry.
+ * for the next valid entry. Of a split entry, the head and one piece can be read and verified alone.
  *
  * history.h defines the terms.
  */
@@ -28,6 +28,8 @@
 
 /* The size of the first read for an entry. */
 #define ENTRY_BYTES (64u << 10)
+/* The size of the read that tells whether an entry is split. Most heads fit into it. */
+#define PROBE_BYTES (2u << 10)
 /* How many blocks at the end of a damaged volume are searched for its index. */
 #define INDEX_SEARCH_BLOCKS 16
 
@@ -389,12 +391,30 @@ static int entry_expand(struct volume_entry_reader *reader, const struct volume 
     return 0;
 }
 
+/* Replaces a split entry by the entry and the outcome that it holds. */
+static int entry_join(struct volume_entry_reader *reader, struct log_entry *entry,
+                      struct log_entry *ret_outcome)
+{
+    struct split_entry_whole whole;
+    const int error = split_entry_join(&reader->split, entry->payload, entry->bytes, &whole);
+    if (error != 0) {
+        return error;
+    }
+    entry->payload = whole.entry;
+    entry->bytes = whole.entry_bytes;
+    *ret_outcome = (struct log_entry){
+        .type = VOLUME_OUTCOME, .payload = whole.outcome, .bytes = whole.outcome_bytes};
+    return 0;
+}
+
 int volume_entry_load(struct volume_entry_reader *reader, const struct volume *volume,
                       uint64_t position)
 {
-    if (reader->volume == volume->number && reader->position == position) {
+    if (reader->volume == volume->number && reader->position == position &&
+        reader->head_bytes == 0) {
         return 0;
     }
+    reader->head_bytes = 0;
     struct log_entry outcome;
     struct log_group group;
     int error = entry_read(reader, volume, position, &outcome, &group);
@@ -402,7 +422,13 @@ int volume_entry_load(struct volume_entry_reader *reader, const struct volume *v
         reader->has_read_error |= error == -EIO;
         return error;
     }
-    const struct log_entry stored = group.entry;
+    struct log_entry stored = group.entry;
+    const uint64_t end = position + log_group_bytes(stored.bytes) +
+                         (outcome.type == VOLUME_OUTCOME ? log_group_bytes(outcome.bytes) : 0);
+    reader->is_split = split_entry_head_bytes(stored.payload, stored.bytes) > 0;
+    if (reader->is_split && (error = entry_join(reader, &stored, &outcome)) != 0) {
+        return error;
+    }
     error = entry_expand(reader, volume, &stored);
     reader->outcome = (struct outcome_reader){0};
     reader->is_puts = true;
@@ -421,14 +447,116 @@ int volume_entry_load(struct volume_entry_reader *reader, const struct volume *v
     reader->volume = volume->number;
     reader->position = position;
     reader->entry_bytes = reader->plain_bytes + outcome.bytes;
-    reader->stored_bytes = stored.bytes;
+    reader->stored_bytes = group.entry.bytes;
     reader->index = group.index;
-    reader->end = position + log_group_bytes(stored.bytes) +
-                  (outcome.type == VOLUME_OUTCOME ? log_group_bytes(outcome.bytes) : 0);
+    reader->end = end;
     reader->stored = stored;
     reader->stored_outcome = outcome.bytes > 0 ? outcome : (struct log_entry){0};
     return 0;
 }
+
+/* ---- Reading one piece of a split entry ---- */
+
+/* Reads `bytes` at `offset` of the volume to the offset `at` of reader->memory. */
+static int part_read(struct volume_entry_reader *reader, const struct volume *volume,
+                     uint64_t offset, size_t bytes, size_t at)
+{
+    size_t n;
+    if (offset > volume->entries_end || bytes > volume->entries_end - offset) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    int error = memory_reserve(reader, at + bytes);
+    if (error != 0) {
+        return error;
+    }
+    error = volume_read(volume, offset, reader->memory + at, bytes, &n);
+    reader->has_read_error |= error == -EIO;
+    return error == 0 && n < bytes ? DAMAGE_FOUND(-EBADMSG) : error;
+}
+
+/* Loads the head of the entry at `position`. Returns -ENOENT if it has none that is sound. */
+static int head_load(struct volume_entry_reader *reader, const struct volume *volume,
+                     uint64_t position)
+{
+    reader->volume = 0;
+    if (position + LOG_HEADER_BYTES >= volume->entries_end) {
+        return -ENOENT;
+    }
+    const size_t left = volume->entries_end - position, n = number_least(PROBE_BYTES, left);
+    int error = part_read(reader, volume, position, n, 0);
+    if (error != 0) {
+        return error;
+    }
+    const size_t bytes =
+        split_entry_head_bytes(reader->memory + LOG_HEADER_BYTES, n - LOG_HEADER_BYTES);
+    const size_t end = LOG_HEADER_BYTES + bytes;
+    if (bytes == 0 || end > left) {
+        return -ENOENT;
+    }
+    if (end > n && (error = part_read(reader, volume, position + n, end - n, n)) != 0) {
+        return error;
+    }
+    if (!split_entry_head_is_sound(reader->memory + LOG_HEADER_BYTES, bytes, volume->number)) {
+        return -ENOENT;
+    }
+    struct log_group group;
+    (void)log_group_decode(volume->number, reader->memory, end, &group, &reader->unread_bytes);
+    reader->volume = volume->number;
+    reader->position = position;
+    reader->head_bytes = end;
+    reader->memory_bytes = 0;
+    reader->split.is_open = false;
+    return 0;
+}
+
+/* Whether the last read has fetched the beginning of the entry at `position`, and that is not split.
+ */
+static bool is_read_ahead(const struct volume_entry_reader *reader, const struct volume *volume,
+                          uint64_t position)
+{
+    const uint64_t payload = position + LOG_HEADER_BYTES - reader->memory_position;
+    return reader->volume == volume->number && position >= reader->memory_position &&
+           payload < reader->memory_bytes &&
+           split_entry_head_bytes(reader->memory + payload, reader->memory_bytes - payload) == 0;
+}
+
+int volume_entry_piece_read(struct volume_entry_reader *reader, const struct volume *volume,
+                            const struct tree_row *row, struct split_entry_change *ret_change)
+{
+    const bool is_same = reader->volume == volume->number && reader->position == row->position;
+    if (is_same ? reader->head_bytes == 0 : is_read_ahead(reader, volume, row->position)) {
+        return -ENOENT;
+    }
+    int error = 0;
+    if (!is_same && (error = head_load(reader, volume, row->position)) != 0) {
+        return error;
+    }
+    if (split_entry_change_find(&reader->split, row, ret_change)) {
+        return 0;
+    }
+    /* A caller that does not ask in key order may need the same pieces again and again. */
+    struct split_entry_piece piece;
+    if (!split_entry_piece_find(reader->memory + LOG_HEADER_BYTES,
+                                reader->head_bytes - LOG_HEADER_BYTES, row, &piece) ||
+        piece.stored_bytes > reader->unread_bytes) {
+        return -ENOENT;
+    }
+    reader->unread_bytes -= piece.stored_bytes;
+    reader->entry_bytes = piece.plain_bytes;
+    reader->n_loads++;
+    error = part_read(reader, volume, row->position + LOG_HEADER_BYTES + piece.offset,
+                      piece.stored_bytes, reader->head_bytes);
+    if (error != 0) {
+        return error;
+    }
+    error = split_entry_piece_open(&reader->split, &piece, reader->memory + reader->head_bytes);
+    if (error != 0) {
+        return error;
+    }
+    return split_entry_change_find(&reader->split, row, ret_change) ? 0 : -ENOENT;
+}
+
+/* ---- Passing over damage ---- */
 
 static uint64_t revision_before(const struct volume_entry_reader *reader)
 {
@@ -478,6 +606,7 @@ void volume_entry_reader_close(struct volume_entry_reader *reader)
 {
     command_decompressor_free(reader->decompressor);
     packed_entry_unpacker_close(&reader->unpacking);
+    split_entry_reader_close(&reader->split);
     free(reader->memory);
     free(reader->marks);
     free(reader->keys);

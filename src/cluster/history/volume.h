@@ -5,7 +5,8 @@
  *   entries   the log's own, as groups of log/format.h, without padding. Before an entry comes its
  *             outcome (command/outcome.h), as a group of type VOLUME_OUTCOME with the same index.
  *             An entry with only plain puts may have no outcome. A version store's entry may have
- *             the form of packed_entry.h
+ *             the form of packed_entry.h. From cluster version 8 on, an entry with a large command
+ *             and its outcome are one group, in the form of split_entry.h
  *   tree      the index of the keys (tree.h), from the next block on
  *   filter    the Bloom filter of the keys (filter.h)
  *   trailer   one block that says where these parts are
@@ -20,6 +21,7 @@
 #include "base/damage_site.h"
 #include "base/read_failures.h"
 #include "cluster/history/packed_entry.h"
+#include "cluster/history/split_entry.h"
 #include "cluster/history/tree.h"
 #include "cluster/log/log.h"
 #include "state/command/outcome.h"
@@ -154,7 +156,7 @@ struct volume_entry_reader {
     size_t entry_bytes;  /* The entry's decompressed size, with its outcome */
     size_t stored_bytes; /* The entry's size in the file, without its outcome */
     uint64_t index, end; /* The entry's log index, and the offset of the next entry */
-    /* The entry and its outcome as in the file; zeros for no outcome. */
+    /* The entry and its outcome as in the file, but joined if it is split; zeros for no outcome. */
     struct log_entry stored, stored_outcome;
     const void *plain;
     size_t plain_bytes;
@@ -165,6 +167,14 @@ struct volume_entry_reader {
     struct packed_entry_unpacker unpacking;
     struct outcome_reader outcome; /* Points at the entry's first change; zeros for no outcome */
     bool is_puts; /* The entry has only plain puts or no outcome, so no outcome names its keys */
+
+    bool is_split; /* The file has the entry in pieces (split_entry.h) */
+    struct split_entry_reader split;
+    /* If not 0, only the head of a split entry is loaded, and perhaps a piece. `memory` then has the
+     * group's header and the head, of this size together. The fields from `entry` to `is_puts` are
+     * not valid, but entry_bytes is the size of the last piece. */
+    size_t head_bytes;
+    size_t unread_bytes; /* After this many further bytes of pieces, the whole entry is loaded */
 
     /* The next fields are caches with which volume_entry_change() finds a key's change in the
      * loaded entry. */
@@ -178,7 +188,8 @@ struct volume_entry_reader {
     size_t n_keys, keys_capacity;
     uint32_t *slots; /* The hash table: an index into `keys`, plus 1 */
 
-    uint64_t n_loads, n_steps; /* The work so far: entries read; operations and changes looked at */
+    /* The work so far: entries and pieces read; operations and changes looked at. */
+    uint64_t n_loads, n_steps;
 };
 
 void volume_entry_reader_close(struct volume_entry_reader *reader);
@@ -193,6 +204,10 @@ static inline void volume_entry_reader_leave_packed(struct volume_entry_reader *
 /* Brings the entry at that position into memory. Results as for volume_entry_change. */
 int volume_entry_load(struct volume_entry_reader *reader, const struct volume *volume,
                       uint64_t position);
+/* Reads the row's change from its piece, if its entry is split and not in memory. Returns -ENOENT if
+ * the caller should load the entry instead; otherwise results as for volume_entry_change. */
+int volume_entry_piece_read(struct volume_entry_reader *reader, const struct volume *volume,
+                            const struct tree_row *row, struct split_entry_change *ret_change);
 /* Returns the store's revision after the loaded entry, given the revision before it. */
 static inline uint64_t volume_entry_revision(const struct volume_entry_reader *reader,
                                              uint64_t before)
@@ -216,7 +231,8 @@ struct volume_entry_change {
     const void *author, *note; /* Each is absent if its length is 0 */
     size_t author_len, note_len;
     struct command_signature signature; /* The client's user and address; zeros if absent */
-    struct command_view command;        /* The whole command, positioned at its first operation */
+    /* The command, positioned at its first operation. Of a split entry, perhaps only a piece. */
+    struct command_view command;
     /* The key's metadata after a put; zeros for a delete, or if not known. */
     struct outcome_put put;
 };

@@ -359,6 +359,7 @@ int volume_series_open(struct volume_series *series, const struct volume_series_
     }
     series->reader.decompressor = command_decompressor_new();
     int error = writer_open(&series->writer, series->folder, options->command_type, volume_bytes);
+    series->writer.may_split = options->may_split;
     if (error != 0 || series->reader.decompressor == NULL) {
         return -ENOMEM;
     }

@@ -37,6 +37,7 @@ struct volume_series_options {
     uint64_t memory_bytes;
     uint8_t command_type; /* The type of the log entries that hold commands */
     bool is_version_store;
+    const atomic_bool *may_split; /* See writer.h */
     /* Pending requests to erase keys from the history; may be NULL. */
     const struct erasures *erasures;
     /* The list of files that the history must have (inventory.h), if it includes this series;

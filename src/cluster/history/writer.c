@@ -4,7 +4,8 @@
  *
  * 1. writer_begin writes and syncs the header.
  * 2. writer_add indexes each entry in memory, and buffers it, so that an idle node's cold disk can
- *    sleep. The Raft log keeps the entries that are not durable here.
+ *    sleep. The Raft log keeps the entries that are not durable here. An entry with a large command
+ *    is split (split_entry.h); all others are stored as the log has them.
  * 3. A full buffer or writer_sync writes the entries. They bypass the page cache, since old values
  *    are seldom read.
  * 4. writer_finish appends the index (a tree of rows and a filter of keys) and the trailer through
@@ -292,26 +293,67 @@ static int group_add(struct writer *writer, uint64_t index, const struct log_ent
     return bytes_add(writer, &zeros, bytes - sizeof(header) - entry->bytes);
 }
 
-int writer_add(struct writer *writer, uint64_t index, const struct log_entry *entry,
-               const struct outline *outline, const void *outcome, size_t outcome_bytes)
+/* Whether one command has made enough of the rows from `first` on for its entry to be split. */
+static bool has_large_command(const struct rows *rows, size_t first)
+{
+    for (size_t last = first + SPLIT_ENTRY_CHANGES_MIN - 1; last < rows->n; first++, last++) {
+        if (rows->rows[first].command / 2 == rows->rows[last].command / 2) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Appends an entry and its outcome, which may have no payload. With `splits`, tries to make them one
+ * split entry. */
+static int groups_add(struct writer *writer, uint64_t index, const struct log_entry *entry,
+                      const struct log_entry *outcome, bool splits)
+{
+    struct log_entry stored = *entry;
+    void *split = NULL;
+    int error = 0;
+    if (splits && outcome->payload != NULL &&
+        command_entry_bytes(entry->payload, entry->bytes) >= SPLIT_ENTRY_BYTES_MIN) {
+        struct split_entry_whole whole = {.outcome = outcome->payload,
+                                          .outcome_bytes = outcome->bytes};
+        const void *plain;
+        error = command_entry_decompress(writer->decompressor, entry->payload, entry->bytes, &plain,
+                                         &whole.entry_bytes);
+        if (error != 0) {
+            return is_out_of_memory(error) ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
+        }
+        whole.entry = plain;
+        error = split_entry_make(&whole, writer->volume.number, &split, &stored.bytes);
+    }
+    if (split != NULL) {
+        stored.payload = split;
+    } else if (error == 0 && outcome->payload != NULL) {
+        error = group_add(writer, index, outcome);
+    }
+    if (error == 0) {
+        error = group_add(writer, index, &stored);
+    }
+    free(split);
+    return error;
+}
+
+static int entry_add(struct writer *writer, uint64_t index, const struct log_entry *entry,
+                     const struct outline *outline, const void *outcome, size_t outcome_bytes,
+                     bool may_split)
 {
     assert(writer->volume.fd >= 0 && index == writer->place.index + 1);
     struct volume *volume = &writer->volume;
     if (entry->type == writer->command_type) {
         const struct log_entry before = {
             .type = VOLUME_OUTCOME, .payload = outcome, .bytes = outcome_bytes};
+        const size_t first = writer->rows.n;
         int error =
             index_entry(writer, entry, outline, outcome, outcome_bytes, volume->entries_end);
         if (error != 0) {
             return error;
         }
-        if (outcome != NULL) {
-            error = group_add(writer, index, &before);
-            if (error != 0) {
-                return error;
-            }
-        }
-        error = group_add(writer, index, entry);
+        error = groups_add(writer, index, entry, &before,
+                           may_split && has_large_command(&writer->rows, first));
         if (error != 0) {
             return error;
         }
@@ -322,12 +364,20 @@ int writer_add(struct writer *writer, uint64_t index, const struct log_entry *en
     return 0;
 }
 
+int writer_add(struct writer *writer, uint64_t index, const struct log_entry *entry,
+               const struct outline *outline, const void *outcome, size_t outcome_bytes)
+{
+    const bool may_split = writer->may_split != NULL && atomic_load(writer->may_split);
+    return entry_add(writer, index, entry, outline, outcome, outcome_bytes, may_split);
+}
+
 int writer_add_loaded(struct writer *writer, uint64_t index, const struct log_entry *entry,
                       const struct volume_entry_reader *reader)
 {
     writer->place.index = index - 1;
-    return writer_add(writer, index, entry, outline_make(&writer->outline, reader->entry),
-                      reader->stored_outcome.payload, reader->stored_outcome.bytes);
+    return entry_add(writer, index, entry, outline_make(&writer->outline, reader->entry),
+                     reader->stored_outcome.payload, reader->stored_outcome.bytes,
+                     reader->is_split);
 }
 
 int writer_add_lost(struct writer *writer, const struct row_list *rows, uint64_t revision)
@@ -436,6 +486,21 @@ static int load_header(struct writer *writer, const struct log_segment_header *s
     return 0;
 }
 
+/* Like index_entry, for a split entry. */
+static int index_split(struct writer *writer, struct log_entry entry, uint64_t position)
+{
+    struct split_entry_reader reader = {0};
+    struct split_entry_whole whole;
+    int error = split_entry_join(&reader, entry.payload, entry.bytes, &whole);
+    if (error == 0) {
+        entry.payload = whole.entry;
+        entry.bytes = whole.entry_bytes;
+        error = index_entry(writer, &entry, NULL, whole.outcome, whole.outcome_bytes, position);
+    }
+    split_entry_reader_close(&reader);
+    return error;
+}
+
 /* Indexes the valid entries in `bytes` from *at on, and advances *at past them. `bytes` begins at
  * the offset entries_end of the volume. */
 static int entries_resume(struct writer *writer, const unsigned char *bytes, size_t n, size_t *at)
@@ -454,8 +519,12 @@ static int entries_resume(struct writer *writer, const unsigned char *bytes, siz
             outcome_bytes = group.entry.bytes;
             continue;
         }
-        error = index_entry(writer, &group.entry, NULL, outcome, outcome_bytes,
-                            writer->volume.entries_end + *at);
+        const uint64_t position = writer->volume.entries_end + *at;
+        if (split_entry_head_bytes(group.entry.payload, group.entry.bytes) > 0) {
+            error = index_split(writer, group.entry, position);
+        } else {
+            error = index_entry(writer, &group.entry, NULL, outcome, outcome_bytes, position);
+        }
         outcome = NULL;
         writer->place.index = group.index;
         *at = next;
@@ -592,6 +661,7 @@ void writer_exchange(struct writer *writer, struct writer *other)
         both[i]->folder = were[i].folder;
         both[i]->bytes_max = were[i].bytes_max;
         both[i]->draft = were[i].draft;
+        both[i]->may_split = were[i].may_split;
     }
 }
 

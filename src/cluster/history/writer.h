@@ -19,6 +19,8 @@
 #include "cluster/log/log.h"
 #include "state/command/outline.h"
 
+#include <stdatomic.h>
+
 #define WRITER_ROWS_MAX (128u << 10)
 
 struct writer {
@@ -26,6 +28,8 @@ struct writer {
     uint8_t command_type; /* The type of the log entries that hold commands */
     uint64_t bytes_max;   /* A volume is full when its entries reach this size */
     const char *draft;    /* A file name to use instead of the volume's own, or NULL */
+    /* Points to whether new entries may be split (split_entry.h); NULL: they may not. */
+    const atomic_bool *may_split;
 
     struct history_place place; /* The log index and revision after the last entry */
 
@@ -70,8 +74,8 @@ int writer_add(struct writer *writer, uint64_t index, const struct log_entry *en
 /* Adds rows whose entries are lost, sorted by revision, and advances to `revision`. Reading these
  * rows reports damage. The volume must be finished before it is opened again. */
 int writer_add_lost(struct writer *writer, const struct row_list *rows, uint64_t revision);
-/* Adds a copy of the entry that `reader` has loaded, with its outcome. `entry` is the form to store.
- * Log indexes may be skipped before `index`. */
+/* Adds a copy of the entry that `reader` has loaded, with its outcome. `entry` is the form to store,
+ * but a split entry is split again. Log indexes may be skipped before `index`. */
 int writer_add_loaded(struct writer *writer, uint64_t index, const struct log_entry *entry,
                       const struct volume_entry_reader *reader);
 /* Lets each of two writers go on with the other's volume. They keep their folders and limits. */

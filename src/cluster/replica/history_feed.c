@@ -12,6 +12,7 @@
  */
 #include "cluster/replica/history_feed.h"
 
+#include "base/cluster_version_table.h"
 #include "base/number.h"
 #include "cluster/history/history.h"
 #include "cluster/raft/backend.h"
@@ -330,6 +331,9 @@ void history_feed_begin(struct replica *replica, raft_index index)
         /* By now the engine has received the pending erasures again, as this call requires. */
         tiers_keep_begin(replica->tiers);
         packed_values_allow(replica);
+        if (state_cluster_version(replica->state) >= CLUSTER_VERSION_OF_SPLIT_ENTRIES) {
+            history_allow_split(feed->history);
+        }
         feed->applying = index;
         const uint64_t horizon = history_report_limit(feed->history, index);
         tiers_apply_observe_replaced(replica->tiers,

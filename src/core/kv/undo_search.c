@@ -539,6 +539,31 @@ static bool present_attach(struct history_changes *changes, const struct kv_rows
     return changes->changes != NULL;
 }
 
+/* Restricts the query to the keys of `only`. Returns false if out of memory. */
+static bool only_attach(struct history_changes *changes, const struct kv_rows *only)
+{
+    size_t bytes = only->n * sizeof(*changes->parts);
+
+    if (only->n == 0) {
+        return true;
+    }
+    for (size_t i = 0; i < only->n; i++) {
+        bytes += only->rows[i].key.n + 1;
+    }
+    changes->parts = calloc(1, bytes);
+    if (changes->parts == NULL) {
+        return false;
+    }
+    changes->n_parts = only->n;
+    char *at = (char *)(changes->parts + only->n);
+    for (size_t i = 0; i < only->n; i++) {
+        const struct kv_bytes key = only->rows[i].key;
+        changes->parts[i] = (struct history_span){at, at, key.n, key.n + 1};
+        at = (char *)mempcpy(at, key.at, key.n) + 1;
+    }
+    return true;
+}
+
 /* With `compares_lists`, call->fetch has the present rows. */
 static enum kv_step changes_ask(struct kv_call *call)
 {
@@ -570,7 +595,8 @@ static enum kv_step changes_ask(struct kv_call *call)
         if (undo->author.n > 0) {
             memcpy(changes->choice.author, undo->author.at, undo->author.n);
         }
-        if (search->compares_lists && !present_attach(changes, &call->fetch.rows)) {
+        if (!only_attach(changes, &undo->only) ||
+            (search->compares_lists && !present_attach(changes, &call->fetch.rows))) {
             replica_operation_free(operation);
             operation = NULL;
         }
@@ -592,6 +618,16 @@ static bool part_choose(const struct kv_view *view, struct undo_search *search)
     return span_contains(&search->span, search->span.from);
 }
 
+/* Lets search->span begin at the next key of `only`, if there is one. */
+static void unwanted_skip(const struct kv_rows *only, struct undo_search *search)
+{
+    const size_t i = kv_rows_before(only->rows, only->n, search->span.from);
+
+    if (i < only->n) {
+        search->span.from = only->rows[i].key;
+    }
+}
+
 static enum kv_step page_ask(struct kv_call *call)
 {
     struct kv_undo *undo = call->context;
@@ -604,6 +640,7 @@ static enum kv_step page_ask(struct kv_call *call)
     if (undo->scope == UNDO_KEY) {
         return list_ask(call, undo->span, undo->cursor.since, earlier_key_taken);
     }
+    unwanted_skip(&undo->only, search);
     if (undo->until == undo->cursor.since || !part_choose(&undo->view, search)) {
         return search_end(call, (struct kv_bytes){0});
     }

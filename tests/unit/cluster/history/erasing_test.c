@@ -23,6 +23,7 @@ static int all_open(void **state)
 {
     const int result = temp_folder_set_up(state);
     story_open(&story, false, false);
+    story.batch_every = 12;
     serial = 0;
     return result;
 }

@@ -19,10 +19,12 @@ void keeper_open(struct keeper *keeper, const struct story *story, const char *n
                  uint64_t bytes_max)
 {
     *keeper = (struct keeper){.story = story,
+                              .may_split = true,
                               .options = {.directory = keeper->directory,
                                           .bytes_max = bytes_max,
                                           .age_ms_max = STORY_TIME_MS,
                                           .command_type = STORY_COMMAND_TYPE,
+                                          .may_split = &keeper->may_split,
                                           .erasures = &keeper->erasing.waiting,
                                           .n_rearrangements = &keeper->n_rearrangements}};
     snprintf(keeper->directory, sizeof(keeper->directory), "%s/%s", temp_folder, name);

@@ -16,6 +16,7 @@ struct keeper {
     struct volume_series_options options;
     /* Replaced versions take the server's path, with a sync, and to the store of quiet keys too. */
     bool saves_lists;
+    atomic_bool may_split; /* True at first */
     uint64_t n_rearrangements;
     char directory[TEMP_FOLDER_PATH_BYTES + 16];
     /* By key: its versions that were replaced by this revision are erased */

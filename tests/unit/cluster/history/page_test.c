@@ -36,6 +36,7 @@ static int all_open(void **state)
 {
     const int result = temp_folder_set_up(state);
     story_open(&story, false, false);
+    story.batch_every = 12;
     for (unsigned i = 0; i < STORY_KEYS; i++) {
         story_key(keys[i].number = i, keys[i].text);
     }

@@ -22,6 +22,7 @@ static int all_open(void **state)
 {
     const int result = temp_folder_set_up(state);
     story_open(&story, false, false);
+    story.batch_every = 12;
     repair = (struct history_repair){0};
     return result;
 }

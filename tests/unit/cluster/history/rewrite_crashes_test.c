@@ -16,12 +16,15 @@ static const char keys[] = " sksksks";
 #define LAST   (sizeof(keys) - 2)
 #define COPIED (LAST - 2)
 #define SECRET 's'
+/* Every third entry has this many further puts, so that it is split. */
+#define OTHERS SPLIT_ENTRY_CHANGES_MIN
 
 static struct period period, source;
 static struct erasing erasing;
 
 static int files_open(struct period *files, const char *name)
 {
+    static const atomic_bool may_split = true;
     static char paths[2][PATH_MAX];
     char *path = paths[files == &source];
     snprintf(path, PATH_MAX, "%s", crash_story_path(name));
@@ -29,23 +32,51 @@ static int files_open(struct period *files, const char *name)
                                                                    .bytes_max = 1 << 20,
                                                                    .age_ms_max = UINT64_MAX,
                                                                    .command_type = 1,
+                                                                   .may_split = &may_split,
                                                                    .erasures = &erasing.waiting});
+}
+
+static void entry_add(struct period *files, uint64_t revision)
+{
+    static const char value[SPLIT_ENTRY_BYTES_MIN / OTHERS];
+    static unsigned char command[2 * SPLIT_ENTRY_BYTES_MIN], bytes[2 * SPLIT_ENTRY_BYTES_MIN];
+    struct command_op puts[1 + OTHERS] = {
+        {COMMAND_OP_PUT, 0, &keys[revision], 1, &revision, 8, 0, 0, 0}};
+    const size_t n = revision % 3 == 0 ? 1 + OTHERS : 1;
+    unsigned char others[1 + OTHERS];
+    struct outcome outcome = {0};
+    outcome_begin(&outcome);
+    for (size_t i = 0; i < n; i++) {
+        others[i] = (unsigned char)i;
+        if (i > 0) {
+            puts[i] = (struct command_op){COMMAND_OP_PUT, 0, &others[i], 1, value,
+                                          sizeof(value),  0, 0,          0};
+        }
+        outcome_add_put(&outcome, &(struct tiers_meta){0}, NULL);
+    }
+    assert_true(outcome_end(&outcome, revision));
+    struct command_entry_writer writer;
+    command_encode(COMMAND_WRITE, puts, n, 1, command);
+    command_entry_begin(&writer, bytes);
+    command_entry_add(&writer, command, command_size(COMMAND_WRITE, puts, n));
+    const struct log_entry entry = {
+        .type = 1, .payload = bytes, .bytes = (size_t)(writer.next - bytes)};
+    command_entry_end(&writer);
+    struct volume_series *journal = &files->journal;
+    const uint64_t position = journal->writer.volume.entries_end;
+    assert_int_equal(volume_series_add_outlined(journal, revision, &entry, NULL,
+                                                n > 1 ? outcome.bytes : NULL,
+                                                n > 1 ? outcome.n : 0),
+                     0);
+    assert_int_equal(volume_entry_load(&journal->reader, &journal->writer.volume, position), 0);
+    assert_int_equal(journal->reader.is_split, n > 1);
+    free(outcome.bytes);
 }
 
 static void entries_add(struct period *files, uint64_t upto)
 {
     for (uint64_t revision = period_end(files) + 1; revision <= upto; revision++) {
-        unsigned char command[128], bytes[256];
-        const struct command_op put = {
-            COMMAND_OP_PUT, 0, &keys[revision], 1, &revision, 8, 0, 0, 0};
-        struct command_entry_writer writer;
-        command_encode(COMMAND_WRITE, &put, 1, 1, command);
-        command_entry_begin(&writer, bytes);
-        command_entry_add(&writer, command, command_size(COMMAND_WRITE, &put, 1));
-        const struct log_entry entry = {
-            .type = 1, .payload = bytes, .bytes = (size_t)(writer.next - bytes)};
-        command_entry_end(&writer);
-        assert_int_equal(volume_series_add_puts(&files->journal, &entry), 0);
+        entry_add(files, revision);
         assert_int_equal(revision == 3 ? volume_series_finish(&files->journal) : 0, 0);
     }
     assert_int_equal(volume_series_sync(&files->journal), 0);

@@ -107,6 +107,38 @@ static size_t txn_new(struct story *story, void **ret_command)
     return command_new(story, COMMAND_TXN, ops, 5, ret_command);
 }
 
+/* A large command, with most keys in no order. A few come twice. */
+static size_t batch_new(struct story *story, bool only_puts, void **ret_command)
+{
+    enum { OPS = 48, VALUE_BYTES = 1024 };
+    static unsigned char bytes[OPS][VALUE_BYTES];
+    struct random *random = &story->random;
+    const bool is_txn = !only_puts && random_below(random, 2) == 0;
+    const unsigned offset = (unsigned)random_below(random, STORY_KEYS);
+    struct command_op ops[OPS];
+    char keys[OPS][40];
+    random_fill(random, bytes, sizeof(bytes));
+    for (unsigned i = 0; i < OPS; i++) {
+        const unsigned key =
+            3 + (offset + 7 * (i - (random_below(random, 20) == 0 && i > 0))) % (STORY_KEYS - 3);
+        ops[i] = (struct command_op){
+            .type = COMMAND_OP_DELETE, .key = keys[i], .key_len = story_key(key, keys[i])};
+        if (only_puts || random_below(random, 10) != 0) {
+            ops[i].type = COMMAND_OP_PUT;
+            ops[i].value = bytes[i];
+            ops[i].value_len = VALUE_BYTES - random_below(random, 100);
+            ops[i].options = is_txn && i % 3 == 0 ? COMMAND_KEEP_FLAGS | COMMAND_KEEP_EXPIRY : 0;
+            ops[i].flags = i % 3;
+        }
+    }
+    if (is_txn) {
+        ops[0] = (struct command_op){.type = COMMAND_OP_AUTHOR, .key = "job", .key_len = 3};
+        ops[1] = (struct command_op){.type = COMMAND_OP_NOTE, .key = "why", .key_len = 3};
+        ops[2] = (struct command_op){.type = COMMAND_OP_GUARD, .key = "absent", .key_len = 6};
+    }
+    return command_new(story, is_txn ? COMMAND_TXN : COMMAND_WRITE, ops, OPS, ret_command);
+}
+
 /* Sets the lease, or ends it with its keys. */
 static size_t lease_new(struct story *story, void **ret_command)
 {
@@ -249,7 +281,14 @@ void story_go_on(struct story *story)
     void *commands[COMMANDS_MAX];
     size_t sizes[COMMANDS_MAX];
     size_t n = 1 + random_below(random, COMMANDS_MAX);
+    const bool has_batches =
+        story->batch_every != 0 && story->last > 0 && story->last % story->batch_every == 0;
+    n = has_batches ? 1 + n % 4 : n;
     for (size_t i = 0; i < n; i++) {
+        if (has_batches && i % 2 == 0) {
+            sizes[i] = batch_new(story, story->loses || n == 1, &commands[i]);
+            continue;
+        }
         uint64_t kind = story->loses ? 20 : random_below(random, 20);
         sizes[i] = story->last == 0 ? cluster_version_new(story, &commands[i])
                    : kind == 0      ? cluster_command_new(story, &commands[i])

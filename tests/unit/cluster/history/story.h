@@ -31,6 +31,8 @@ struct story {
     struct command_compressor *compressor;
     bool is_old; /* Outcomes are those of earlier builds */
     bool loses;  /* Crashes have lost the outcomes of puts alone. There are no transactions */
+    /* If not 0, one entry in this many has commands so large that the history splits it */
+    unsigned batch_every;
 
     struct log_entry entries[STORY_ENTRIES_MAX]; /* By index */
     struct log_entry outcomes[STORY_ENTRIES_MAX];
