@@ -2,6 +2,7 @@
 import ctypes
 import http.client
 import json
+import random
 import resource
 import selectors
 import socket
@@ -54,6 +55,7 @@ class Rig(Stage):
         super().__init__("scaling", build / "src")
         self.environment["PATH"] = f"{build}/bench:" + self.environment["PATH"]
         self.spent_ms = 0.0
+        self.shuffler: random.Random | None = None  # If set, `put` writes in a random order
         self.node: Node
 
     def print_logs(self) -> None:
@@ -104,6 +106,8 @@ class Rig(Stage):
     def put(self, values: dict[str, str], node: Node | None = None) -> int:
         """Returns the last revision."""
         pairs, revision = list(values.items()), 0
+        if self.shuffler:
+            self.shuffler.shuffle(pairs)
         for first in range(0, len(pairs), KEYS_PER_WRITE):
             part = dict(pairs[first:first + KEYS_PER_WRITE])
             revision = (node or self.node).api("POST", "/key", part)["revision"]

@@ -9,10 +9,12 @@ import inputs
 import key_commands
 import migration
 import native
+import no_order
 import operations
 import shapes
 import sign_in
 import tierbench
+from no_order import shuffled
 from rig import Run
 
 # How many times the processor time may grow: of a whole job, and of a single page, query or waiter.
@@ -241,6 +243,23 @@ ROWS: list[tuple[str, int, str, int, Run]] = [
     ("shape: history of a large revision", 3000, "changes", ONE, shapes.history_of_large_revision),
     ("shape: history without values", 100, "kB a value", ONE, shapes.history_without_values),
     ("shape: a past page after created keys", 3000, "newer keys", ONE, shapes.past_page_after_created),
+
+    ("no order: put all", 4000, "keys", JOB, shuffled(native.put_all)),
+    ("no order: a page", 4000, "keys", ONE, shuffled(native.page)),
+    ("no order: a page of the past", 4000, "keys", ONE, shuffled(native.past_page)),
+    ("no order: all pages of the past", 10000, "keys", JOB, shuffled(no_order.all_past_pages)),
+    ("no order: a watch catches up", 4000, "changes", JOB, shuffled(native.catch_up)),
+    ("no order: revert", 10000, "keys", JOB,
+     shuffled(no_order.takes_back("revert", "--prefix", "app/", "--since"))),
+    ("no order: rollback", 10000, "keys", JOB, shuffled(no_order.takes_back("rollback", "--prefix", "app/"))),
+    ("no order: diff of a revision", 4000, "keys", JOB,
+     shuffled(commands.prints(":2}", "diff", "app/", "--revision", "FIRST", status=1))),
+    ("no order: import", 4000, "keys", JOB, shuffled(no_order.import_lines)),
+    ("no order: export", 4000, "keys", JOB, shuffled(commands.prints("number", "export", "app/"))),
+    ("no order: delete a prefix", 4000, "keys", JOB, shuffled(commands.delete)),
+    ("no order: erase a prefix", 4000, "keys", JOB, shuffled(commands.erase)),
+    ("no order: backup of a past revision", 4000, "keys", JOB, shuffled(operations.backup_of_past)),
+    ("no order: restart after a crash", 15000, "keys", JOB, shuffled(operations.restart)),
 
     ("refusal: a folder", 1, "times 400 MiB", ONE, commands.huge_folder),
     ("refusal: properties", 1, "times 400 MiB", ONE,
