@@ -35,14 +35,18 @@
 #define HEADROOM_PART 32
 /* The number of eviction queues. A client is assigned to one by its hash. */
 #define SHARES 256
-/* The table has BUCKETS_MIN buckets, plus one for each BUCKET_ROOM_BYTES of capacity. The number of
- * entries is limited in the same way, because one write may have to invalidate all of them. */
+/* The table has BUCKETS_MIN buckets, plus one for each BUCKET_ROOM_BYTES of capacity. Capacity
+ * beyond DENSE_ROOM_BYTES counts only by 1/SPARSE_PART: it is seldom used, but a few thousand
+ * entries touch all pages of the table. */
 #define BUCKET_ROOM_BYTES (16u << 10)
 #define BUCKETS_MIN       1024
-#define ENTRY_ROOM_BYTES  (16u << 10)
-#define ENTRIES_MIN       32768
-#define GHOST_WAYS        7
-#define USES_MAX          4
+#define DENSE_ROOM_BYTES  (256u << 20)
+#define SPARSE_PART       8
+/* The capacity also limits the number of entries, because one write may invalidate all of them. */
+#define ENTRY_ROOM_BYTES (16u << 10)
+#define ENTRIES_MIN      32768
+#define GHOST_WAYS       7
+#define USES_MAX         4
 /* After this time without use, an entry may be evicted in favour of any client. An entry that was
  * used only once is dropped. */
 #define IDLE_MS   30000
@@ -584,7 +588,9 @@ size_t range_cache_budget_bytes(const struct range_cache *cache)
 struct range_cache *range_cache_new(struct tiers *tiers, struct budget *budget)
 {
     const size_t room = budget_max(budget) / BUDGET_PART + tiers_hot_loan_max(tiers);
-    const size_t n_buckets = BUCKETS_MIN + room / BUCKET_ROOM_BYTES;
+    const size_t dense = number_least(room, DENSE_ROOM_BYTES);
+    const size_t n_buckets =
+        BUCKETS_MIN + (dense + (room - dense) / SPARSE_PART) / BUCKET_ROOM_BYTES;
     struct range_cache *cache = aligned_alloc(alignof(struct range_cache), sizeof(*cache));
     if (cache == NULL) {
         return NULL;
