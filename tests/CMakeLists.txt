@@ -345,6 +345,7 @@ target_link_options(simulation_of_nodes INTERFACE
 # Records are charged by the size of their blocks. With glibc that depends on earlier stories of the process.
 if(TIERKV_JEMALLOC AND TIERKV_JEMALLOC_FOUND)
   target_link_libraries(simulation_of_nodes PUBLIC PkgConfig::TIERKV_JEMALLOC)
+  target_link_libraries(node_allocator_test PRIVATE PkgConfig::TIERKV_JEMALLOC)
 endif()
 add_executable(sim sim/sim_main.c)
 target_link_libraries(sim PRIVATE simulation_of_nodes)

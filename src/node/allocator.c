@@ -22,12 +22,14 @@
  *   pages to the kernel within a second.
  * - There are few arenas, because each arena retains pages, and records are allocated on one thread
  *   and freed on another.
- * - Thread caches are enlarged. libh2o allocates 4 KiB for each request, and hundreds of requests
- *   run at once. By default a thread would cache only 20 such blocks.
+ * - A thread caches up to 512 blocks of a size: 32 slabs' worth. libh2o allocates 3 KiB and 4 KiB
+ *   for each request, and hundreds of requests run at once, so these sizes get slabs of 16 blocks.
+ *   Caching as many of the larger blocks would keep megabytes in each thread that has used one.
  */
 extern const char *malloc_conf;
 const char *malloc_conf = "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,narenas:4,"
-                          "tcache_nslots_small_min:512,tcache_nslots_small_max:512";
+                          "tcache_nslots_small_max:512,lg_tcache_nslots_mul:5,"
+                          "slab_sizes:3072-3072:12|4096-4096:16";
 
 /* One of jemalloc's controls, with its name looked up once. */
 struct quick_control {
