@@ -35,8 +35,8 @@
 
 #include <assert.h>
 
-/* Largest page whose rows are used in place, without a copy; see fetch.borrows_page. */
-#define BORROWED_BYTES_MAX (64u << 10)
+/* Largest page that is taken as a whole, or used in place; see fetch.borrows_page. */
+#define WHOLE_BYTES_MAX (64u << 10)
 /* Number of extra keys to read beyond the request's limit. If the span ends within them, no second
  * page is needed to count its keys. */
 #define SLACK 8
@@ -200,8 +200,8 @@ static enum kv_step page_rebased(struct kv_call *call)
     return page_end(call);
 }
 
-/* Returns whether this page is small and is already the complete result, so that its rows can be
- * used without a copy. */
+/* Returns whether this page is small and is already the complete result, so that its rows need
+ * no rebase and no filter. */
 static bool page_is_whole_result(const struct kv_call *call)
 {
     const struct fetch *fetch = &call->fetch;
@@ -211,15 +211,16 @@ static bool page_is_whole_result(const struct kv_call *call)
         const struct tiers_row *row = &call->range.rows[i];
         bytes += ROW_OVERHEAD_BYTES + row->key_len + (fetch->values ? row->value_len : 0);
     }
-    return bytes <= BORROWED_BYTES_MAX && fetch->n_pages == 1 &&
-           fetch->revision == fetch->present && fetch->view == NULL && fetch->search == NULL &&
-           fetch->separator.n == 0 &&
+    return bytes <= WHOLE_BYTES_MAX && fetch->n_pages == 1 && fetch->revision == fetch->present &&
+           fetch->view == NULL && fetch->search == NULL && fetch->separator.n == 0 &&
            (fetch->rest.empty || (fetch->n_read >= fetch->keep && !fetch->counts));
 }
 
-static enum kv_step page_borrow(struct kv_call *call)
+/* Makes the page the result. Copies its keys and values, unless the fetch may borrow them. */
+static enum kv_step page_take_whole(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
+    struct arena *arena = fetch->span.single ? &call->work : &call->read; /* See fetch_row_add */
     struct kv_row *rows = arena_take(&call->work, fetch->n_read * sizeof(*rows));
 
     if (rows == NULL) {
@@ -232,6 +233,11 @@ static enum kv_step page_borrow(struct kv_call *call)
         rows[i] = row_of_page(&call->range.rows[i]);
         rows[i].value.at = rows[i].value.n > 0 ? rows[i].value.at : "";
         fetch->bytes += rows[i].key.n + rows[i].value.n;
+    }
+    for (size_t i = 0; i < fetch->n_read && !fetch->borrows_page; i++) {
+        if (!row_keep(arena, &rows[i])) {
+            return kv_fail_memory(call);
+        }
     }
     fetch->rows = (struct kv_rows){rows, fetch->n_read, fetch->n_read};
     return page_end(call);
@@ -250,10 +256,10 @@ static enum kv_step page_taken(struct kv_call *call)
     }
     const bool goes_back = (fetch->at != 0 || fetch->separator.n > 0) && !fetch->ignores_changes &&
                            fetch->revision != fetch->present;
-    fetch->borrows_page = fetch->borrows_page && page_is_whole_result(call);
-    if (fetch->borrows_page) {
-        return page_borrow(call);
+    if (page_is_whole_result(call)) {
+        return page_take_whole(call);
     }
+    fetch->borrows_page = false;
     if (goes_back) {
         if (!fetch_page_keep(call)) {
             return kv_fail_memory(call);
