@@ -34,7 +34,7 @@ static MDB_val example_make(void)
         {.meta = meta, .frame = value, .frame_len = 9, .value_len = 70, .is_headless = true},
         {.meta = meta, .cold = true, .value_len = 500, .location = {2, 4096, 300, 0}},
         {.meta = meta, .cold = true, .value_len = 130, .location = {3, 8192, 1800, 8000}},
-        {.meta = meta, .value = value, .value_len = 4}};
+        {.meta = meta, .value = value, .value_len = 4, .lacks_digest = true}};
     const size_t n_items = sizeof(items) / sizeof(*items);
     warm_builder_begin(&builder, 0);
     for (size_t i = 0; i < n_items + 3; i++) {
@@ -43,7 +43,6 @@ static MDB_val example_make(void)
         warm_entry_set(&entry, warm_val(key, sizeof(key)), warm_val(value, 0));
         if (i < n_items) {
             entry.is_decoded = true;
-            entry.lacks_digest = items[i].value_len == 4;
             entry.decoded = items[i];
             entry.item.mv_size = warm_item_size(&items[i]);
         } else {

@@ -271,6 +271,10 @@ static int inline_put(struct page *page, const struct page_query *query,
                       const struct page_cold *cold, struct warm_read *snapshot,
                       const struct warm_item *item)
 {
+    if (item->lacks_digest) {
+        value_set(query, &page->rows[cold->row], memcpy(cold->value, item->value, item->value_len));
+        return 0;
+    }
     if (item->frame == NULL) {
         return page_value_put(page, query, cold, item->value, item->value_len);
     }
@@ -519,7 +523,7 @@ int page_fill(struct warm_read *snapshot, const struct page_query *query,
     if (error) {
         return error;
     }
-    warm_next_spare_digests(snapshot, query->options.created_max);
+    warm_next_spare_digests(snapshot);
     error = rows_copy(view, snapshot, query, &start, cancelled, page);
     warm_read_end(snapshot);
     dirty_view_close(view);

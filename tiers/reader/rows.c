@@ -28,17 +28,8 @@ int rows_begin(struct rows *rows, struct tiers_key from)
     warm_next_limit(rows->snapshot, rows->to.bytes, rows->to.len);
     dirty_view_seek(rows->view, rows->space, from.bytes, from.len);
     rows->dirty = dirty_view_next(rows->view);
-    if (from.len == 0) {
-        return warm_advance(rows, NULL, 0);
-    }
-    const int error = warm_get(rows->snapshot, rows->space, from.bytes, from.len, &rows->warm.item);
-    if (error == TIERS_NOT_FOUND || (error == TIERS_CORRUPT && rows->passes_damage)) {
-        return warm_advance(rows, from.bytes, from.len);
-    }
-    rows->warm.key = from.bytes;
-    rows->warm.key_len = from.len;
-    rows->is_warm = error == 0;
-    return error;
+    warm_next_include(rows->snapshot);
+    return warm_advance(rows, from.len > 0 ? from.bytes : NULL, from.len);
 }
 
 static bool is_past(const struct rows *rows, const struct row *row)

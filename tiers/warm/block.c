@@ -292,6 +292,20 @@ int warm_block_seek(struct warm_block *block, const MDB_val *key, struct warm_na
     return warm_block_next(block, name, ret_entry);
 }
 
+int warm_block_skip(struct warm_block *block, const MDB_val *key, struct warm_name *name,
+                    struct warm_entry *ret_entry)
+{
+    const size_t matched =
+        key_shared(name->bytes + 1, key->mv_data, number_least(name->len - 1, key->mv_size));
+    struct search search;
+    if (block_search(block, key, matched, &search) != 0) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
+    }
+    block->cursor = search.cursor;
+    warm_name_key_set(name, key);
+    return entry_take(block, &search.line, name, ret_entry);
+}
+
 /* ---- Building a block from entries in key order ---- */
 
 void warm_builder_begin(struct warm_builder *builder, uint8_t run)

@@ -69,6 +69,10 @@ int warm_block_next(struct warm_block *block, struct warm_name *name, struct war
  * its first entry. Returns TIERS_NOT_FOUND if no entry is above the key. */
 int warm_block_seek(struct warm_block *block, const MDB_val *key, struct warm_name *name,
                     struct warm_entry *ret_entry);
+/* Reads forward to the first entry at or above `key`, as warm_block_next would. The key in `name`
+ * must be below `key`, and the block's last key must not. Returns 0 or TIERS_CORRUPT. */
+int warm_block_skip(struct warm_block *block, const MDB_val *key, struct warm_name *name,
+                    struct warm_entry *ret_entry);
 /* Whether `key` is at least the block's first key, and below its last key, which is part of `name`.
  * The block must be at its first entry. */
 bool warm_block_spans(const struct warm_block *block, const MDB_val *name, const MDB_val *key);

@@ -159,6 +159,7 @@ static inline bool item_begin(struct line line, struct warm_item *item)
 static inline bool value_get(const struct warm_column_block *block, struct line line, uint64_t form,
                              MDB_val proof, MDB_val body, struct warm_item *item)
 {
+    item->lacks_digest = form == WARM_COLUMN_TINY;
     if (form == WARM_COLUMN_TINY) {
         item->value = proof.mv_data;
         item->value_len = (uint32_t)proof.mv_size;
@@ -230,6 +231,5 @@ bool warm_column_entry_get(const struct warm_column_block *block, struct warm_co
     ret_entry->item =
         warm_val(NULL, was_encoded ? warm_item_size(item) : warm_column_item_size(item));
     ret_entry->is_decoded = true;
-    ret_entry->lacks_digest = form == WARM_COLUMN_TINY;
     return true;
 }

@@ -47,7 +47,7 @@ static bool is_tiny(const struct warm_entry *entry, const struct warm_item *item
     if (!warm_column_is_tiny(item) || warm_key_space(&entry->key) == TIERS_SPACE_SYSTEM) {
         return false;
     }
-    return entry->lacks_digest || warm_entry_digest(entry, item) == item->digest;
+    return item->lacks_digest || warm_entry_digest(entry, item) == item->digest;
 }
 
 static void item_split(const struct warm_entry *entry, struct parts *parts)
@@ -58,7 +58,7 @@ static void item_split(const struct warm_entry *entry, struct parts *parts)
         parts->proof = warm_val(item->value, item->value_len);
         return;
     }
-    const uint64_t digest = entry->lacks_digest ? warm_entry_digest(entry, item) : item->digest;
+    const uint64_t digest = item->lacks_digest ? warm_entry_digest(entry, item) : item->digest;
     bytes_little_endian_put(parts->digest, digest, sizeof(parts->digest));
     parts->proof = warm_val(parts->digest, sizeof(parts->digest));
     if (item->cold) {

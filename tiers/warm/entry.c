@@ -19,7 +19,8 @@ int warm_entry_item(const struct warm_entry *entry, struct warm_item *ret_item)
         return warm_item_decode(&key, &entry->item, ret_item);
     }
     *ret_item = entry->decoded;
-    if (entry->lacks_digest) {
+    if (ret_item->lacks_digest) {
+        ret_item->lacks_digest = false;
         ret_item->digest = warm_entry_digest(entry, ret_item);
     }
     return 0;

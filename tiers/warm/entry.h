@@ -71,8 +71,6 @@ struct warm_entry {
      * had one LMDB row for each key. */
     bool is_row;
     bool is_decoded; /* The item is in `decoded` */
-    /* The digest of `decoded` is not set. Its value is plain and verified, so it can be computed. */
-    bool lacks_digest;
     struct warm_item decoded;
 };
 
@@ -86,7 +84,6 @@ static inline void warm_entry_set(struct warm_entry *entry, MDB_val key, MDB_val
     entry->is_first = false;
     entry->is_row = false;
     entry->is_decoded = false;
-    entry->lacks_digest = false;
 }
 
 /* Gets the item of an entry that is neither deleted nor elsewhere. Returns 0 or TIERS_CORRUPT. */

@@ -36,7 +36,7 @@ struct warm_read {
     size_t long_value_len;
     struct warm_decoder decoder;
     bool begun;
-    uint64_t digests_upto; /* See warm_next_spare_digests */
+    bool spares_digests; /* See warm_next_spare_digests */
     /* The number of commits that the snapshot is known to include, for warm_read_refresh. */
     uint64_t commits;
 };
@@ -106,7 +106,7 @@ int warm_read_begin(struct warm_read *read)
             memset(view->is_fresh, 0, sizeof(view->is_fresh));
             read->walk.present = 0;
             warm_next_limit(read, NULL, 0);
-            warm_next_spare_digests(read, 0);
+            read->spares_digests = false;
             read->begun = true;
             return 0;
         }
@@ -313,8 +313,7 @@ int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
     if (error) {
         return error;
     }
-    if (entry->is_decoded && entry->lacks_digest &&
-        entry->decoded.meta.create_revision > read->digests_upto) {
+    if (entry->is_decoded && entry->decoded.lacks_digest && read->spares_digests) {
         *ret_item = entry->decoded;
     } else {
         error = item_take(read, entry, ret_item);
@@ -331,15 +330,21 @@ int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
     return 0;
 }
 
+void warm_next_include(struct warm_read *read)
+{
+    read->walk.present = 0;
+    read->walk.includes_after = true;
+}
+
 void warm_next_limit(struct warm_read *read, const void *to, size_t to_len)
 {
     read->walk.to = warm_val(to, to_len);
     read->walk.passed = 0;
 }
 
-void warm_next_spare_digests(struct warm_read *read, uint64_t revision)
+void warm_next_spare_digests(struct warm_read *read)
 {
-    read->digests_upto = revision != 0 ? revision : UINT64_MAX;
+    read->spares_digests = true;
 }
 
 size_t warm_next_skipped(const struct warm_read *read)

@@ -178,6 +178,21 @@ int warm_source_enter(struct warm_source *source, struct warm_view *view, const 
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
+int warm_source_seek(struct warm_source *source, struct warm_view *view, const MDB_val *key)
+{
+    int error = warm_source_enter(source, view, key, false);
+    if (error == TIERS_CORRUPT && view->skips_damage) {
+        /* The damaged block may end with the key. */
+        return warm_source_enter(source, view, key, true);
+    }
+    if (source->is_done || source->entry.is_row || warm_val_compare(&source->entry.key, key) >= 0) {
+        return error;
+    }
+    error = warm_block_skip(&source->block, key, &source->name, &source->entry);
+    source->is_done = error != 0;
+    return error;
+}
+
 uint64_t warm_sources_least(const struct warm_source *sources, size_t n)
 {
     const MDB_val *least = NULL;

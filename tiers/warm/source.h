@@ -36,6 +36,8 @@ void warm_source_begin(struct warm_source *source, uint8_t run);
  * after `key`. */
 int warm_source_enter(struct warm_source *source, struct warm_view *view, const MDB_val *key,
                       bool strictly_after);
+/* Moves to the first entry at or above `key`, which must not point into the source. */
+int warm_source_seek(struct warm_source *source, struct warm_view *view, const MDB_val *key);
 
 static inline int warm_source_next(struct warm_source *source, struct warm_view *view)
 {

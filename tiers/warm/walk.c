@@ -27,8 +27,9 @@ void warm_walk_free(struct warm_walk *walk)
     free(walk->sources);
 }
 
-/* Sets up one source for each run, positioned just after the key in walk->name. Adds another source
- * if some keys are still in the format before runs, with one LMDB row for each key. */
+/* Sets up one source for each run, positioned just after the key in walk->name, or at it with
+ * walk->includes_after. Adds another source if some keys are still in the format before runs, with
+ * one LMDB row for each key. */
 static int sources_seek(struct warm_walk *walk, struct warm_view *view)
 {
     const struct warm_runs *runs = view->runs;
@@ -48,9 +49,14 @@ static int sources_seek(struct warm_walk *walk, struct warm_view *view)
     for (size_t i = 0; i < walk->n && error == 0; i++) {
         struct warm_source *source = &walk->sources[i];
         warm_source_begin(source, i < n_rows ? WARM_SOURCE_ROWS : runs->runs[i - n_rows].id);
-        error = warm_source_enter(source, view, &after, true);
+        if (walk->includes_after) {
+            error = warm_source_seek(source, view, &after);
+        } else {
+            error = warm_source_enter(source, view, &after, true);
+        }
         walk->failed = error ? source : NULL;
     }
+    walk->includes_after = false;
     return error;
 }
 

@@ -17,6 +17,7 @@ struct warm_walk {
     size_t n, n_max;
     uint64_t present;      /* A bit for each source that is at `name`. 0: the next call must seek */
     struct warm_name name; /* The key that was returned last */
+    bool includes_after;   /* The next seek also finds the key `after` itself */
     const struct warm_source *failed; /* The source that failed in the last call, or NULL */
     /* End of the key range that the caller scans, or empty for no end. The walk need not skip
      * deleted keys beyond it. */

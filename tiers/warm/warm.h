@@ -49,6 +49,9 @@ struct warm_item {
     uint8_t dictionary;
     bool is_headless;   /* `frame` lacks its head: see warm/frame.h */
     bool is_substitute; /* A salvage has made the item up, in place of an unreadable one */
+    /* `digest` is not set. The value is plain, and the checksum of its block has verified it.
+     * Outside warm/, this occurs only after warm_next_spare_digests. */
+    bool lacks_digest;
     struct tiers_meta meta;
     struct tiers_claims claims; /* The key's lease and lock. All zeros: none */
     uint64_t digest;
@@ -271,13 +274,14 @@ uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct w
 int warm_next(struct warm_read *read, enum tiers_space space, const void *after, size_t after_len,
               const void **ret_key, size_t *ret_key_len, struct warm_item *ret_item);
 
+/* Lets the next call of warm_next return the key `after` itself, if it exists. */
+void warm_next_include(struct warm_read *read);
 /* Sets the end of the range that the caller scans, until the snapshot ends. From `to` on, warm_next
  * may return TIERS_NOT_FOUND instead of skipping deleted keys. `to` is borrowed; empty means no
  * end. */
 void warm_next_limit(struct warm_read *read, const void *to, size_t to_len);
-/* Until the snapshot ends, warm_next need not compute the digest of a key that was created after
- * `revision`. The caller must not use the values of such keys. 0 means no key. */
-void warm_next_spare_digests(struct warm_read *read, uint64_t revision);
+/* Until the snapshot ends, warm_next computes no digest for an item that stores none. */
+void warm_next_spare_digests(struct warm_read *read);
 /* Returns the number of deleted keys that warm_next has skipped since warm_next_limit. */
 size_t warm_next_skipped(const struct warm_read *read);
 
