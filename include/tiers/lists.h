@@ -26,7 +26,8 @@ void tiers_reader_scan_sample(struct tiers_reader *reader, const struct tiers_ac
 /* Records an access to each of `n` user keys that the caller has read from the hot or the warm
  * tier. This is cheaper than tiers_reader_touch (tiers/tiers.h), which treats each key like a
  * single read. Counts the hits and raises the keys' heat, which helps their values to stay on the
- * SSD. Copies warm values into the hot tier only while the hot tier has free room. */
+ * SSD. Copies warm values into the hot tier only while the hot tier has free room, and only if they
+ * have 64 bytes or more. */
 void tiers_reader_heat_add(struct tiers_reader *reader, enum tiers_tier tier,
                            const struct tiers_access *accesses, size_t n);
 

@@ -12,6 +12,7 @@
 #include "tiers/description.h"
 #include "tiers/lists.h"
 #include "tiers/repair.h"
+#include "warm/codec.h"
 
 int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
                       size_t key_len, struct tiers_read *read,
@@ -248,39 +249,45 @@ static bool is_hot(struct hot *hot, uint64_t hash, const struct tiers_access *ac
 
 /* Does the work of tiers_reader_heat_add for at most TIERS_PREFETCH_MAX keys.
  *
- * A list reads small values from the warm index even if the hot tier has them. While that tier has
- * room, only the keys that it lacks are looked up, so that it gets them. The others count as hot. */
+ * A list reads warm values from the index even if the hot tier has them, unless they are
+ * compressed. While that tier has room, the keys that it lacks are looked up, so that it gets them.
+ * The others count as hot. A value that is too short to be compressed only gains heat, because a hot
+ * copy would save later lists nothing. */
 static void batch_heat_add(struct tiers_reader *reader, enum tiers_tier tier,
                            const struct tiers_access *accesses, size_t n)
 {
     struct tiers *tiers = reader->tiers;
     const bool fills_hot = tier == TIERS_TIER_WARM && tiers->hot_has_room;
-    const enum tiers_tier counted = fills_hot ? TIERS_TIER_HOT : tier;
-    uint64_t hashes[TIERS_PREFETCH_MAX];
+    uint64_t hashes[TIERS_PREFETCH_MAX], long_hashes[TIERS_PREFETCH_MAX];
     struct tiers_access missing[TIERS_PREFETCH_MAX];
-    size_t n_missing = 0;
+    size_t n_long = 0, n_missing = 0, n_hot = 0;
 
     for (size_t i = 0; i < n; i++) {
         hashes[i] = record_key_hash(TIERS_SPACE_USER, accesses[i].key, accesses[i].key_len);
         heat_prefetch(tiers->heat, hashes[i]);
+        if (fills_hot && accesses[i].value_len >= WARM_COMPRESSED_VALUE_MIN) {
+            long_hashes[n_long++] = hashes[i];
+        }
     }
-    if (fills_hot) {
-        hot_prefetch(tiers->hot, hashes, n);
+    if (n_long > 0) {
+        hot_prefetch(tiers->hot, long_hashes, n_long);
     }
     for (size_t i = 0; i < n; i++) {
         const struct tiers_access *access = &accesses[i];
-        if (fills_hot && !is_hot(tiers->hot, hashes[i], access)) {
+        const bool belongs_in_hot = fills_hot && access->value_len >= WARM_COMPRESSED_VALUE_MIN;
+        if (belongs_in_hot && !is_hot(tiers->hot, hashes[i], access)) {
             missing[n_missing++] = *access;
             continue;
         }
+        const enum tiers_tier counted = belongs_in_hot ? TIERS_TIER_HOT : tier;
+        n_hot += counted == TIERS_TIER_HOT;
         heat_touch_listed(tiers->heat, hashes[i]);
         profiler_listed(tiers->profiler, hashes[i], access);
         reader_observe(reader, TIERS_OBSERVED_SHARE, TIERS_SPACE_USER, access->key, access->key_len,
                        counted);
     }
-    engine_count(counted == TIERS_TIER_HOT ? &reader->counters.hits_hot
-                                           : &reader->counters.hits_warm,
-                 n - n_missing);
+    engine_count(&reader->counters.hits_hot, n_hot);
+    engine_count(&reader->counters.hits_warm, n - n_hot - n_missing);
     if (n_missing > 0) {
         tiers_reader_touch(reader, TIERS_SPACE_USER, missing, n_missing);
     }
