@@ -31,6 +31,13 @@ void tiers_reader_scan_sample(struct tiers_reader *reader, const struct tiers_ac
 void tiers_reader_heat_add(struct tiers_reader *reader, enum tiers_tier tier,
                            const struct tiers_access *accesses, size_t n);
 
+/* Reads a page like tiers_reader_range_warm, but on the calling thread, if that is quick: the page
+ * is small, and needs no disk, no decompression and no lock that another thread holds. Returns true
+ * if it has set the results in `range`. They are valid until this function is called again with
+ * this reader, and range->done does not run. After false, use tiers_reader_range_warm, which also
+ * reports errors. */
+bool tiers_reader_range_quick(struct tiers_reader *reader, struct tiers_range *range);
+
 /* Estimates how many seeks on the cold disk a page of range->keys_max keys needs at most, ignoring
  * range->bytes_max. Call it only inside the `done` callback of a struct tiers_range, when the
  * status TIERS_PENDING says that the page needs cold values. range->more tells whether further keys

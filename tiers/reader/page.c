@@ -34,6 +34,10 @@
  * After HOT_MISSES_MAX consecutive misses, this is tried only for one row in HOT_STRIDE. */
 #define HOT_MISSES_MAX 2
 #define HOT_STRIDE     16
+/* Limits of a quick page. The third is for all dirty records, which a page may have to sort. */
+#define QUICK_KEYS_MAX        128
+#define QUICK_BYTES_MAX       (64u << 10)
+#define QUICK_DIRTY_BYTES_MAX (1u << 20)
 
 /* ---- Allocating memory for a page's rows, keys and values ---- */
 
@@ -218,6 +222,9 @@ static void value_set(const struct page_query *query, struct tiers_row *row, con
 int page_value_repair(struct page *page, const struct page_query *query,
                       const struct page_cold *cold)
 {
+    if (query->is_quick) {
+        return TIERS_BUSY;
+    }
     struct tiers_row *row = &page->rows[cold->row];
     const struct warm_item item = {.meta = row->meta,
                                    .claims = row->claims,
@@ -277,6 +284,9 @@ static int inline_put(struct page *page, const struct page_query *query,
     }
     if (item->frame == NULL) {
         return page_value_put(page, query, cold, item->value, item->value_len);
+    }
+    if (query->is_quick) {
+        return TIERS_BUSY;
     }
     if (item->value_len != page->rows[cold->row].value_len) {
         return page_value_repair(page, query, cold);
@@ -359,7 +369,7 @@ static int value_add(struct page *page, const struct page_query *query, struct w
     }
     row->tier = TIERS_TIER_COLD;
     if (!query->reads_cold) {
-        return TIERS_PENDING;
+        return query->is_quick ? TIERS_BUSY : TIERS_PENDING;
     }
     if (!array_reserve(&page->cold, &page->n_cold_max, page->n_cold + 1)) {
         return TIERS_NO_MEMORY;
@@ -434,7 +444,8 @@ static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
     struct rows rows = {.view = view,
                         .snapshot = snapshot,
                         .space = query->space,
-                        .to = {query->to, query->to_len}};
+                        .to = {query->to, query->to_len},
+                        .is_quick = query->is_quick};
     int error = rows_begin_first(&rows, query->tiers, false,
                                  (struct tiers_key){query->from, query->from_len}, start, &found);
     if (error == 0 && options->last > 0) {
@@ -462,6 +473,10 @@ static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
         if (page->n > 0 && bytes > bytes_left) {
             page->more = true;
             return 0;
+        }
+        if (query->is_quick && (page->n == QUICK_KEYS_MAX ||
+                                query->bytes_max - bytes_left + bytes > QUICK_BYTES_MAX)) {
+            return TIERS_BUSY;
         }
         bytes_left -= bytes < bytes_left ? bytes : bytes_left;
         error = row_add(page, query, snapshot, found, &row, with_value);
@@ -492,12 +507,20 @@ static int state_begin(const struct page_query *query, struct warm_read *snapsho
                        struct tiers_position *ret_position)
 {
     struct tiers *tiers = query->tiers;
-    pthread_mutex_lock(&tiers->apply_mutex);
+    if (!query->is_quick) {
+        pthread_mutex_lock(&tiers->apply_mutex);
+    } else if (pthread_mutex_trylock(&tiers->apply_mutex) != 0) {
+        return TIERS_BUSY;
+    }
     vacancies_pass(&tiers->vacancies, query->space,
                    (struct tiers_key){query->from, query->from_len}, ret_start);
     int error = 0;
     if (tiers->apply_error != 0) {
         error = TIERS_STOPPED;
+        goto done;
+    }
+    if (query->is_quick && dirty_bytes(tiers->dirty) > QUICK_DIRTY_BYTES_MAX) {
+        error = TIERS_BUSY;
         goto done;
     }
     error = dirty_view_open(tiers->dirty, ret_view);

@@ -1,5 +1,5 @@
 /* Fills one page of an ordered list of keys (struct tiers_range). Runs on a thread of the reader
- * pool, which may wait for the SSD.
+ * pool, which may wait for the SSD. Only a *quick* page is filled on the reader's own thread.
  *
  * The page gets copies of all its keys, and of the values that are in memory or in the warm index.
  * For cold values it only reserves memory; the reader's thread reads them later.
@@ -20,6 +20,8 @@ struct page_query {
     /* Values may be read from the cold disk. If false, a page that needs that disk ends with
      * TIERS_PENDING. */
     bool reads_cold;
+    /* The page is quick. It ends with TIERS_BUSY instead of waiting or working for long. */
+    bool is_quick;
     /* The caller's options. Their `separator` and `contains` point to the copies in the arrays
      * below. */
     struct tiers_range_options options;
@@ -76,7 +78,7 @@ size_t page_clear(struct page *page);
 
 /* Fills an empty page from the state after the last completely applied log entry. Stops early if
  * *cancelled becomes true. Begins and ends `snapshot` itself. Returns 0, TIERS_PENDING (see
- * `reads_cold`), TIERS_STOPPED, TIERS_CORRUPT, TIERS_IO or TIERS_NO_MEMORY. */
+ * `reads_cold`), TIERS_BUSY, TIERS_STOPPED, TIERS_CORRUPT, TIERS_IO or TIERS_NO_MEMORY. */
 int page_fill(struct warm_read *snapshot, const struct page_query *query,
               const atomic_bool *cancelled, struct page *page);
 

@@ -6,6 +6,9 @@
  *    "run", which takes one disk read.
  * 3. The reader's thread passes the page to the caller's callback.
  *
+ * Changing threads twice costs more than filling a small page. So the reader's thread fills such a
+ * page itself if all that it needs is in memory (tiers_reader_range_quick).
+ *
  * Compaction may move a cold record before it is read. A thread of the pool then looks up its new
  * location. If the key has changed meanwhile, that version is gone, and the whole page is filled
  * again from a newer state.
@@ -366,13 +369,26 @@ static struct range_read *range_new(struct tiers_reader *reader, struct tiers_ra
     return read;
 }
 
+static bool range_is_valid(const struct tiers_range *range)
+{
+    return (range->space == TIERS_SPACE_USER || range->space == TIERS_SPACE_SYSTEM) &&
+           engine_key_fits(range->from_len) && engine_key_fits(range->to_len) &&
+           range->keys_max >= 1 && range->keys_max <= KEYS_MAX &&
+           range->options.contains.len <= TIERS_CONTAINS_BYTES_MAX &&
+           range->options.separator.len <= TIERS_LONG_KEY_BYTES_MAX;
+}
+
+static void results_set(struct tiers_range *range, const struct range_read *read)
+{
+    range->rows = read->status == 0 ? read->page.rows : NULL;
+    range->n = read->status == 0 ? read->page.n : 0;
+    range->more = read->page.more;
+    range->position = read->page.position;
+}
+
 static int range_begin(struct tiers_reader *reader, struct tiers_range *range, bool reads_cold)
 {
-    if ((range->space != TIERS_SPACE_USER && range->space != TIERS_SPACE_SYSTEM) ||
-        !engine_key_fits(range->from_len) || !engine_key_fits(range->to_len) ||
-        range->keys_max < 1 || range->keys_max > KEYS_MAX || range->done == NULL ||
-        range->options.contains.len > TIERS_CONTAINS_BYTES_MAX ||
-        range->options.separator.len > TIERS_LONG_KEY_BYTES_MAX) {
+    if (!range_is_valid(range) || range->done == NULL) {
         return TIERS_INVALID;
     }
     if (reader->ranges.n[reads_cold] == RANGES_MAX) {
@@ -405,6 +421,47 @@ int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range)
 int tiers_reader_range_warm(struct tiers_reader *reader, struct tiers_range *range)
 {
     return range_begin(reader, range, false);
+}
+
+/* Returns whether the index may be assumed to be in memory (residency.h). The range's first key is
+ * probed like that of a look-up, so that lists alone can end the assumption, or keep it off. */
+static bool range_is_at_hand(struct tiers_reader *reader, const struct tiers_range *range)
+{
+    const struct residency *residency = &reader->tiers->residency;
+    const struct reader_query first = {
+        .space = range->space, .key = range->from, .key_len = range->from_len};
+
+    if (!residency_fits(residency) || warm_read_refresh(reader->warm_read) != 0) {
+        return false;
+    }
+    const bool is_at_hand = reader_warm_at_hand(reader, &first);
+    warm_read_end(reader->warm_read);
+    return is_at_hand && residency_assumed(residency);
+}
+
+bool tiers_reader_range_quick(struct tiers_reader *reader, struct tiers_range *range)
+{
+    const struct tiers_range_options *options = &range->options;
+    struct reader_ranges *ranges = &reader->ranges;
+
+    /* With these options, a page of few rows may pass many keys. */
+    if (options->separator.len > 0 || options->last > 0 || options->created_max > 0) {
+        return false;
+    }
+    if (!range_is_valid(range) || range->from_len == 0 || !range_is_at_hand(reader, range)) {
+        return false;
+    }
+    if (ranges->quick != NULL) {
+        range_recycle(ranges, ranges->quick);
+    }
+    struct range_read *read = ranges->quick = range_new(reader, range, false);
+    if (read == NULL) {
+        return false;
+    }
+    read->query.is_quick = true;
+    read->status = page_fill(reader->warm_read, &read->query, &read->cancelled, &read->page);
+    results_set(range, read);
+    return read->status == 0;
 }
 
 void tiers_reader_range_cancel(struct tiers_reader *reader, struct tiers_range *range)
@@ -470,10 +527,7 @@ void reader_ranges_complete(struct tiers_reader *reader)
     while ((read = range_take(&reader->ranges)) != NULL) {
         struct tiers_range *range = read->range;
         if (range != NULL) {
-            range->rows = read->status == 0 ? read->page.rows : NULL;
-            range->n = read->status == 0 ? read->page.n : 0;
-            range->more = read->page.more;
-            range->position = read->page.position;
+            results_set(range, read);
             range->operation_ = NULL;
             reader->ranges.seeks = read->page.seeks;
             range->done(range, read->status);
@@ -494,6 +548,10 @@ void reader_ranges_cancel(struct tiers_reader *reader)
 
 void reader_ranges_free(struct tiers_reader *reader)
 {
+    if (reader->ranges.quick != NULL) {
+        range_free(reader->ranges.quick);
+        reader->ranges.quick = NULL;
+    }
     while (reader->ranges.first != NULL) {
         struct range_read *read = reader->ranges.first;
         reader->ranges.first = read->next;

@@ -15,6 +15,7 @@ struct range_read;
 struct reader_ranges {
     struct range_read *first; /* Pages in progress, oldest first, including cancelled ones */
     struct range_read *spare; /* Finished pages whose memory is kept for reuse */
+    struct range_read *quick; /* The last quick page, which the caller may still use, or NULL */
     /* Pages in progress: n[1] counts the pages that may read the cold disk, n[0] the others. */
     size_t n[2];
     size_t n_cold; /* Cold values being read */

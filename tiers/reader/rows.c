@@ -11,6 +11,9 @@
 
 #include <string.h>
 
+/* A quick iterator skips at most this many deleted keys of the view, and as many of the index. */
+#define QUICK_DELETES_MAX 128
+
 /* Reads the index's first row after the key `after` into rows->warm. At the end of the index,
  * clears rows->is_warm and returns 0. */
 static int warm_advance(struct rows *rows, const void *after, size_t after_len)
@@ -26,6 +29,9 @@ int rows_begin(struct rows *rows, struct tiers_key from)
 {
     rows->is_warm_used = false;
     warm_next_limit(rows->snapshot, rows->to.bytes, rows->to.len);
+    if (rows->is_quick) {
+        warm_next_skip_at_most(rows->snapshot, QUICK_DELETES_MAX);
+    }
     dirty_view_seek(rows->view, rows->space, from.bytes, from.len);
     rows->dirty = dirty_view_next(rows->view);
     warm_next_include(rows->snapshot);
@@ -67,7 +73,9 @@ int rows_next(struct rows *rows, const struct row **ret_row)
             *ret_row = &rows->dirty_row;
             return 0;
         }
-        rows->passed++;
+        if (++rows->passed > QUICK_DELETES_MAX && rows->is_quick) {
+            return TIERS_BUSY;
+        }
         if (tiers_record_is_hidden(record) && !rows->passes_damage) {
             return TIERS_CORRUPT;
         }
@@ -95,6 +103,9 @@ int rows_begin_first(struct rows *rows, struct tiers *tiers, bool is_applier, st
         error == 0 ? (struct tiers_key){(*ret_row)->key, (*ret_row)->key_len} : rows->to;
     if ((error == 0 || error == TIERS_NOT_FOUND) && first.len > 0 && !rows->passes_damage &&
         rows->passed + warm_next_skipped(rows->snapshot) >= VACANCY_DELETES_MIN) {
+        if (rows->is_quick) {
+            return TIERS_BUSY;
+        }
         if (!is_applier) {
             pthread_mutex_lock(&tiers->apply_mutex);
         }

@@ -26,6 +26,8 @@ struct rows {
     /* Skip keys that damage has made unreadable, instead of failing. A caller that sets this must
      * also call warm_read_skip_damage on the snapshot. */
     bool passes_damage;
+    /* Fail with TIERS_BUSY instead of skipping many deleted keys, or waiting for apply_mutex. */
+    bool is_quick;
     size_t passed;                    /* Tombstones of the view that were skipped so far */
     const struct tiers_record *dirty; /* The next record of the view, or NULL at its end */
     bool is_warm;                     /* `warm` holds a row of the index */

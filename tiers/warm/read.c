@@ -340,6 +340,12 @@ void warm_next_limit(struct warm_read *read, const void *to, size_t to_len)
 {
     read->walk.to = warm_val(to, to_len);
     read->walk.passed = 0;
+    read->walk.passed_max = SIZE_MAX;
+}
+
+void warm_next_skip_at_most(struct warm_read *read, size_t n)
+{
+    read->walk.passed_max = n;
 }
 
 void warm_next_spare_digests(struct warm_read *read)

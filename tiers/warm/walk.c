@@ -120,7 +120,9 @@ int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_sp
             is_over = true;
             break;
         }
-        deleted++;
+        if (walk->passed + ++deleted > walk->passed_max) {
+            return TIERS_BUSY;
+        }
         error = sources_advance(walk, view, least);
     }
     if (error) {

@@ -22,7 +22,8 @@ struct warm_walk {
     /* End of the key range that the caller scans, or empty for no end. The walk need not skip
      * deleted keys beyond it. */
     MDB_val to;
-    size_t passed; /* Number of deleted keys skipped */
+    size_t passed;     /* Number of deleted keys skipped */
+    size_t passed_max; /* The walk fails with TIERS_BUSY instead of skipping more */
 };
 
 void warm_walk_free(struct warm_walk *walk);

@@ -282,6 +282,9 @@ void warm_next_include(struct warm_read *read);
 void warm_next_limit(struct warm_read *read, const void *to, size_t to_len);
 /* Until the snapshot ends, warm_next computes no digest for an item that stores none. */
 void warm_next_spare_digests(struct warm_read *read);
+/* Until the next warm_next_limit, warm_next returns TIERS_BUSY instead of skipping more than `n`
+ * deleted keys in all. */
+void warm_next_skip_at_most(struct warm_read *read, size_t n);
 /* Returns the number of deleted keys that warm_next has skipped since warm_next_limit. */
 size_t warm_next_skipped(const struct warm_read *read);
 

@@ -27,6 +27,7 @@ struct runners {
     h2o_linklist_t deserted;   /* Runners whose clients have disconnected */
     h2o_linklist_t room;       /* Runners that wait for memory */
     uint64_t room_ms;          /* When the `room` queue was last served */
+    unsigned quick_pages_left; /* For the present runner_run() */
 
     /* Used by runner_cold.c: */
     h2o_linklist_t cold;       /* Runners that have a turn at the cold disk, or wait for one */

@@ -1,6 +1,8 @@
 /* tiers_reader_range: pages of keys in order, all of them as they were at one position. */
 #include "reader_fixture.h"
 
+#include "tiers/lists.h"
+
 #include <dlfcn.h>
 #include <lmdb.h>
 
@@ -69,8 +71,8 @@ static void page_done(struct tiers_range *range, int status)
     page->next = number;
 }
 
-static void page_begin(struct story *story, struct page_read *page, size_t first, size_t end,
-                       size_t keys_max, bool values)
+static void page_prepare(struct story *story, struct page_read *page, size_t first, size_t end,
+                         size_t keys_max, bool values)
 {
     *page = (struct page_read){.story = story, .first = first, .end = end};
     page->range = (struct tiers_range){.from = page->from,
@@ -82,6 +84,12 @@ static void page_begin(struct story *story, struct page_read *page, size_t first
                                        .values = values,
                                        .done = page_done,
                                        .owner = page};
+}
+
+static void page_begin(struct story *story, struct page_read *page, size_t first, size_t end,
+                       size_t keys_max, bool values)
+{
+    page_prepare(story, page, first, end, keys_max, values);
     assert_int_equal(tiers_reader_range(story->reader, &page->range), 0);
 }
 
@@ -328,6 +336,96 @@ TEST_WITH(closing_drops_pages_in_progress, set_up, tear_down)
         tiers_reader_close(story->reader);
         assert_int_equal(tiers_reader_open(story->f->tiers, &story->reader), 0);
     }
+}
+
+/* ---- Quick pages ---- */
+
+/* Returns whether the page was quick. If so, compares it with the model. */
+static bool page_is_quick(struct story *story, size_t first, size_t end)
+{
+    struct page_read page;
+    size_t n = 0;
+
+    story->f->tiers->residency.fits = story->f->tiers->residency.assumed = true;
+    page_prepare(story, &page, first, end, 1000, true);
+    if (!tiers_reader_range_quick(story->reader, &page.range)) {
+        return false;
+    }
+    page_done(&page.range, 0);
+    for (size_t i = first; i < end; i++) {
+        n += story->model->keys[i].exists;
+    }
+    assert_int_equal(page.n, n);
+    assert_false(page.more);
+    return true;
+}
+
+TEST_WITH(a_quick_page_has_warm_and_dirty_keys_from_any_start, set_up, tear_down)
+{
+    struct story *story = *test_state;
+    struct fixture *f = story->f;
+
+    fixture_fill(f, story->model, 0, 300, 40);
+    for (size_t i = 0; i < 300; i += 7) {
+        model_delete_group(f->tiers, story->model, i);
+        model_put_group(f->tiers, story->model, i + 3, i % 100);
+        if (i == 140) {
+            assert_int_equal(tiers_flush(f->tiers), 0);
+        }
+    }
+    for (size_t first = 0; first < 310; first++) {
+        assert_true(page_is_quick(story, first, first + 20));
+    }
+}
+
+TEST_WITH(a_page_of_many_keys_or_bytes_is_not_quick, set_up, tear_down)
+{
+    struct story *story = *test_state;
+
+    fixture_fill(story->f, story->model, 0, 200, 10);
+    assert_true(page_is_quick(story, 0, 100));
+    assert_false(page_is_quick(story, 0, 200));
+    model_put_group(story->f->tiers, story->model, 0, MODEL_VALUE_BYTES_MAX);
+    assert_false(page_is_quick(story, 0, 1));
+}
+
+TEST_WITH(a_page_behind_many_deleted_keys_is_not_quick, set_up, tear_down)
+{
+    struct story *story = *test_state;
+
+    fixture_fill(story->f, story->model, 0, KEYS, 10);
+    for (size_t i = 1; i < 200; i++) {
+        model_delete_group(story->f->tiers, story->model, i);
+    }
+    for (int flushes = 0; flushes < 2; flushes++) {
+        assert_true(page_is_quick(story, 0, 20));
+        assert_false(page_is_quick(story, 0, 210));
+        assert_false(page_is_quick(story, 150, 210));
+        assert_int_equal(tiers_flush(story->f->tiers), 0);
+    }
+}
+
+TEST_WITH(a_page_that_might_wait_is_not_quick, set_up, tear_down)
+{
+    struct story *story = *test_state;
+    struct tiers *tiers = story->f->tiers;
+    struct page_read page;
+
+    keys_fill(story);
+    size_t n_quick = 0;
+    for (size_t i = 0; i < KEYS; i++) {
+        n_quick += page_is_quick(story, i, i + 1);
+    }
+    assert_in_range(n_quick, 1, KEYS - 1); /* Some values are cold */
+
+    assert_true(page_is_quick(story, 0, 1));
+    pthread_mutex_lock(&tiers->apply_mutex);
+    assert_false(page_is_quick(story, 0, 1));
+    pthread_mutex_unlock(&tiers->apply_mutex);
+
+    residency_miss(&tiers->residency);
+    page_prepare(story, &page, 0, 1, 1000, true);
+    assert_false(tiers_reader_range_quick(story->reader, &page.range));
 }
 
 /* ---- Compaction before the cold values are read ---- */
