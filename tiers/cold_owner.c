@@ -159,8 +159,8 @@ static int record_compare(struct warm_read *read, const struct cold_item *record
         return error == TIERS_NOT_FOUND || error == TIERS_CORRUPT ? 0 : error;
     }
     const bool same =
-        item.digest == record_digest(record->space, record->key, record->key_len, record->value,
-                                     record->value_len, &item.meta, &item.claims);
+        record_digest_fits(item.digest, record->space, record->key, record->key_len, record->value,
+                           record->value_len, &item.meta, &item.claims);
     tally->held += same && item.meta.mod_revision == record->meta.mod_revision;
     if (points_to(&item, record)) {
         tally->placed++;

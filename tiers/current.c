@@ -53,12 +53,9 @@ const struct tiers_record *engine_short_record(struct warm_read *read, const voi
         warm_value(read, item, &value) != 0) {
         return NULL;
     }
-    const struct tiers_record *record = record_new(TIERS_SPACE_USER, key, key_len, value,
-                                                   item->value_len, &item->meta, &item->claims);
-    if (record != NULL && tiers_record_digest(record) != item->digest) {
-        tiers_record_release(record);
-        return NULL;
-    }
+    struct tiers_record *record = NULL;
+    (void)record_checked_new(TIERS_SPACE_USER, key, key_len, value, item->value_len, &item->meta,
+                             &item->claims, item->digest, &record);
     return record;
 }
 

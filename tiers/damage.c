@@ -478,15 +478,11 @@ int tiers_repair_put(struct tiers *tiers, const struct tiers_damaged *damaged, c
     pthread_mutex_lock(&damage->mutex);
     struct damaged *listed = damaged_find(damage, damaged->digest);
     if (listed != NULL && listed->state == DAMAGED_TAKEN) {
-        const struct tiers_record *copy =
-            record_new(listed->space, listed->key, listed->key_len, value, value_len,
-                       &listed->item.meta, &listed->item.claims);
-        if (copy == NULL) {
-            error = TIERS_NO_MEMORY;
-        } else if (tiers_record_digest(copy) != damaged->digest) {
-            tiers_record_release(copy);
-            error = TIERS_CORRUPT;
-        } else {
+        struct tiers_record *copy = NULL;
+        error =
+            record_checked_new(listed->space, listed->key, listed->key_len, value, value_len,
+                               &listed->item.meta, &listed->item.claims, damaged->digest, &copy);
+        if (error == 0) {
             listed->state = DAMAGED_SUPPLIED;
             listed->copy = copy;
             listed->is_for_reader = listed->is_awaited;

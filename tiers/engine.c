@@ -215,7 +215,11 @@ static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record 
     }
     record_former_set(record, old->former);
     if (old->exists && record->space == TIERS_SPACE_USER) {
-        observers_tell_replaced(tiers, record, old);
+        const int error = observers_tell_replaced(tiers, record, old);
+        if (error) {
+            tiers_record_release(record);
+            return error;
+        }
     }
     /* Asking for the time is slow, and only the first record of a generation needs it. */
     uint64_t now_ms = 0;
@@ -352,18 +356,42 @@ static bool may_overwrite_damage(struct tiers *tiers, enum tiers_space space, in
     return goes_on;
 }
 
+/* The value of a put. If it has a frame, `bytes` are those of the frame, and `len` is still the
+ * length of the plain value. */
+struct put_value {
+    const void *bytes;
+    size_t len;
+    const struct tiers_frame *frame;
+};
+
+static struct tiers_record *put_record_new(const struct tiers *tiers, enum tiers_space space,
+                                           const void *key, size_t key_len, struct put_value value,
+                                           const struct tiers_meta *meta,
+                                           const struct tiers_claims *claims)
+{
+    if (value.frame != NULL) {
+        const struct tiers_packed version =
+            tiers_frame_version(value.frame, key, key_len, meta, claims);
+        return record_packed_new(key, key_len, &version);
+    }
+    if (tiers->sharing.is_on && record_digest_may_split(space, value.len)) {
+        return record_split_new(key, key_len, value.bytes, value.len, meta, claims);
+    }
+    return record_new(space, key, key_len, value.bytes, value.len, meta, claims);
+}
+
 /* Implements all variants of tiers_put. If `counts` is true, an existing key keeps its
  * create_revision and gets its next version number. Otherwise `meta` is stored as it is. */
 static int record_put(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
-                      const void *value, size_t value_len, struct tiers_meta meta,
+                      struct put_value value, struct tiers_meta meta,
                       const struct tiers_claims *claims, bool counts)
 {
     int error = apply_refusal(tiers);
     if (error) {
         return error;
     }
-    if (!engine_key_valid(space, key, key_len) || value_len > TIERS_VALUE_BYTES_MAX ||
-        (value == NULL && value_len > 0) || meta.mod_revision > tiers->applying.revision) {
+    if (!engine_key_valid(space, key, key_len) || value.len > TIERS_VALUE_BYTES_MAX ||
+        (value.bytes == NULL && value.len > 0) || meta.mod_revision > tiers->applying.revision) {
         return TIERS_INVALID;
     }
     uint64_t hash = record_key_hash(space, key, key_len);
@@ -387,7 +415,7 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
             atomic_store(&tiers->deletions.unknown, tiers->applying.revision);
         }
         error = record_apply(
-            tiers, hash, record_new(space, key, key_len, value, value_len, &meta, claims), &old);
+            tiers, hash, put_record_new(tiers, space, key, key_len, value, &meta, claims), &old);
     }
     /* Record the overwrite, so that the placement policy learns whether reads follow overwrites. */
     if (error == 0 && old.exists) {
@@ -396,6 +424,16 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
     release_if_set(old.record);
     tiers->apply_error = error;
     return error;
+}
+
+/* Returns the metadata that a put gives to a new key. */
+static struct tiers_meta first_meta(uint64_t flags, uint64_t expires_ms, uint64_t revision)
+{
+    return (struct tiers_meta){.create_revision = revision,
+                               .mod_revision = revision,
+                               .version = 1,
+                               .flags = flags,
+                               .expires_ms = expires_ms};
 }
 
 int tiers_put(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
@@ -410,12 +448,24 @@ int tiers_put_claimed(struct tiers *tiers, enum tiers_space space, const void *k
                       const void *value, size_t value_len, uint64_t flags, uint64_t expires_ms,
                       const struct tiers_claims *claims, uint64_t revision)
 {
-    const struct tiers_meta first = {.create_revision = revision,
-                                     .mod_revision = revision,
-                                     .version = 1,
-                                     .flags = flags,
-                                     .expires_ms = expires_ms};
-    return record_put(tiers, space, key, key_len, value, value_len, first, claims, true);
+    const struct put_value plain = {.bytes = value, .len = value_len};
+    return record_put(tiers, space, key, key_len, plain, first_meta(flags, expires_ms, revision),
+                      claims, true);
+}
+
+int tiers_put_frame(struct tiers *tiers, const void *key, size_t key_len,
+                    const struct tiers_frame *frame, uint64_t flags, uint64_t expires_ms,
+                    const struct tiers_claims *claims, uint64_t revision)
+{
+    if (frame->dictionary == NULL ||
+        frame->dictionary != tiers_shared_dictionary(tiers->sharing.shared) ||
+        !record_digest_may_split(TIERS_SPACE_USER, frame->value_len) || frame->len == 0 ||
+        frame->len >= frame->value_len) {
+        return TIERS_INVALID;
+    }
+    const struct put_value packed = {frame->bytes, frame->value_len, frame};
+    return record_put(tiers, TIERS_SPACE_USER, key, key_len, packed,
+                      first_meta(flags, expires_ms, revision), claims, true);
 }
 
 int tiers_put_meta(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
@@ -425,7 +475,8 @@ int tiers_put_meta(struct tiers *tiers, enum tiers_space space, const void *key,
     if (meta->version == 0 || meta->create_revision > meta->mod_revision) {
         return TIERS_INVALID;
     }
-    return record_put(tiers, space, key, key_len, value, value_len, *meta, claims, false);
+    const struct put_value plain = {.bytes = value, .len = value_len};
+    return record_put(tiers, space, key, key_len, plain, *meta, claims, false);
 }
 
 int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,

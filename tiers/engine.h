@@ -13,8 +13,8 @@
  *   2. the mutex of the damaged values (damage.h)
  *   3. the mover's mutex
  *   4. the mutex of the kept versions (kept_versions.h)
- *   5. position_mutex, registry_mutex, the profiler's mutex, and the locks inside hot, dirty
- *      and warm
+ *   5. position_mutex, registry_mutex, the profiler's mutex, and the locks inside hot, dirty,
+ *      warm and sharing
  *
  * An eviction may take the mover's mutex (mover/passing.h). So no lock from 3 on is held around a
  * call that changes the hot tier, except for that tier's switch_mutex, which comes before 3.
@@ -40,6 +40,7 @@
 #include "reader/residency.h"
 #include "reader/vacancies.h"
 #include "record/record.h"
+#include "sharing.h"
 #include "tiers/finding.h"
 #include "tiers/packed.h"
 #include "tiers/replaced.h"
@@ -198,6 +199,7 @@ struct tiers {
     bool covers_damage;
     int apply_error; /* A group failed half-way: its generation must never be flushed */
     struct observers observers;
+    struct sharing sharing;
 
     struct deletions deletions;
     _Atomic uint64_t revision; /* Copy of applied.revision that can be read without the mutex */

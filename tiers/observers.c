@@ -38,8 +38,16 @@ static bool notify_packed(struct tiers *tiers, const struct tiers_record *by,
     return true;
 }
 
-void observers_tell_replaced(struct tiers *tiers, const struct tiers_record *by,
-                             const struct engine_current *current)
+/* Whether the observer of replaced versions must get the plain value of a packed record. It may store
+ * the dictionary, and one that is no longer shared may contain pieces of erased values. */
+static bool needs_opening(const struct tiers *tiers, const struct tiers_record *record)
+{
+    return record != NULL && record->is_packed &&
+           record_frame(record)->dictionary != tiers_shared_dictionary(tiers->sharing.shared);
+}
+
+int observers_tell_replaced(struct tiers *tiers, const struct tiers_record *by,
+                            const struct engine_current *current)
 {
     const struct observers *observers = &tiers->observers;
     const struct observer *replaced = &observers->of[OBSERVER_REPLACED];
@@ -50,13 +58,18 @@ void observers_tell_replaced(struct tiers *tiers, const struct tiers_record *by,
         tiers->kept->by = by;
         tiers->kept->replaced = current;
         if (notify_packed(tiers, by, current)) {
-            return;
+            return 0;
         }
     }
     const struct tiers_record *old = NULL;
     if (current->item != NULL && (is_wanted || observers->wants_formers)) {
         old = engine_short_record(tiers->apply_read, tiers_record_key(by), by->key_len,
                                   current->item);
+    } else if (is_wanted && needs_opening(tiers, current->record)) {
+        const int error = tiers_record_open(current->record, &old);
+        if (error) {
+            return error;
+        }
     }
     const struct tiers_record *record = old != NULL ? old : current->record;
     if (is_wanted) {
@@ -69,6 +82,7 @@ void observers_tell_replaced(struct tiers *tiers, const struct tiers_record *by,
     if (old != NULL) {
         tiers_record_release(old);
     }
+    return 0;
 }
 
 void observers_tell_changed(struct tiers *tiers, const struct tiers_record *record,

@@ -51,9 +51,10 @@ static inline bool observers_want_packed(const struct observers *observers)
     return observers->of[OBSERVER_PACKED].call.packed != NULL && !observers->wants_formers;
 }
 
-/* Call this before the record `by` replaces the version `current` of a user key. */
-void observers_tell_replaced(struct tiers *tiers, const struct tiers_record *by,
-                             const struct engine_current *current);
+/* Call this before the record `by` replaces the version `current` of a user key. Fails like
+ * tiers_record_open. */
+int observers_tell_replaced(struct tiers *tiers, const struct tiers_record *by,
+                            const struct engine_current *current);
 /* Call this after `record` has become the current version of its key. `old` was before it. */
 void observers_tell_changed(struct tiers *tiers, const struct tiers_record *record,
                             const struct engine_current *old);

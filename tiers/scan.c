@@ -22,6 +22,7 @@ static int rows_visit(struct tiers *tiers, struct rows *rows, struct tiers_key f
                       const struct vacancy_start *start, bool values,
                       int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
+    unsigned char unpacked[TIERS_FRAME_VALUE_BYTES_MAX];
     const struct row *row = NULL;
     int error = rows_begin_first(rows, tiers, tiers->apply_group, from, start, &row);
     for (; error == 0; error = rows_next(rows, &row)) {
@@ -32,8 +33,11 @@ static int rows_visit(struct tiers *tiers, struct rows *rows, struct tiers_key f
         } else if (row->record == NULL && !row->item.cold) {
             error = warm_value_checked(rows->snapshot, rows->space, row->key, row->key_len,
                                        &row->item, &found.value);
+        } else if (row->record != NULL && row->record->is_packed) {
+            error = tiers_record_copy_value(row->record, unpacked);
+            found.value = unpacked;
         }
-        if (error == TIERS_CORRUPT) {
+        if (error == TIERS_CORRUPT && row->record == NULL) {
             damage_note(tiers, rows->space, row->key, row->key_len, &row->item);
         }
         if (error) {

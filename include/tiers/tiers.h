@@ -26,6 +26,7 @@
 
 #include "tierkv/version.h"
 
+#include <assert.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -111,6 +112,7 @@ struct tiers_record {
     bool tombstone : 1;
     bool has_claims : 1;
     bool has_note_ : 1; /* Private to the engine */
+    bool is_packed : 1; /* The value is compressed, and not in `bytes`: see tiers/frames.h */
     uint32_t charge;    /* Bytes of memory that this record takes, allocator overhead included */
 #ifndef __cplusplus
     unsigned char bytes[];
@@ -137,13 +139,15 @@ static inline const void *tiers_record_key(const struct tiers_record *record)
 
 static inline const void *tiers_record_value(const struct tiers_record *record)
 {
+    assert(!record->is_packed);
     return (const unsigned char *)(record + 1) + record->key_len;
 }
 
 static inline const struct tiers_record_tail *tiers_record_tail(const struct tiers_record *record)
 {
     const size_t align = offsetof(struct tiers_record_tail_alignment_, tail);
-    size_t begin = ((size_t)record->key_len + record->value_len + align - 1) / align * align;
+    const size_t value_len = record->is_packed ? 0 : record->value_len;
+    const size_t begin = (record->key_len + value_len + align - 1) / align * align;
     return (const struct tiers_record_tail *)(const void *)((const unsigned char *)(record + 1) +
                                                             begin);
 }

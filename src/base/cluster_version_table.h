@@ -57,7 +57,8 @@
     FEATURE(CLUSTER_VERSION_OF_CLOCK_STEPS)    /* The state records when the clock was set */      \
     FEATURE(CLUSTER_VERSION_OF_SPLIT_ENTRIES)  /* The history stores large entries in pieces */    \
     FEATURE(CLUSTER_VERSION_OF_FAREWELL)       /* A member is warned before its removal */         \
-    FEATURE(CLUSTER_VERSION_OF_PRIORITIES)     /* Members tell their leader-priority */
+    FEATURE(CLUSTER_VERSION_OF_PRIORITIES)     /* Members tell their leader-priority */           \
+    FEATURE(CLUSTER_VERSION_OF_FRAMES)         /* Packed puts, their dictionary and digests */
 /* clang-format on */
 
 /* Expands to nothing, for a use of the table that needs only one kind of row. */

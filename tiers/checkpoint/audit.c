@@ -43,8 +43,8 @@ static int record_audit(void *context, const struct cold_item *record)
     }
     audit->live_bytes += cold_share(place, item.value_len);
     if (record->meta.mod_revision == item.meta.mod_revision &&
-        record_digest(record->space, record->key, record->key_len, value, record->value_len,
-                      &item.meta, &item.claims) == item.digest) {
+        record_digest_fits(item.digest, record->space, record->key, record->key_len, value,
+                           record->value_len, &item.meta, &item.claims)) {
         return 0;
     }
     return audit->misfit(audit->context, record, &item);

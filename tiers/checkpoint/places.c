@@ -196,7 +196,13 @@ static bool is_sound(const struct checkpoint_places_expected *expected, struct c
     }
     const uint64_t digest = record_digest(record->space, record->key, record->key_len, value,
                                           record->value_len, &record->meta, &expected->claims);
-    return fingerprint_of(record, digest) == expected->fingerprint;
+    if (fingerprint_of(record, digest) == expected->fingerprint) {
+        return true;
+    }
+    const uint64_t split = record_digest_split(record->key, record->key_len,
+                                               record_value_hash(value, record->value_len),
+                                               record->value_len, &record->meta, &expected->claims);
+    return fingerprint_of(record, split) == expected->fingerprint;
 }
 
 enum checkpoint_places_verdict checkpoint_places_judge(struct checkpoint_places *places,

@@ -105,8 +105,8 @@ int checkpoint_inline_check(struct checkpoint_receiver *receiver, enum tiers_spa
     }
     const int error = warm_decode(&receiver->decoder, &receiver->dictionaries, item, &value);
     if (error == TIERS_CORRUPT ||
-        (error == 0 && record_digest(space, row->key, row->key_len, value, item->value_len,
-                                     &item->meta, &item->claims) != item->digest)) {
+        (error == 0 && !record_digest_fits(item->digest, space, row->key, row->key_len, value,
+                                           item->value_len, &item->meta, &item->claims))) {
         return checkpoint_damage_note(receiver, space, row->key, row->key_len, item);
     }
     return error;

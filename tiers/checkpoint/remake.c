@@ -121,8 +121,8 @@ static bool is_usable(const struct checkpoint_remake *remake, enum tiers_space s
 {
     const struct warm_item *item = &row->item;
     return checkpoint_replaces(remake->checkpoint, item) ||
-           record_digest(space, row->key, row->key_len, record->value, record->value_len,
-                         &item->meta, &item->claims) == item->digest;
+           record_digest_fits(item->digest, space, row->key, row->key_len, record->value,
+                              record->value_len, &item->meta, &item->claims);
 }
 
 /* Reads the row's record from the file into `bytes`. Returns whether the stream can use it as it

@@ -349,8 +349,8 @@ static int member_move(struct tiers_checkpoint *checkpoint, enum tiers_space spa
         return error == TIERS_NO_MEMORY ? error : TIERS_CORRUPT;
     }
     if (member.value_len != item->value_len ||
-        record_digest(space, row->key, row->key_len, member.value, member.value_len, &item->meta,
-                      &item->claims) != item->digest) {
+        !record_digest_fits(item->digest, space, row->key, row->key_len, member.value,
+                            member.value_len, &item->meta, &item->claims)) {
         return TIERS_CORRUPT;
     }
     return row_replace(&checkpoint->repairs, row, member.value);

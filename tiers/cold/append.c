@@ -147,8 +147,8 @@ static int item_append(struct cold *cold, const struct cold_item *item, bool is_
     } else {
         status = single_append(cold, item, ret_location);
     }
-    if (status == 0) {
-        cold_samples_add(cold->samples, item->key, item->key_len, item->value, item->value_len);
+    if (status == 0 && cold_samples_want(cold->samples, item->value_len)) {
+        cold_samples_take(cold->samples, item->key, item->key_len, item->value, item->value_len);
     }
     return status;
 }

@@ -103,6 +103,19 @@ void cold_dictionary_release(struct cold_dictionary *dictionary)
     }
 }
 
+bool cold_sample_keys_may_have(const unsigned char *sample_keys, size_t n_bytes,
+                               const struct record_ranges *keys)
+{
+    for (size_t at = 0; at < n_bytes; at += 1u + sample_keys[at]) {
+        const size_t len = sample_keys[at];
+        if (len >= n_bytes - at ||
+            record_ranges_have(keys, sample_keys + at + 1, len, len == COLD_SAMPLE_KEY_BYTES_MAX)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- Collecting sample values, and training a dictionary from them ---- */
 
 struct cold_samples *cold_samples_new(void)
@@ -138,14 +151,11 @@ bool cold_samples_ready(const struct cold_samples *samples)
             SAMPLES_BYTES - samples->n_bytes < COLD_DICTIONARY_VALUE_MAX);
 }
 
-void cold_samples_add(struct cold_samples *samples, const void *key, size_t key_len,
-                      const void *value, size_t value_len)
+bool cold_samples_want(struct cold_samples *samples, size_t value_len)
 {
     samples->seen_bytes += value_len;
-    if (samples->seen_bytes >= samples->begin_bytes && value_len >= VALUE_MIN &&
-        value_len <= COLD_DICTIONARY_VALUE_MAX && ++samples->seen % SAMPLE_EVERY == 0) {
-        cold_samples_take(samples, key, key_len, value, value_len);
-    }
+    return samples->seen_bytes >= samples->begin_bytes && value_len >= VALUE_MIN &&
+           value_len <= COLD_DICTIONARY_VALUE_MAX && ++samples->seen % SAMPLE_EVERY == 0;
 }
 
 void cold_samples_take(struct cold_samples *samples, const void *key, size_t key_len,

@@ -11,6 +11,8 @@
 #ifndef TIERS_COLD_DICTIONARY_H
 #define TIERS_COLD_DICTIONARY_H
 
+#include "record/ranges.h"
+
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -51,6 +53,10 @@ int cold_dictionary_new(const void *bytes, size_t n_bytes, struct cold_dictionar
 void cold_dictionary_retain(struct cold_dictionary *dictionary);
 void cold_dictionary_release(struct cold_dictionary *dictionary); /* NULL is ignored */
 
+/* Whether a list of sample keys may contain one of `keys`. A damaged list may contain any key. */
+bool cold_sample_keys_may_have(const unsigned char *sample_keys, size_t n_bytes,
+                               const struct record_ranges *keys);
+
 /* ---- Collecting sample values, and training a dictionary from them ---- */
 
 struct cold_samples;
@@ -60,11 +66,10 @@ struct cold_samples;
 struct cold_samples *cold_samples_new(void);
 void cold_samples_free(struct cold_samples *samples);
 
-/* Offers a value as a sample. Only some of the offered values are copied. */
-void cold_samples_add(struct cold_samples *samples, const void *key, size_t key_len,
-                      const void *value, size_t value_len);
+/* Counts a value of this length, and returns whether it is one of the few that should be samples. */
+bool cold_samples_want(struct cold_samples *samples, size_t value_len);
 
-/* Like cold_samples_add, but copies every value as long as there is room. */
+/* Copies a value as a sample, if there is room. */
 void cold_samples_take(struct cold_samples *samples, const void *key, size_t key_len,
                        const void *value, size_t value_len);
 

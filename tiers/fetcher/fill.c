@@ -217,10 +217,11 @@ static int queue_item(struct fill *fill, struct warm_read *read, const struct co
         room->is_too_small = room->is_untouched;
         return TIERS_BUSY;
     }
-    struct tiers_record *record = record_new(item->space, item->key, item->key_len, item->value,
-                                             item->value_len, &item->meta, &now.claims);
-    if (record == NULL) {
-        return TIERS_NO_MEMORY;
+    struct tiers_record *record = NULL;
+    error = record_checked_new(item->space, item->key, item->key_len, item->value, item->value_len,
+                               &item->meta, &now.claims, now.digest, &record);
+    if (error) {
+        return error == TIERS_CORRUPT ? 0 : error;
     }
     fetched_queue_add(&fill->fetched, record);
     tiers_record_release(record);

@@ -5,9 +5,14 @@
  * dictionary, and demotion can copy compressed values as they are. The cold tier also trains its
  * own dictionaries, since it compresses shorter values too.
  *
+ * An engine that shares its dictionary with other nodes (tiers/frames.h) trains none. It offers its
+ * samples to the program, and adds the shared dictionary to the warm tier.
+ *
  * Failures: without space or memory the sweep pauses. Any other failure stops the engine.
  */
+#include "base/number.h"
 #include "mover/private.h"
+#include "tiers/purge.h"
 #include "warm/purge.h"
 #include "warm/sweep.h"
 
@@ -21,38 +26,100 @@ void mover_compress_open(struct mover *mover)
     }
 }
 
-bool mover_dictionary_train(struct mover *mover)
+/* Stores the keys whose values have trained the cold tier's new dictionary, because a purge must
+ * know them. A lack of space or memory is tolerated: it only costs the next purge more work. */
+static void sample_keys_store(struct tiers *tiers)
 {
-    struct tiers *tiers = mover->tiers;
-    unsigned saved_percent = 0;
-    bool for_warm = warm_dictionary_due(tiers->warm);
-    if (!for_warm && !cold_dictionary_due(tiers->cold)) {
-        return false;
-    }
-    int error;
-    if (for_warm) {
-        error = warm_dictionary_train(tiers->warm, &saved_percent);
-    } else {
-        error = cold_dictionary_train(tiers->cold, &saved_percent);
-    }
-    if (error) {
-        return true;
-    }
-    if (for_warm) {
-        cold_dictionary_use(tiers->cold, warm_dictionary_newest(tiers->warm));
-    }
-    /* Store the keys whose values have trained the dictionary, because a purge (which erases all
-     * traces of a value) must know them. A lack of space or memory is tolerated here: it only costs
-     * the next purge more work. */
-    error = warm_sample_keys_put(tiers->warm, cold_dictionary_current(tiers->cold));
+    const int error = warm_sample_keys_put(tiers->warm, cold_dictionary_current(tiers->cold));
     if (error && error != TIERS_NO_SPACE && error != TIERS_NO_MEMORY) {
         engine_fail(tiers, error, "a dictionary could not be stored");
     }
     engine_count(&tiers->counters.cold_dictionaries, 1);
-    engine_event(tiers, TIERS_EVENT_INFO, "dictionary_trained",
-                 "a new dictionary saves %u percent of small values in %snew cold segments",
-                 saved_percent, for_warm ? "the warm tier and in " : "");
+}
+
+/* Makes both tiers use a dictionary. Returns false if memory is short. */
+static bool dictionary_add(struct tiers *tiers, struct cold_dictionary *dictionary)
+{
+    if (warm_dictionary_add(tiers->warm, dictionary) != 0) {
+        return false;
+    }
+    cold_dictionary_use(tiers->cold, dictionary);
+    sample_keys_store(tiers);
     return true;
+}
+
+static void training_report(const struct tiers *tiers, unsigned saved_percent, const char *where)
+{
+    engine_event(tiers, TIERS_EVENT_INFO, "dictionary_trained",
+                 "a new dictionary saves %u percent of small values in %s", saved_percent, where);
+}
+
+static void warm_train(struct tiers *tiers, struct cold_samples *samples)
+{
+    struct cold_dictionary *dictionary = NULL;
+    unsigned saved_percent = 0;
+    const int error = cold_samples_train(samples, warm_dictionary_newest(tiers->warm), &dictionary,
+                                         &saved_percent);
+    cold_samples_free(samples);
+    if (error == 0 && dictionary_add(tiers, dictionary)) {
+        training_report(tiers, saved_percent, "the warm tier and in new cold segments");
+    }
+    cold_dictionary_release(dictionary);
+}
+
+static void cold_train(struct tiers *tiers)
+{
+    unsigned saved_percent = 0;
+    if (cold_dictionary_train(tiers->cold, &saved_percent) == 0) {
+        sample_keys_store(tiers);
+        training_report(tiers, saved_percent, "new cold segments");
+    }
+}
+
+/* Offers the samples, which may be NULL, and adds the shared dictionary if it is new. */
+static bool share(struct mover *mover, struct cold_samples *samples)
+{
+    struct tiers *tiers = mover->tiers;
+    if (samples != NULL) {
+        const uint64_t purged = number_most(mover->compression.purged, tiers_purged(tiers));
+        sharing_samples_offer(&tiers->sharing, samples, purged);
+    }
+    /* The cold tier does not train either. If a purge has taken its dictionary, it gets the warm
+     * tier's. */
+    cold_samples_forget(tiers->cold);
+    mover_compress_open(mover);
+    struct tiers_shared *shared = sharing_dictionary(&tiers->sharing);
+    const bool is_added = shared != NULL &&
+                          warm_dictionary_is_wanted(tiers->warm, shared->trained) &&
+                          dictionary_add(tiers, shared->trained);
+    tiers_shared_release(shared);
+    return is_added;
+}
+
+bool mover_dictionary_step(struct mover *mover)
+{
+    struct tiers *tiers = mover->tiers;
+    struct cold_samples *samples = warm_samples_take(tiers->warm);
+    if (tiers->sharing.is_on) {
+        return share(mover, samples);
+    }
+    if (samples != NULL) {
+        warm_train(tiers, samples);
+        return true;
+    }
+    if (cold_dictionary_due(tiers->cold)) {
+        cold_train(tiers);
+        return true;
+    }
+    return false;
+}
+
+void mover_samples_forget(struct mover *mover, uint64_t serial)
+{
+    cold_samples_forget(mover->tiers->cold);
+    warm_samples_forget(mover->tiers->warm);
+    sharing_samples_offer(&mover->tiers->sharing, NULL, serial);
+    mover->compression.purged = serial;
 }
 
 bool mover_sweep_step(struct mover *mover)

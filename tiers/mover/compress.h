@@ -9,13 +9,17 @@ struct mover;
 
 struct mover_compression {
     uint64_t retry_ms; /* After a failure, the time when the sweep resumes */
+    uint64_t purged;   /* The serial of the last purge that has dropped the samples */
 };
 
 void mover_compress_open(struct mover *mover);
 
-/* Trains a dictionary for the warm or the cold tier, if there are enough samples. Returns true if
- * it made an attempt, even an unsuccessful one. */
-bool mover_dictionary_train(struct mover *mover);
+/* Trains a dictionary for the warm or the cold tier if there are enough samples, or adds the shared
+ * one. Returns true if it has done some work. */
+bool mover_dictionary_step(struct mover *mover);
+
+/* Drops all samples, because they may contain values that the purge `serial` erases. */
+void mover_samples_forget(struct mover *mover, uint64_t serial);
 
 /* Does one step of the sweep, if a step is due. Returns true if a step has succeeded. */
 bool mover_sweep_step(struct mover *mover);

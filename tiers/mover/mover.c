@@ -155,7 +155,7 @@ static void policy_switch(struct mover *mover)
  * whichever is due first. Returns true if there is more to do at once. */
 static bool values_step(struct mover *mover)
 {
-    if (mover_dictionary_train(mover)) {
+    if (mover_dictionary_step(mover)) {
         return true;
     }
     if (++mover->steps_since_scrub >= STEPS_PER_SCRUB) {

@@ -89,7 +89,13 @@ static void offer(struct mover *mover, const struct tiers_record *record, unsign
 {
     const uint32_t cold_bytes =
         COLD_RECORD_HEADER_BYTES + record->key_len + stored_bytes_of(record, mark);
-    if (!mover_offer(mover, record, cold_bytes)) {
+    const struct tiers_record *plain = NULL;
+    if (tiers_record_open(record, &plain) != 0) {
+        return;
+    }
+    const bool is_queued = mover_offer(mover, plain, cold_bytes);
+    tiers_record_release(plain);
+    if (!is_queued) {
         return;
     }
     atomic_store(&hot_entry_of(record)->passing, 0);

@@ -149,8 +149,7 @@ static int kept_step(struct mover *mover)
 static int sample_keys_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
-    cold_samples_forget(tiers->cold);
-    warm_samples_forget(tiers->warm);
+    mover_samples_forget(mover, mover->purge.pass.serial);
     const int error = warm_sample_keys_forget(tiers->warm, &mover->purge.pass.keys);
     if (error) {
         return error;

@@ -138,15 +138,12 @@ struct reading {
 static int record_make(const struct tiers_kept *version, const struct warm_item *item,
                        const void *value, const struct tiers_record **ret_record)
 {
-    const struct tiers_record *record =
-        record_new(TIERS_SPACE_USER, version->key, version->key_len, value, item->value_len,
-                   &item->meta, &item->claims);
-    if (record != NULL && tiers_record_digest(record) != item->digest) {
-        tiers_record_release(record);
-        return TIERS_CORRUPT;
-    }
+    struct tiers_record *record = NULL;
+    const int error =
+        record_checked_new(TIERS_SPACE_USER, version->key, version->key_len, value, item->value_len,
+                           &item->meta, &item->claims, item->digest, &record);
     *ret_record = record;
-    return record != NULL ? 0 : TIERS_NO_MEMORY;
+    return error;
 }
 
 /* Looks up the version's item in the warm index. If the value is stored there and not in the cold

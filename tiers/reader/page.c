@@ -261,8 +261,8 @@ int page_value_put(struct page *page, const struct page_query *query, const stru
 {
     struct tiers_row *row = &page->rows[cold->row];
     if (value_len != row->value_len ||
-        record_digest(query->space, row->key, row->key_len, value, value_len, &row->meta,
-                      &row->claims) != cold->digest) {
+        !record_digest_fits(cold->digest, query->space, row->key, row->key_len, value, value_len,
+                            &row->meta, &row->claims)) {
         return page_value_repair(page, query, cold);
     }
     if (value != cold->value) {
@@ -311,8 +311,8 @@ static bool hot_copy(const struct page_query *query, struct tiers_row *row,
         hot_peek(query->tiers->hot, record_key_hash(query->space, row->key, row->key_len),
                  query->space, row->key, row->key_len, &record);
     if (found == HOT_HIT && tiers_record_digest(record) == cold->digest &&
-        record->value_len == row->value_len) {
-        value_set(query, row, memcpy(cold->value, tiers_record_value(record), row->value_len));
+        record->value_len == row->value_len && tiers_record_copy_value(record, cold->value) == 0) {
+        value_set(query, row, cold->value);
     }
     if (found != HOT_MISS) {
         tiers_record_release(record);
@@ -340,12 +340,15 @@ static bool offer_copy(const struct page_query *query, struct tiers_row *row,
  * its location to page->cold instead, or returns TIERS_PENDING if the query may not read that tier.
  */
 static int value_add(struct page *page, const struct page_query *query, struct warm_read *snapshot,
-                     const struct row *found, const void *value, unsigned char *room)
+                     const struct row *found, unsigned char *room)
 {
     struct tiers_row *row = &page->rows[page->n - 1];
     if (found->record != NULL) {
-        value_set(query, row, memcpy(room, value, row->value_len));
-        return 0;
+        const int error = tiers_record_copy_value(found->record, room);
+        if (error == 0) {
+            value_set(query, row, room);
+        }
+        return error;
     }
     struct page_cold cold = {.row = page->n - 1,
                              .value = room,
@@ -396,7 +399,7 @@ static int row_add(struct page *page, const struct page_query *query, struct war
     if (!with_value) {
         return 0;
     }
-    return value_add(page, query, snapshot, found, described->value, key + row->key_len);
+    return value_add(page, query, snapshot, found, key + row->key_len);
 }
 
 /* Returns whether the key was created after the query's `created_max`. */

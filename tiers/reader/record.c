@@ -6,14 +6,11 @@
 int reader_record_make(const struct reader_query *query, const struct warm_item *item,
                        const void *value, size_t value_len, struct tiers_record **ret_record)
 {
-    struct tiers_record *record = record_new(query->space, query->key, query->key_len, value,
-                                             value_len, &item->meta, &item->claims);
-    if (record == NULL) {
-        return TIERS_NO_MEMORY;
-    }
-    if (tiers_record_digest(record) != item->digest) {
-        tiers_record_release(record);
-        return TIERS_CORRUPT;
+    struct tiers_record *record = NULL;
+    const int error = record_checked_new(query->space, query->key, query->key_len, value, value_len,
+                                         &item->meta, &item->claims, item->digest, &record);
+    if (error) {
+        return error;
     }
     hot_entry_of(record)->is_cold = item->cold;
     *ret_record = record;

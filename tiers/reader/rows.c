@@ -137,5 +137,5 @@ void rows_describe(const struct row *row, struct tiers_row *ret_row)
     ret_row->meta = *tiers_record_meta(record);
     ret_row->claims = claims != NULL ? *claims : (struct tiers_claims){0};
     ret_row->value_len = record->value_len;
-    ret_row->value = tiers_record_value(record);
+    ret_row->value = record->is_packed ? NULL : tiers_record_value(record);
 }

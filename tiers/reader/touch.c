@@ -14,6 +14,17 @@
 #include "tiers/repair.h"
 #include "warm/codec.h"
 
+/* Answers a peek with a record of the hot tier, and releases it. A packed record stays packed
+ * there, since a peek is no sign of further reads. */
+static int hot_peeked(struct tiers_reader *reader, const struct tiers_record *record,
+                      const struct tiers_record **ret_record)
+{
+    reader->tier = TIERS_TIER_HOT;
+    const int error = tiers_record_open(record, ret_record);
+    tiers_record_release(record);
+    return error;
+}
+
 int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
                       size_t key_len, struct tiers_read *read,
                       const struct tiers_record **ret_record)
@@ -26,9 +37,7 @@ int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const
     const enum hot_found found = hot_peek(reader->tiers->hot, record_key_hash(space, key, key_len),
                                           space, key, key_len, &record);
     if (found == HOT_HIT) {
-        reader->tier = TIERS_TIER_HOT;
-        *ret_record = record;
-        return 0;
+        return hot_peeked(reader, record, ret_record);
     }
     if (found == HOT_TOMBSTONE) {
         const bool is_hidden = tiers_record_is_hidden(record);
@@ -95,9 +104,7 @@ int tiers_reader_peek_warm(struct tiers_reader *reader, enum tiers_space space, 
     const enum hot_found found =
         hot_peek(reader->tiers->hot, query.hash, space, key, key_len, &record);
     if (found == HOT_HIT) {
-        reader->tier = TIERS_TIER_HOT;
-        *ret_record = record;
-        return 0;
+        return hot_peeked(reader, record, ret_record);
     }
     if (found == HOT_TOMBSTONE) {
         tiers_record_release(record);
@@ -235,16 +242,19 @@ void tiers_reader_touch(struct tiers_reader *reader, enum tiers_space space,
     }
 }
 
+/* Whether the hot tier has the key, with a value that needs no decompression. */
 static bool is_hot(struct hot *hot, uint64_t hash, const struct tiers_access *access)
 {
     const struct tiers_record *record = NULL;
     const enum hot_found found =
         hot_peek(hot, hash, TIERS_SPACE_USER, access->key, access->key_len, &record);
 
-    if (found != HOT_MISS) {
-        tiers_record_release(record);
+    if (found == HOT_MISS) {
+        return false;
     }
-    return found == HOT_HIT;
+    const bool is_plain = !record->is_packed;
+    tiers_record_release(record);
+    return found == HOT_HIT && is_plain;
 }
 
 /* Does the work of tiers_reader_heat_add for at most TIERS_PREFETCH_MAX keys.

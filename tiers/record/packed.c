@@ -145,7 +145,7 @@ int tiers_unpack(struct tiers_unpacker *unpacker, const void *key, size_t key_le
     if (n != version->value_len) {
         return TIERS_CORRUPT;
     }
-    const uint64_t digest = record_digest(TIERS_SPACE_USER, key, key_len, ret_value, n,
-                                          &version->meta, &version->claims);
-    return digest == version->digest ? 0 : TIERS_CORRUPT;
+    const bool fits = record_digest_fits(version->digest, TIERS_SPACE_USER, key, key_len, ret_value,
+                                         n, &version->meta, &version->claims);
+    return fits ? 0 : TIERS_CORRUPT;
 }

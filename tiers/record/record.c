@@ -1,4 +1,4 @@
-/* Creates, hashes and frees records in memory. One allocation holds the hot tier's entry, the key,
+/* Creates and frees records in memory. One allocation holds the hot tier's entry, the key,
  * the value and the metadata.
  *
  * A record is complete before another thread sees it, and its content never changes. So readers
@@ -8,24 +8,15 @@
  */
 #include "record/record.h"
 
-#include "base/bytes.h"
 #include "hot/entry.h"
-#include "record/record_hash.h" /* Must precede long_hash.h, to make xxHash inline */
+#include "record/record_hash.h"
 #include "tiers/description.h"
-
-#include "record/long_hash.h"
 
 #include <assert.h>
 #include <malloc.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* The bytes that record_digest hashes before the key: space, key length, value length and five
- * words of metadata. */
-#define DIGEST_HEADER_BYTES (1 + 2 + 4 + 5 * 8)
-/* The bytes hashed after the key, if the key has a lease or lock (its "claims"). */
-#define DIGEST_CLAIMS_BYTES (4 * 8)
 
 /* Casts const away. The interface uses const records, because counting references does not change
  * their content. */
@@ -44,52 +35,18 @@ void tiers_record_release(const struct tiers_record *record)
     uint32_t before =
         atomic_fetch_sub_explicit(&mutable_record(record)->references, 1, memory_order_acq_rel);
     assert(before > 0);
-    if (before == 1) {
-        free(hot_entry_of(record));
+    if (before > 1) {
+        return;
     }
+    if (record->is_packed) {
+        tiers_dictionary_release(record_frame(record)->dictionary);
+    }
+    free(hot_entry_of(record));
 }
 
 uint64_t record_key_hash(enum tiers_space space, const void *key, size_t key_len)
 {
     return record_key_hash_inline(space, key, key_len);
-}
-
-static inline unsigned char *append_little_endian(unsigned char *to, uint64_t value, size_t n_bytes)
-{
-    bytes_little_endian_put(to, value, n_bytes);
-    return to + n_bytes;
-}
-
-/* Hashes the value, with the hash of key and metadata as the seed. Each length comes before its
- * bytes. The byte order is fixed, because different machines compare the sums of these hashes (the
- * digests). */
-uint64_t record_digest(enum tiers_space space, const void *key, size_t key_len, const void *value,
-                       size_t value_len, const struct tiers_meta *meta,
-                       const struct tiers_claims *claims)
-{
-    unsigned char header[DIGEST_HEADER_BYTES + TIERS_LONG_KEY_BYTES_MAX + DIGEST_CLAIMS_BYTES];
-    unsigned char *end = header;
-
-    assert(key_len <= TIERS_LONG_KEY_BYTES_MAX && value_len <= TIERS_VALUE_BYTES_MAX);
-    end = append_little_endian(end, (uint64_t)space, 1);
-    end = append_little_endian(end, key_len, 2);
-    end = append_little_endian(end, value_len, 4);
-    end = append_little_endian(end, meta->create_revision, 8);
-    end = append_little_endian(end, meta->mod_revision, 8);
-    end = append_little_endian(end, meta->version, 8);
-    end = append_little_endian(end, meta->flags, 8);
-    end = append_little_endian(end, meta->expires_ms, 8);
-    assert(end == header + DIGEST_HEADER_BYTES);
-    memcpy(end, key, key_len);
-    end += key_len;
-    if (record_claimed(claims)) {
-        end = append_little_endian(end, claims->lease, 8);
-        end = append_little_endian(end, claims->holder, 8);
-        end = append_little_endian(end, claims->lock_index, 8);
-        end = append_little_endian(end, claims->lock_token, 8);
-    }
-    uint64_t seed = XXH3_64bits(header, (size_t)(end - header));
-    return record_long_hash(value_len > 0 ? value : "", value_len, seed);
 }
 
 /* Returns a writable pointer to the record's digest and metadata. Use it only while the record is
@@ -100,15 +57,19 @@ static struct tiers_record_tail *mutable_tail(struct tiers_record *record)
 }
 
 /* Allocates a record with one reference, and copies its key. The caller fills in the value and the
- * claims (lease and lock); the rest is zero. Returns NULL if out of memory. */
+ * claims (lease and lock); the rest is zero. The record is packed unless `frame_len` is 0. Returns
+ * NULL if out of memory. */
 static struct tiers_record *record_allocate(enum tiers_space space, const void *key, size_t key_len,
-                                            size_t value_len, bool has_claims)
+                                            size_t value_len, size_t frame_len, bool has_claims)
 {
     assert(key_len > 0 && key_len <= TIERS_LONG_KEY_BYTES_MAX &&
            value_len <= TIERS_VALUE_BYTES_MAX);
     const size_t align = alignof(struct tiers_record_tail);
+    const size_t stored_len =
+        frame_len > 0 ? sizeof(struct record_note) + sizeof(struct record_frame) + frame_len
+                      : value_len;
     const size_t size = sizeof(struct hot_entry) + sizeof(struct tiers_record) + key_len +
-                        value_len + align - 1 + sizeof(struct tiers_record_tail) +
+                        stored_len + align - 1 + sizeof(struct tiers_record_tail) +
                         (has_claims ? sizeof(struct tiers_claims) : 0);
     /* Rounding the size up costs nothing, since allocators do so anyway. Unless `size` is a
      * multiple of 8 already, the rounding leaves room for the optional struct record_note at the
@@ -126,7 +87,9 @@ static struct tiers_record *record_allocate(enum tiers_space space, const void *
     record->space = (uint8_t)space;
     record->has_claims = has_claims;
     const size_t usable = malloc_usable_size(entry);
-    record->has_note_ = size / align * align + sizeof(struct record_note) <= usable;
+    record->is_packed = frame_len > 0;
+    record->has_note_ =
+        record->is_packed || size / align * align + sizeof(struct record_note) <= usable;
     record->charge = (uint32_t)(usable + RECORD_ALLOCATION_OVERHEAD_BYTES);
     memcpy(record->bytes, key, key_len);
     *mutable_tail(record) = (struct tiers_record_tail){0};
@@ -136,13 +99,15 @@ static struct tiers_record *record_allocate(enum tiers_space space, const void *
     return record;
 }
 
-struct tiers_record *record_blank_new(enum tiers_space space, const void *key, size_t key_len,
-                                      size_t value_len, const struct tiers_meta *meta,
-                                      const struct tiers_claims *claims, uint64_t digest,
-                                      void **ret_value)
+/* Like record_allocate, and fills in the digest, the metadata and the claims. */
+static struct tiers_record *version_allocate(enum tiers_space space, const void *key,
+                                             size_t key_len, size_t value_len, size_t frame_len,
+                                             const struct tiers_meta *meta,
+                                             const struct tiers_claims *claims, uint64_t digest)
 {
-    bool has_claims = record_claimed(claims);
-    struct tiers_record *record = record_allocate(space, key, key_len, value_len, has_claims);
+    const bool has_claims = record_claimed(claims);
+    struct tiers_record *record =
+        record_allocate(space, key, key_len, value_len, frame_len, has_claims);
     if (record == NULL) {
         return NULL;
     }
@@ -151,7 +116,32 @@ struct tiers_record *record_blank_new(enum tiers_space space, const void *key, s
     if (has_claims) {
         memcpy(tail + 1, claims, sizeof(*claims));
     }
-    *ret_value = record->bytes + key_len;
+    return record;
+}
+
+struct tiers_record *record_blank_new(enum tiers_space space, const void *key, size_t key_len,
+                                      size_t value_len, const struct tiers_meta *meta,
+                                      const struct tiers_claims *claims, uint64_t digest,
+                                      void **ret_value)
+{
+    struct tiers_record *record =
+        version_allocate(space, key, key_len, value_len, 0, meta, claims, digest);
+    if (record != NULL) {
+        *ret_value = record->bytes + key_len;
+    }
+    return record;
+}
+
+static struct tiers_record *plain_new(enum tiers_space space, const void *key, size_t key_len,
+                                      const void *value, size_t value_len,
+                                      const struct tiers_meta *meta,
+                                      const struct tiers_claims *claims, uint64_t digest)
+{
+    struct tiers_record *record =
+        version_allocate(space, key, key_len, value_len, 0, meta, claims, digest);
+    if (record != NULL && value_len > 0) {
+        memcpy(record->bytes + key_len, value, value_len);
+    }
     return record;
 }
 
@@ -159,40 +149,70 @@ struct tiers_record *record_new(enum tiers_space space, const void *key, size_t 
                                 const void *value, size_t value_len, const struct tiers_meta *meta,
                                 const struct tiers_claims *claims)
 {
-    void *room = NULL;
-    uint64_t digest = record_digest(space, key, key_len, value, value_len, meta, claims);
-    struct tiers_record *record =
-        record_blank_new(space, key, key_len, value_len, meta, claims, digest, &room);
-    if (record != NULL && value_len > 0) {
-        memcpy(room, value, value_len);
+    const uint64_t digest = record_digest(space, key, key_len, value, value_len, meta, claims);
+    return plain_new(space, key, key_len, value, value_len, meta, claims, digest);
+}
+
+int record_checked_new(enum tiers_space space, const void *key, size_t key_len, const void *value,
+                       size_t value_len, const struct tiers_meta *meta,
+                       const struct tiers_claims *claims, uint64_t digest,
+                       struct tiers_record **ret_record)
+{
+    if (!record_digest_fits(digest, space, key, key_len, value, value_len, meta, claims)) {
+        return TIERS_CORRUPT;
     }
+    struct tiers_record *record =
+        plain_new(space, key, key_len, value, value_len, meta, claims, digest);
+    if (record == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    *ret_record = record;
+    return 0;
+}
+
+struct tiers_record *record_split_new(const void *key, size_t key_len, const void *value,
+                                      size_t value_len, const struct tiers_meta *meta,
+                                      const struct tiers_claims *claims)
+{
+    const uint64_t value_hash = record_value_hash(value, value_len);
+    const uint64_t digest = record_digest_split(key, key_len, value_hash, value_len, meta, claims);
+    return plain_new(TIERS_SPACE_USER, key, key_len, value, value_len, meta, claims, digest);
+}
+
+struct tiers_record *record_packed_new(const void *key, size_t key_len,
+                                       const struct tiers_packed *version)
+{
+    assert(version->frame_len > 0);
+    struct tiers_record *record =
+        version_allocate(TIERS_SPACE_USER, key, key_len, version->value_len, version->frame_len,
+                         &version->meta, &version->claims, version->digest);
+    if (record == NULL) {
+        return NULL;
+    }
+    struct record_frame *frame = record_frame(record);
+    tiers_dictionary_retain(version->dictionary);
+    frame->dictionary = version->dictionary;
+    frame->len = version->frame_len;
+    memcpy(frame->bytes, version->frame, version->frame_len);
     return record;
 }
 
 struct tiers_record *record_duplicate(const struct tiers_record *record)
 {
-    const struct tiers_record_tail *tail = tiers_record_tail(record);
-    const struct tiers_claims *claims = record->has_claims ? (const void *)(tail + 1) : NULL;
-    void *room = NULL;
-
     assert(!record->tombstone);
-    struct tiers_record *copy =
-        record_blank_new((enum tiers_space)record->space, tiers_record_key(record), record->key_len,
-                         record->value_len, &tail->meta, claims, tail->digest, &room);
-    if (copy == NULL) {
-        return NULL;
+    if (record->is_packed) {
+        const struct tiers_packed version = tiers_record_version(record);
+        return record_packed_new(tiers_record_key(record), record->key_len, &version);
     }
-    memcpy(room, record->bytes + record->key_len, record->value_len);
-    if (copy->has_note_ && record->has_note_) {
-        *record_note(copy) = *record_note(record);
-    }
-    return copy;
+    return plain_new((enum tiers_space)record->space, tiers_record_key(record), record->key_len,
+                     tiers_record_value(record), record->value_len, tiers_record_meta(record),
+                     tiers_record_claims(record), tiers_record_digest(record));
 }
 
 struct tiers_record *record_tombstone_new(enum tiers_space space, const void *key, size_t key_len,
                                           uint64_t revision)
 {
-    struct tiers_record *record = record_allocate(space, key, key_len, 0, false);
+    struct tiers_record *record = record_allocate(space, key, key_len, 0, 0, false);
     if (record == NULL) {
         return NULL;
     }

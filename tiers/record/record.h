@@ -5,6 +5,7 @@
 #ifndef TIERS_RECORD_RECORD_H
 #define TIERS_RECORD_RECORD_H
 
+#include "record/digest.h"
 #include "tiers/tiers.h"
 
 #include <assert.h>
@@ -18,15 +19,8 @@
  * Any thread. */
 uint64_t record_key_hash(enum tiers_space space, const void *key, size_t key_len);
 
-/* Whether any field of a key's claims (its lease and lock) is set. `claims` may be NULL. */
-static inline bool record_claimed(const struct tiers_claims *claims)
-{
-    return claims != NULL &&
-           (claims->lease | claims->holder | claims->lock_index | claims->lock_token) != 0;
-}
-
-/* Makes a record with one reference. Copies the bytes and computes the digest. Returns NULL if out
- * of memory. `value` may be NULL if value_len is 0, and `claims` if the key has no lease or lock.
+/* Makes a record with one reference. Copies the bytes, and computes the whole digest. Returns NULL if
+ * out of memory. `value` may be NULL if value_len is 0, and `claims` if the key has no lease or lock.
  *
  * For this and the following functions, key_len must be 1 to TIERS_LONG_KEY_BYTES_MAX, and
  * value_len at most TIERS_VALUE_BYTES_MAX.
@@ -34,6 +28,22 @@ static inline bool record_claimed(const struct tiers_claims *claims)
 struct tiers_record *record_new(enum tiers_space space, const void *key, size_t key_len,
                                 const void *value, size_t value_len, const struct tiers_meta *meta,
                                 const struct tiers_claims *claims);
+
+/* Like record_new, for a value whose digest is known. Returns 0, TIERS_NO_MEMORY, or TIERS_CORRUPT
+ * if the value does not fit the digest. */
+int record_checked_new(enum tiers_space space, const void *key, size_t key_len, const void *value,
+                       size_t value_len, const struct tiers_meta *meta,
+                       const struct tiers_claims *claims, uint64_t digest,
+                       struct tiers_record **ret_record);
+
+/* Like record_new for a user key, but with the split digest. */
+struct tiers_record *record_split_new(const void *key, size_t key_len, const void *value,
+                                      size_t value_len, const struct tiers_meta *meta,
+                                      const struct tiers_claims *claims);
+
+/* Makes a packed record, with a copy of the version's frame and a reference to its dictionary. */
+struct tiers_record *record_packed_new(const void *key, size_t key_len,
+                                       const struct tiers_packed *version);
 
 /* Like record_new, but the caller writes the value to *ret_value before others see the record. The
  * caller also makes sure that `digest` is right. */
@@ -100,16 +110,23 @@ static inline struct record_note *record_note(const struct tiers_record *record)
     return record->has_note_ ? (struct record_note *)end : NULL;
 }
 
+/* The value of a packed record. It follows the struct record_note, which each such record has. */
+struct record_frame {
+    const struct tiers_dictionary *dictionary; /* The record holds a reference */
+    uint32_t len;
+    unsigned char bytes[];
+};
+
+static inline struct record_frame *record_frame(const struct tiers_record *record)
+{
+    assert(record->is_packed);
+    return (struct record_frame *)(void *)(record_note(record) + 1);
+}
+
 /* `record` overwrites `clean`, a flushed record of the same key. Copies the description of the
  * key's index item from the struct record_note of `clean` to the struct record_former of `record`.
  * Does nothing if that note is missing or empty. */
 void record_former_inherit(const struct tiers_record *record, const struct tiers_record *clean);
-
-/* Returns the digest: a hash of key, value and metadata. The state hash is the sum of all digests.
- * A digest does not depend on the tier of the value. `claims` may be NULL. */
-uint64_t record_digest(enum tiers_space space, const void *key, size_t key_len, const void *value,
-                       size_t value_len, const struct tiers_meta *meta,
-                       const struct tiers_claims *claims);
 
 static inline bool record_key_equals(const struct tiers_record *record, enum tiers_space space,
                                      const void *key, size_t key_len)

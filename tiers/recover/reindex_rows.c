@@ -155,8 +155,8 @@ static bool stray_belongs_to(enum tiers_space space, const MDB_val *key,
 {
     return item->cold || item->frame != NULL
                ? space == TIERS_SPACE_USER
-               : record_digest(space, key->mv_data, key->mv_size, item->value, item->value_len,
-                               &item->meta, &item->claims) == item->digest;
+               : record_digest_fits(item->digest, space, key->mv_data, key->mv_size, item->value,
+                                    item->value_len, &item->meta, &item->claims);
 }
 
 /* Copies a row from a page that no tree reaches, if the row is intact and lies within a loss. */

@@ -10,6 +10,7 @@
 #include "base/entropy.h"
 #include "base/number.h"
 #include "record/packed.h"
+#include "record/record.h"
 #include "warm/frame.h"
 
 #include <assert.h>
@@ -54,26 +55,41 @@ void warm_encoder_free(struct warm_encoder *encoder)
     free(encoder->frame.bytes);
 }
 
-/* Offers a value as a sample for the next dictionary. Ignores it during the pause after a training,
- * or if no dictionary can be added. */
-static void sample_add(struct warm_encoder *encoder, const struct warm_dictionaries *set,
-                       const MDB_val *key, const void *value, size_t value_len)
+/* Counts a value of this length, and returns whether it should be a sample for the next dictionary.
+ * None is wanted during the pause after a training, or if no dictionary can be added. */
+static bool sample_is_wanted(struct warm_encoder *encoder, const struct warm_dictionaries *set,
+                             size_t value_len)
 {
-    unsigned trainings = set->n + encoder->failed_trainings;
+    unsigned trainings = set->n + encoder->fruitless_trainings;
     uint64_t wait_bytes = WAIT_BYTES
                           << (trainings < WAIT_DOUBLINGS_MAX ? trainings : WAIT_DOUBLINGS_MAX);
     encoder->passed_bytes += value_len;
     if (set->are_retiring || set->n == WARM_DICTIONARIES_MAX ||
         (trainings > 0 && encoder->passed_bytes < wait_bytes)) {
-        return;
+        return false;
     }
     if (encoder->samples == NULL && (encoder->samples = cold_samples_new()) == NULL) {
-        return;
+        return false;
     }
-    if (trainings == 0) {
+    return trainings == 0 || cold_samples_want(encoder->samples, value_len);
+}
+
+static void sample_add(struct warm_encoder *encoder, const struct warm_dictionaries *set,
+                       const MDB_val *key, const void *value, size_t value_len)
+{
+    if (sample_is_wanted(encoder, set, value_len)) {
         cold_samples_take(encoder->samples, key->mv_data, key->mv_size, value, value_len);
-    } else {
-        cold_samples_add(encoder->samples, key->mv_data, key->mv_size, value, value_len);
+    }
+}
+
+void warm_encoder_sample_packed(struct warm_encoder *encoder, const struct warm_dictionaries *set,
+                                const struct tiers_record *record, void *room)
+{
+    if (record_frame(record)->len >= SAMPLED_FRAME_MIN &&
+        sample_is_wanted(encoder, set, record->value_len) &&
+        tiers_record_copy_value(record, room) == 0) {
+        cold_samples_take(encoder->samples, tiers_record_key(record), record->key_len, room,
+                          record->value_len);
     }
 }
 
@@ -121,22 +137,16 @@ bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *s
     return true;
 }
 
-bool warm_encoder_ready(const struct warm_encoder *encoder)
+struct cold_samples *warm_encoder_samples_take(struct warm_encoder *encoder)
 {
-    return encoder->samples != NULL && cold_samples_ready(encoder->samples);
-}
-
-int warm_encoder_train(struct warm_encoder *encoder, const struct warm_dictionaries *set,
-                       struct cold_dictionary **ret_dictionary, unsigned *ret_saved_percent)
-{
-    assert(encoder->samples != NULL);
-    int error =
-        cold_samples_train(encoder->samples, set->newest, ret_dictionary, ret_saved_percent);
-    cold_samples_free(encoder->samples);
+    struct cold_samples *samples = encoder->samples;
+    if (samples == NULL || !cold_samples_ready(samples)) {
+        return NULL;
+    }
     encoder->samples = NULL;
     encoder->passed_bytes = 0;
-    encoder->failed_trainings += error != 0;
-    return error;
+    encoder->fruitless_trainings++;
+    return samples;
 }
 
 /* ---- Decoding ---- */

@@ -39,7 +39,7 @@ struct warm_encoder {
     /* Bytes of values offered as samples, taken or not, since the encoder's first use or its last
      * training. */
     uint64_t passed_bytes;
-    unsigned failed_trainings;
+    unsigned fruitless_trainings; /* Since the last dictionary was added */
 };
 
 void warm_encoder_free(struct warm_encoder *encoder);
@@ -51,13 +51,11 @@ void warm_encoder_free(struct warm_encoder *encoder);
 bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *set,
                  const MDB_val *key, const void *value, struct warm_item *item);
 
-/* Whether warm_encoder_train has enough samples. */
-bool warm_encoder_ready(const struct warm_encoder *encoder);
-/* Trains a dictionary on the samples, and frees the samples. On success returns 0, the new
- * dictionary, and the percentage of bytes that it saves compared with the set's newest dictionary.
- * The errors are those of cold_samples_train (cold/dictionary.h). */
-int warm_encoder_train(struct warm_encoder *encoder, const struct warm_dictionaries *set,
-                       struct cold_dictionary **ret_dictionary, unsigned *ret_saved_percent);
+/* Offers the value of a packed record as a sample. `room` has its length. */
+void warm_encoder_sample_packed(struct warm_encoder *encoder, const struct warm_dictionaries *set,
+                                const struct tiers_record *record, void *room);
+/* Hands the samples over and begins the pause, or returns NULL if they are too few. */
+struct cold_samples *warm_encoder_samples_take(struct warm_encoder *encoder);
 
 /* The state for decompression. It allocates about 100 KiB. */
 struct warm_decoder {

@@ -61,6 +61,15 @@ int warm_dictionaries_add(struct warm_dictionaries *set, struct cold_dictionary 
     return 0;
 }
 
+unsigned warm_dictionaries_find(const struct warm_dictionaries *set, uint64_t checksum)
+{
+    unsigned number = set->n;
+    while (number > 0 && set->checksums[number - 1] != checksum) {
+        number--;
+    }
+    return number;
+}
+
 bool warm_dictionaries_intact(const MDB_val *row)
 {
     const unsigned char *in = row->mv_data;

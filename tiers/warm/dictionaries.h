@@ -44,6 +44,9 @@ void warm_dictionaries_free(struct warm_dictionaries *set);
  * TIERS_NO_MEMORY. */
 int warm_dictionaries_add(struct warm_dictionaries *set, struct cold_dictionary *dictionary);
 
+/* Returns the number of the dictionary with this checksum, or 0 if the set lacks it. */
+unsigned warm_dictionaries_find(const struct warm_dictionaries *set, uint64_t checksum);
+
 /* Fills an empty set from its row. Returns 0, TIERS_CORRUPT or TIERS_NO_MEMORY. */
 int warm_dictionaries_load(struct warm_dictionaries *set, const MDB_val *row);
 /* Whether the row passes its checksum. */

@@ -87,13 +87,7 @@ static bool row_may_have(const MDB_val *row, const struct record_ranges *keys)
         bytes_little_endian_get(in + n, CHECK_BYTES) != XXH3_64bits(in, n)) {
         return true;
     }
-    for (size_t at = 0; at < n; at += 1u + in[at]) {
-        if (in[at] >= n - at ||
-            record_ranges_have(keys, in + at + 1, in[at], in[at] == COLD_SAMPLE_KEY_BYTES_MAX)) {
-            return true;
-        }
-    }
-    return false;
+    return cold_sample_keys_may_have(in, n, keys);
 }
 
 /* Deletes the rows of sample keys that may contain one of `keys`, and all but the first `rows_max`

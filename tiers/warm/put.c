@@ -360,22 +360,58 @@ int warm_delete(struct warm_write *write, enum tiers_space space, const void *ke
     return key_change(write, space, key, key_len, NULL, NULL);
 }
 
+/* Gives the item a plain value of a user key, compressed if that is worth it. */
+static void value_encode(struct warm *warm, const struct tiers_record *record, const void *value,
+                         struct warm_item *item)
+{
+    const MDB_val key = warm_val(tiers_record_key(record), record->key_len);
+    item->value = value;
+    (void)warm_encode(&warm->encoder, &warm->dictionaries, &key, value, item);
+}
+
+/* Gives the item the frame of a packed record, if the index has its dictionary. `room` takes the
+ * plain value, if that must be compressed again or serves as a sample. */
+static int frame_take(struct warm *warm, const struct tiers_record *record,
+                      unsigned char room[TIERS_FRAME_VALUE_BYTES_MAX], struct warm_item *item)
+{
+    const struct record_frame *frame = record_frame(record);
+    const unsigned number = warm_dictionaries_find(&warm->dictionaries, frame->dictionary->id);
+    if (number == 0 || warm->dictionaries.are_retiring) {
+        const int error = tiers_record_copy_value(record, room);
+        if (error == 0) {
+            value_encode(warm, record, room, item);
+        }
+        return error;
+    }
+    warm_encoder_sample_packed(&warm->encoder, &warm->dictionaries, record, room);
+    item->frame = frame->bytes;
+    item->frame_len = frame->len;
+    item->dictionary = (uint8_t)number;
+    return 0;
+}
+
 static int record_change(struct warm_write *write, const struct tiers_record *record,
                          const struct tiers_record *flushed)
 {
     struct warm *warm = write->view.warm;
+    unsigned char room[TIERS_FRAME_VALUE_BYTES_MAX];
     struct warm_item item = {.meta = *tiers_record_meta(record),
                              .digest = tiers_record_digest(record),
-                             .value = tiers_record_value(record),
                              .value_len = record->value_len};
     if (record->has_claims) {
         item.claims = *tiers_record_claims(record);
     }
-    if (record->space == TIERS_SPACE_USER) {
-        const MDB_val key = warm_val(tiers_record_key(record), record->key_len);
-        (void)warm_encode(&warm->encoder, &warm->dictionaries, &key, item.value, &item);
-        (void)warm_frame_strip(&warm->dictionaries, &item);
+    if (record->is_packed) {
+        const int error = frame_take(warm, record, room, &item);
+        if (error) {
+            return error;
+        }
+    } else if (record->space == TIERS_SPACE_USER) {
+        value_encode(warm, record, tiers_record_value(record), &item);
+    } else {
+        item.value = tiers_record_value(record);
     }
+    (void)warm_frame_strip(&warm->dictionaries, &item);
     return key_change(write, record->space, tiers_record_key(record), record->key_len, &item,
                       flushed);
 }

@@ -280,8 +280,8 @@ int warm_value_checked(struct warm_read *read, enum tiers_space space, const voi
     if (error) {
         return error;
     }
-    if (record_digest(space, key, key_len, *ret_value, item->value_len, &item->meta,
-                      &item->claims) != item->digest) {
+    if (!record_digest_fits(item->digest, space, key, key_len, *ret_value, item->value_len,
+                            &item->meta, &item->claims)) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return 0;

@@ -350,8 +350,8 @@ static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_spac
         return error;
     }
     scrub->decoded_bytes += item->value_len - warm_stored_len(item);
-    if (error == 0 && record_digest(space, key->mv_data, key->mv_size, value, item->value_len,
-                                    &item->meta, &item->claims) == item->digest) {
+    if (error == 0 && record_digest_fits(item->digest, space, key->mv_data, key->mv_size, value,
+                                         item->value_len, &item->meta, &item->claims)) {
         return 0;
     }
     scrub->piece.values_damaged++;

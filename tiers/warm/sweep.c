@@ -1,4 +1,4 @@
-/* Trains and removes dictionaries, and recompresses existing values in a background pass over all
+/* Adds and removes dictionaries, and recompresses existing values in a background pass over all
  * user keys, the *sweep*. See warm/sweep.h. One step of the sweep is one transaction:
  *
  * 1. Read the next user items from a snapshot, after the last key that the sweep has seen.
@@ -24,21 +24,16 @@
 
 #define STEP_BYTES (2u << 20)
 
-bool warm_dictionary_due(const struct warm *warm)
+struct cold_samples *warm_samples_take(struct warm *warm)
 {
-    return warm_encoder_ready(&warm->encoder);
+    return warm_encoder_samples_take(&warm->encoder);
 }
 
-int warm_dictionary_train(struct warm *warm, unsigned *ret_saved_percent)
+bool warm_dictionary_is_wanted(const struct warm *warm, const struct cold_dictionary *dictionary)
 {
-    struct cold_dictionary *dictionary = NULL;
-    int error =
-        warm_encoder_train(&warm->encoder, &warm->dictionaries, &dictionary, ret_saved_percent);
-    if (error == 0) {
-        error = warm_dictionary_add(warm, dictionary);
-    }
-    cold_dictionary_release(dictionary);
-    return error;
+    const struct warm_dictionaries *set = &warm->dictionaries;
+    return !set->are_retiring && set->n < WARM_DICTIONARIES_MAX &&
+           warm_dictionaries_find(set, dictionary->checksum) == 0;
 }
 
 int warm_dictionary_add(struct warm *warm, struct cold_dictionary *dictionary)
@@ -46,6 +41,7 @@ int warm_dictionary_add(struct warm *warm, struct cold_dictionary *dictionary)
     int error = warm_dictionaries_add(&warm->dictionaries, dictionary);
     if (error == 0) {
         warm->dictionaries_due = true;
+        warm->encoder.fruitless_trainings = 0;
         warm_sweep_state_pass_add(&warm->sweep_state);
     }
     return error;
@@ -60,6 +56,7 @@ void warm_samples_forget(struct warm *warm)
 {
     cold_samples_free(warm->encoder.samples);
     warm->encoder.samples = NULL;
+    warm->encoder.fruitless_trainings = 0;
 }
 
 int warm_dictionaries_retire_if_needed(struct warm *warm)
@@ -89,7 +86,6 @@ int warm_dictionaries_drop(struct warm *warm)
     int error = warm_transaction_begin(warm, &write);
     if (error == 0 && (error = warm_write_commit(write)) == 0) {
         warm->dictionaries.are_retiring = false;
-        warm->encoder.failed_trainings = 0;
         warm_sweep_state_pass_add(&warm->sweep_state);
     }
     return error;

@@ -14,16 +14,15 @@
 #include "cold/dictionary.h"
 #include "warm/warm.h"
 
-/* Whether there are enough samples to train a dictionary. */
-bool warm_dictionary_due(const struct warm *warm);
-/* Trains a dictionary and adds it, which takes a fraction of a second. Returns 0, TIERS_NO_MEMORY,
- * or TIERS_NOT_FOUND if the dictionary would save too little. */
-int warm_dictionary_train(struct warm *warm, unsigned *ret_saved_percent);
+/* Hands over the samples for the next dictionary, or returns NULL if they are too few. */
+struct cold_samples *warm_samples_take(struct warm *warm);
+/* Whether the index lacks this dictionary, and can add it now. */
+bool warm_dictionary_is_wanted(const struct warm *warm, const struct cold_dictionary *dictionary);
 /* Adds a dictionary, and takes a reference to it. The next transaction stores and uses it. Returns
  * 0 or TIERS_NO_MEMORY. */
 int warm_dictionary_add(struct warm *warm, struct cold_dictionary *dictionary);
-/* Returns the newest dictionary, or NULL. The pointer is borrowed, and valid until the next
- * training. */
+/* Returns the newest dictionary, or NULL. The pointer is borrowed, and valid until the next is
+ * added. */
 struct cold_dictionary *warm_dictionary_newest(const struct warm *warm);
 
 /* Drops the sample values that were gathered for training the next dictionary. */

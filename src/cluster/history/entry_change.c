@@ -18,6 +18,7 @@
 #include "base/damage_site.h"
 #include "base/key.h"
 #include "cluster/history/filter.h"
+#include "state/command/packed_put.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -374,6 +375,22 @@ static void change_fill(const struct tree_row *row, struct command_view command,
     }
 }
 
+/* Gives a packed put its plain value, unless the reader leaves values packed. */
+static int put_unpack(struct volume_entry_reader *reader, struct command_op *op)
+{
+    if (op->packed == NULL || reader->leaves_packed) {
+        return 0;
+    }
+    if (reader->dictionary == NULL) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    if (!array_reserve(&reader->unpacked, &reader->unpacked_capacity,
+                       TIERS_FRAME_VALUE_BYTES_MAX)) {
+        return -ENOMEM;
+    }
+    return volume_error(command_op_unpack(op, reader->dictionary, reader->unpacked));
+}
+
 static int whole_entry_change(struct volume_entry_reader *reader, const struct volume *volume,
                               const struct tree_row *row, struct volume_entry_change *ret_change)
 {
@@ -401,7 +418,7 @@ static int whole_entry_change(struct volume_entry_reader *reader, const struct v
         return DAMAGE_FOUND(-EBADMSG);
     }
     change_fill(row, cursor.command, &key, reader->outcome.has_puts, ret_change);
-    return 0;
+    return put_unpack(reader, &ret_change->op);
 }
 
 int volume_entry_change(struct volume_entry_reader *reader, const struct volume *volume,

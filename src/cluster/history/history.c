@@ -42,6 +42,7 @@ struct history *history_start(const struct history_options *options)
     /* Until the files are open, it is unknown which versions they hold. So history_replaced must be
      * called for every version that is replaced. */
     atomic_init(&history->upkeep.report_limit, UINT64_MAX);
+    journal_dictionaries_open(&history->intake.dictionaries);
     outcome_queue_init(&history->intake.outcomes);
     outcome_queue_init(&history->intake.outlines);
     outcome_queue_init(&history->sync.outcomes);
@@ -81,6 +82,7 @@ void history_free(struct history *history)
     outcome_queue_clear(&history->intake.outlines);
     outcome_queue_clear(&history->sync.outcomes);
     replaced_clear(&history->intake.replaced);
+    journal_dictionaries_close(&history->intake.dictionaries);
     erasures_drop(&history->erase.incoming, UINT64_MAX);
     erasures_drop(&history->erase.state.waiting, UINT64_MAX);
     free((char *)(uintptr_t)history->options.directory);
@@ -154,6 +156,11 @@ uint64_t history_report_limit(struct history *history, uint64_t index)
 void history_allow_split(struct history *history)
 {
     atomic_store_explicit(&history->intake.may_split, true, memory_order_relaxed);
+}
+
+void history_dictionary_set(struct history *history, const struct tiers_dictionary *dictionary)
+{
+    journal_dictionaries_set(&history->intake.dictionaries, dictionary);
 }
 
 bool history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,

@@ -146,6 +146,9 @@ uint64_t history_report_limit(struct history *history, uint64_t index);
 /* Lets the history store large entries in pieces (split_entry.h), which needs
  * CLUSTER_VERSION_OF_SPLIT_ENTRIES. The call is cheap. */
 void history_allow_split(struct history *history);
+/* Sets the cluster's present dictionary of packed puts, or NULL. Call it after history_start, and at
+ * each change before history_erase and history_tell. */
+void history_dictionary_set(struct history *history, const struct tiers_dictionary *dictionary);
 /* Reports that the entry being applied replaces a version whose revision is at most
  * history_report_limit() (tiers/replaced.h). Pass `needed` to history_outcome for that entry.
  * Returns true if the queue of such versions is so full that another entry's versions might be

@@ -10,6 +10,7 @@
 #include "cluster/history/copy_format.h"
 #include "cluster/history/erasing.h"
 #include "cluster/history/history.h"
+#include "cluster/history/journal_dictionaries.h"
 #include "cluster/history/kept.h"
 #include "cluster/history/outcome_queue.h"
 #include "cluster/history/repair.h"
@@ -84,7 +85,8 @@ struct history_intake_job {
     bool has_dropped_outcomes;
     /* Locked: replaced versions, to be stored before the entries that replaced them. */
     struct replaced_list replaced;
-    struct history_log_offer offer; /* The entries that are being added */
+    struct journal_dictionaries dictionaries; /* Has its own lock */
+    struct history_log_offer offer;           /* The entries that are being added */
     struct log_reader *log_reader;
     struct log_entry read[HISTORY_INTAKE_READ_ENTRIES]; /* The result of its last read */
     /* Outcomes are missing, or the journal's revision differs from the store's. No entry can be

@@ -90,13 +90,17 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
     history->sync.unsynced_bytes += entry->bytes;
     struct volume_series *journal = &history->period.journal;
     const void *known = outline != NULL ? outline->outcome : NULL;
-    int error;
-    if (queued != NULL) {
-        error = volume_series_add_outlined(journal, index, entry, known, queued->outcome,
-                                           queued->bytes);
-    } else {
-        error = volume_series_add(journal, index, entry, NULL, 0);
+    struct log_entry stored = *entry;
+    void *copy;
+    int error = journal_dictionaries_prepare(&history->intake.dictionaries, &journal->writer, known,
+                                             &stored, &copy);
+    if (error == 0 && queued != NULL) {
+        error = volume_series_add_outlined(journal, index, &stored, copy == NULL ? known : NULL,
+                                           queued->outcome, queued->bytes);
+    } else if (error == 0) {
+        error = volume_series_add(journal, index, &stored, NULL, 0);
     }
+    free(copy);
     free(outline);
     if (queued != NULL && !outcome_queue_add(&history->sync.outcomes, queued, false)) {
         free(queued);

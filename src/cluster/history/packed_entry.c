@@ -25,7 +25,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MAGIC UINT32_C(0x50564b54) /* "TKVP" */
+#define MAGIC_VERSIONS UINT32_C(0x50564b54) /* "TKVP" */
+#define MAGIC_PUTS     UINT32_C(0x4a564b54) /* "TKVJ" */
 /* The expires_ms of a packed version's first put. */
 #define PACKED_MARK 1
 
@@ -128,13 +129,11 @@ static void dictionaries_release(struct packed_entry_packer *packing)
     }
 }
 
-int packed_entry_packer_end(struct packed_entry_packer *packing,
-                            struct packed_entry_dictionary_carriers *carriers, uint64_t position,
-                            struct log_entry *entry)
+/* Puts the head with the packer's dictionaries before the entry. */
+static int head_prepend(struct packed_entry_packer *packing, uint32_t magic,
+                        struct packed_entry_dictionary_carriers *carriers, uint64_t position,
+                        struct log_entry *entry)
 {
-    if (!packing->is_needed) {
-        return 0;
-    }
     size_t room = HEAD_BYTES + entry->bytes;
     for (size_t i = 0; i < packing->n_dictionaries; i++) {
         room += LISTING_BYTES + padded(packing->dictionaries[i]->n_bytes);
@@ -143,7 +142,7 @@ int packed_entry_packer_end(struct packed_entry_packer *packing,
         return -ENOMEM;
     }
     struct bytes_writer out = bytes_writer_of(packing->bytes, room);
-    bytes_put(&out, MAGIC, 4);
+    bytes_put(&out, magic, 4);
     bytes_put(&out, packing->n_dictionaries, 4);
     for (size_t i = 0; i < packing->n_dictionaries; i++) {
         listing_put(&out, packing->dictionaries[i], carriers, position);
@@ -154,6 +153,26 @@ int packed_entry_packer_end(struct packed_entry_packer *packing,
     dictionaries_release(packing);
     packing->is_needed = false;
     return 0;
+}
+
+int packed_entry_packer_end(struct packed_entry_packer *packing,
+                            struct packed_entry_dictionary_carriers *carriers, uint64_t position,
+                            struct log_entry *entry)
+{
+    if (!packing->is_needed) {
+        return 0;
+    }
+    return head_prepend(packing, MAGIC_VERSIONS, carriers, position, entry);
+}
+
+int packed_entry_packer_wrap(struct packed_entry_packer *packing,
+                             const struct tiers_dictionary *dictionary,
+                             struct packed_entry_dictionary_carriers *carriers, uint64_t position,
+                             struct log_entry *entry)
+{
+    dictionaries_release(packing);
+    (void)dictionary_number(packing, dictionary);
+    return head_prepend(packing, MAGIC_PUTS, carriers, position, entry);
 }
 
 void packed_entry_packer_close(struct packed_entry_packer *packing)
@@ -179,11 +198,12 @@ struct head {
 static bool head_decode(const struct log_entry *entry, struct head *ret_head)
 {
     struct bytes_reader in = bytes_reader_of(entry->payload, entry->bytes);
-    if (bytes_get(&in, 4) != MAGIC) {
+    const uint64_t magic = bytes_get(&in, 4);
+    if (magic != MAGIC_VERSIONS && magic != MAGIC_PUTS) {
         return false;
     }
     ret_head->n = bytes_get(&in, 4);
-    if (ret_head->n > PACKED_ENTRY_DICTIONARIES_MAX) {
+    if (ret_head->n > PACKED_ENTRY_DICTIONARIES_MAX || (magic == MAGIC_PUTS && ret_head->n != 1)) {
         return false;
     }
     for (size_t i = 0; i < ret_head->n; i++) {
@@ -205,6 +225,11 @@ struct log_entry packed_entry_inner(const struct log_entry *entry)
 {
     struct head head;
     return head_decode(entry, &head) ? head.inner : *entry;
+}
+
+bool packed_entry_has_puts(const struct log_entry *entry)
+{
+    return entry->bytes >= HEAD_BYTES && bytes_little_endian_get(entry->payload, 4) == MAGIC_PUTS;
 }
 
 size_t

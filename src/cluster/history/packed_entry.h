@@ -18,6 +18,9 @@
  * of the second is: u64 digest, u32 size of the plain value, u8 number of the dictionary from 1 (0:
  * none), zstd frame.
  *
+ * An entry of the journal with packed puts (command/packed_put.h) is packed too. It has the magic
+ * "TKVJ" and one dictionary, and its inner entry is that of the log.
+ *
  * Each struct belongs to one thread; initialize it with zeros. The functions return 0 or a negative
  * errno number, unless marked otherwise.
  */
@@ -70,6 +73,11 @@ int packed_entry_packer_add(struct packed_entry_packer *packing, const struct ti
 int packed_entry_packer_end(struct packed_entry_packer *packing,
                             struct packed_entry_dictionary_carriers *carriers, uint64_t position,
                             struct log_entry *entry);
+/* Like packed_entry_packer_end, for an entry of the journal whose puts need this dictionary. */
+int packed_entry_packer_wrap(struct packed_entry_packer *packing,
+                             const struct tiers_dictionary *dictionary,
+                             struct packed_entry_dictionary_carriers *carriers, uint64_t position,
+                             struct log_entry *entry);
 void packed_entry_packer_close(struct packed_entry_packer *packing);
 
 /* ---- Reading ---- */
@@ -77,6 +85,8 @@ void packed_entry_packer_close(struct packed_entry_packer *packing);
 /* Returns the inner entry of a packed entry. Returns any other entry as it is, and so a packed one
  * whose head is damaged. */
 struct log_entry packed_entry_inner(const struct log_entry *entry);
+/* Whether a packed entry is one of the journal. */
+bool packed_entry_has_puts(const struct log_entry *entry);
 /* Lists the dictionaries of a packed entry, and returns their number. */
 size_t
 packed_entry_needs(const struct log_entry *entry,

@@ -13,6 +13,7 @@
 #include "cluster/history/replaced.h"
 
 #include "base/number.h"
+#include "tiers/frames.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -372,6 +373,9 @@ int replaced_save(const struct replaced_list *list, struct period *period, uint6
             period_count_lost(period, version->until, 1);
         } else if (version->packed != NULL) {
             packed_save(&saving, version->packed);
+        } else if (version->record != NULL && version->record->is_packed) {
+            const struct tiers_packed packed = tiers_record_version(version->record);
+            packed_save(&saving, &packed);
         } else if (version->record != NULL) {
             version_save(&saving, 0, 0, version->record);
         } else {

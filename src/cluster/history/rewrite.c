@@ -168,8 +168,8 @@ static int erase_in_entry(struct entry *entry, uint64_t revision)
 /* Makes entry->copy, if the stored entry cannot serve. May return STEP_PAUSED. */
 static int entry_clean(struct entry *entry, uint64_t revision)
 {
-    int result = 0;
-    if (entry->reader->is_packed && entry->copy == NULL) {
+    int result = volume_entry_unpack(entry->reader);
+    if (result == 0 && entry->reader->is_packed && entry->copy == NULL) {
         result = copy_make(entry);
     }
     if (result == 0 && erasures_wait(entry->present->journal.options.erasures)) {

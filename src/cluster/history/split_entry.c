@@ -34,9 +34,8 @@
 /* A piece is at least this many times as large as its first key, which bounds the head. */
 #define PIECE_KEYS_MIN 32
 
-/* The size of a command's header, and the offset of its number of operations (command.h). */
-#define COMMAND_HEAD_BYTES 16
-#define COMMAND_COUNT_AT   2
+/* The offset of a command's number of operations (command.h). */
+#define COMMAND_COUNT_AT 2
 
 static bool is_head_op(const struct command_op *op)
 {

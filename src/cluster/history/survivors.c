@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "cluster/history/step.h"
+#include "state/command/packed_put.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -174,6 +175,30 @@ int survivors_choose(struct survivors *survivors, const struct successors *succe
 
 /* ---- Copying ---- */
 
+/* If the version is a packed put, describes it in *ret_packed, and makes it refer to that. So its
+ * frame moves on as it is. */
+static int frame_attach(const struct volume_entry_reader *reader,
+                        struct volume_series_change *version, struct tiers_packed *ret_packed)
+{
+    const struct volume_entry_change *change = &version->entry;
+    struct tiers_frame frame;
+    if (change->op.packed == NULL) {
+        return 0;
+    }
+    if (!command_op_frame(&change->op, reader->dictionary, &frame)) {
+        return DAMAGE_FOUND(-EBADMSG);
+    }
+    const struct tiers_meta meta = {.create_revision = change->put.created,
+                                    .mod_revision = version->revision,
+                                    .version = change->put.version,
+                                    .flags = change->op.flags,
+                                    .expires_ms = change->op.expires_ms};
+    *ret_packed =
+        tiers_frame_version(&frame, version->key, version->key_len, &meta, &change->put.claims);
+    version->packed = ret_packed;
+    return 0;
+}
+
 /* Copies a version to the store of replaced versions, to the store of quiet keys, or to both. A
  * delete goes only to the latter, where it ends the key's list of versions. No change of its key is
  * known up to the revision `searched`, unless the fate has one. */
@@ -196,6 +221,10 @@ static int version_keep(const struct survivors *survivors, struct period *period
                                            .until = fate->until != 0 ? fate->until : searched + 1};
     int error = volume_entry_change(&journal->reader, &journal->volumes[survivors->volume], row,
                                     &version.entry);
+    struct tiers_packed packed;
+    if (error == 0) {
+        error = frame_attach(&journal->reader, &version, &packed);
+    }
     if (error != 0) {
         return error;
     }
@@ -246,6 +275,10 @@ static int next_save(struct survivors *survivors, const struct successors *succe
 int survivors_save(struct survivors *survivors, const struct successors *successors,
                    struct period *period, uint64_t until_ms)
 {
+    struct volume_entry_reader *reader = &period->journal.reader;
+    /* A dictionary may contain pieces of erased values. So it must not move on to a volume that the
+     * erasure has passed already. */
+    volume_entry_reader_leave_packed(reader, !erasures_wait(period->journal.options.erasures));
     int result = volume_series_file_open(&period->journal, survivors->volume);
     while (result == 0 && survivors->n_saved < survivors->n) {
         result = next_save(survivors, successors, period);
@@ -258,6 +291,7 @@ int survivors_save(struct survivors *survivors, const struct successors *success
         }
     }
     volume_series_file_release(&period->journal, survivors->volume);
+    volume_entry_reader_leave_packed(reader, false);
     return result;
 }
 

@@ -14,6 +14,7 @@
 #include "base/number.h"
 #include "cluster/log/format.h"
 #include "state/command/compression.h"
+#include "state/command/packed_put.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -346,9 +347,9 @@ static int dictionary_find(struct volume_entry_reader *reader, const struct volu
     return error;
 }
 
-/* Finds the dictionaries of the packed entry `stored`, and decompresses its values unless the
- * reader leaves them packed. reader->entry has its commands, and then those with the plain
- * values. */
+/* Finds the dictionaries of the packed entry `stored`. In a version store, also decompresses its
+ * values unless the reader leaves them packed. reader->entry has its commands, and then those with
+ * the plain values. */
 static int entry_unpack(struct volume_entry_reader *reader, const struct volume *volume,
                         const struct log_entry *stored)
 {
@@ -357,6 +358,10 @@ static int entry_unpack(struct volume_entry_reader *reader, const struct volume 
     int error = 0;
     for (size_t i = 0; i < unpacking->n_needed && error == 0; i++) {
         error = dictionary_find(reader, volume, &unpacking->needed[i]);
+    }
+    if (error == 0 && packed_entry_has_puts(stored)) {
+        reader->dictionary = unpacking->known[0];
+        return 0;
     }
     if (error != 0 || reader->leaves_packed) {
         return error;
@@ -382,8 +387,9 @@ static int entry_expand(struct volume_entry_reader *reader, const struct volume 
         error = command_entry_decode(reader->plain, reader->plain_bytes, &reader->entry);
     }
     if (error != 0) {
-        return error == TIERS_NO_MEMORY ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
+        return volume_error(error);
     }
+    reader->dictionary = NULL;
     reader->is_packed = inner.payload != stored->payload;
     if (reader->is_packed) {
         return entry_unpack(reader, volume, stored);
@@ -441,7 +447,7 @@ int volume_entry_load(struct volume_entry_reader *reader, const struct volume *v
         reader->is_puts = !outcome_is_needed(reader->entry);
         error = outcome_open(outcome.payload, outcome.bytes, &reader->outcome);
         if (error != 0) {
-            return error == TIERS_NO_MEMORY ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
+            return volume_error(error);
         }
     }
     reader->volume = volume->number;
@@ -453,6 +459,26 @@ int volume_entry_load(struct volume_entry_reader *reader, const struct volume *v
     reader->stored = stored;
     reader->stored_outcome = outcome.bytes > 0 ? outcome : (struct log_entry){0};
     return 0;
+}
+
+int volume_entry_unpack(struct volume_entry_reader *reader)
+{
+    if (reader->dictionary == NULL) {
+        return 0;
+    }
+    const size_t bytes = command_entry_unpacked_bytes(reader->entry);
+    if (!array_reserve(&reader->unpacked, &reader->unpacked_capacity, bytes)) {
+        return -ENOMEM;
+    }
+    const int error = command_entry_unpack(reader->entry, reader->dictionary, reader->unpacked);
+    if (error != 0) {
+        return volume_error(error);
+    }
+    reader->dictionary = NULL;
+    reader->plain = reader->unpacked;
+    reader->plain_bytes = bytes;
+    reader->n_marks = 0;
+    return volume_error(command_entry_decode(reader->plain, bytes, &reader->entry));
 }
 
 /* ---- Reading one piece of a split entry ---- */
@@ -607,6 +633,7 @@ void volume_entry_reader_close(struct volume_entry_reader *reader)
     command_decompressor_free(reader->decompressor);
     packed_entry_unpacker_close(&reader->unpacking);
     split_entry_reader_close(&reader->split);
+    free(reader->unpacked);
     free(reader->memory);
     free(reader->marks);
     free(reader->keys);

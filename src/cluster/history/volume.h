@@ -4,7 +4,7 @@
  *             first entry, cluster id, and the id before the last reset
  *   entries   the log's own, as groups of log/format.h, without padding. Before an entry comes its
  *             outcome (command/outcome.h), as a group of type VOLUME_OUTCOME with the same index.
- *             An entry with only plain puts may have no outcome. A version store's entry may have
+ *             An entry with only plain puts may have no outcome. One with compressed values has
  *             the form of packed_entry.h. From cluster version 8 on, an entry with a large command
  *             and its outcome are one group, in the form of split_entry.h
  *   tree      the index of the keys (tree.h), from the next block on
@@ -100,6 +100,15 @@ static inline bool volume_is_damage(int error)
     return error == -EBADMSG || error == -EIO;
 }
 
+/* Translates 0 or an error of a decoder. */
+static inline int volume_error(int tiers_error)
+{
+    if (tiers_error == 0) {
+        return 0;
+    }
+    return tiers_error == TIERS_NO_MEMORY ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
+}
+
 /* Returns the place in the source code that has just detected damage. The result is empty unless
  * `error` is -EBADMSG. */
 static inline struct damage_site volume_damage_site(int error)
@@ -161,10 +170,14 @@ struct volume_entry_reader {
     const void *plain;
     size_t plain_bytes;
     /* The stored entry is packed (packed_entry.h). It is valid only in its volume, so copy `plain`
-     * instead. That is an ordinary entry unless `leaves_packed` is set. */
+     * instead, after volume_entry_unpack. */
     bool is_packed;
     bool leaves_packed; /* Set with volume_entry_reader_leave_packed */
     struct packed_entry_unpacker unpacking;
+    /* The dictionary of the packed puts in `entry`, or NULL if it has none. */
+    const struct tiers_dictionary *dictionary;
+    unsigned char *unpacked; /* The plain value of one such put, or the whole plain entry */
+    size_t unpacked_capacity;
     struct outcome_reader outcome; /* Points at the entry's first change; zeros for no outcome */
     bool is_puts; /* The entry has only plain puts or no outcome, so no outcome names its keys */
 
@@ -193,8 +206,8 @@ struct volume_entry_reader {
 };
 
 void volume_entry_reader_close(struct volume_entry_reader *reader);
-/* Chooses whether volume_entry_load leaves the values of a packed entry compressed. Forgets the
- * loaded entry, which may be in the other form. */
+/* Chooses whether reading leaves the values of a packed entry compressed. Forgets the loaded entry,
+ * which may be in the other form. */
 static inline void volume_entry_reader_leave_packed(struct volume_entry_reader *reader,
                                                     bool leaves_packed)
 {
@@ -204,6 +217,8 @@ static inline void volume_entry_reader_leave_packed(struct volume_entry_reader *
 /* Brings the entry at that position into memory. Results as for volume_entry_change. */
 int volume_entry_load(struct volume_entry_reader *reader, const struct volume *volume,
                       uint64_t position);
+/* Gives the loaded entry plain puts in place of its packed ones. Fails like volume_entry_load. */
+int volume_entry_unpack(struct volume_entry_reader *reader);
 /* Reads the row's change from its piece, if its entry is split and not in memory. Returns -ENOENT if
  * the caller should load the entry instead; otherwise results as for volume_entry_change. */
 int volume_entry_piece_read(struct volume_entry_reader *reader, const struct volume *volume,

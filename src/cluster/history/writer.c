@@ -23,6 +23,7 @@
 #include "cluster/log/format.h"
 #include "state/command/compression.h"
 #include "state/command/outcome.h"
+#include "state/command/packed_put.h"
 
 #include <assert.h>
 #include <endian.h>
@@ -35,6 +36,8 @@
 #define BUFFER_BYTES   (1u << 20)
 #define KEYS_BYTES_MAX (8u << 20)
 #define SECTOR_BYTES   512
+
+static_assert(COMMAND_PACK_OPS_MAX < SPLIT_ENTRY_CHANGES_MIN, "no entry is both packed and split");
 
 int writer_open(struct writer *writer, int folder, uint8_t command_type, uint64_t bytes_max)
 {
@@ -73,6 +76,15 @@ void writer_close(struct writer *writer)
     rows_free(&writer->rows);
     free(writer->outline.bytes);
     command_decompressor_free(writer->decompressor);
+    tiers_dictionary_release(writer->dictionary);
+    packed_entry_packer_close(&writer->packing);
+}
+
+void writer_dictionary_set(struct writer *writer, const struct tiers_dictionary *dictionary)
+{
+    tiers_dictionary_retain(dictionary);
+    tiers_dictionary_release(writer->dictionary);
+    writer->dictionary = dictionary;
 }
 
 static int buffer_reserve(struct writer *writer, size_t bytes)
@@ -192,20 +204,34 @@ int writer_entry_rows(const struct volume_entry_reader *reader, uint64_t before,
     return error;
 }
 
-static int entry_outline(struct writer *writer, const struct log_entry *entry,
-                         const struct outline **ret_outline)
+int writer_entry_decode(struct writer *writer, const struct log_entry *entry,
+                        struct command_entry_view *ret_view)
 {
     const void *plain;
     size_t bytes;
-    struct command_entry_view view;
     const struct log_entry inner = packed_entry_inner(entry);
-    int error =
+    const int error =
         command_entry_decompress(writer->decompressor, inner.payload, inner.bytes, &plain, &bytes);
-    if (error != 0 || (error = command_entry_decode(plain, bytes, &view)) != 0) {
+    if (error != 0) {
+        return volume_error(error);
+    }
+    return volume_error(command_entry_decode(plain, bytes, ret_view));
+}
+
+/* Makes the entry's outline, unless *outline is set. */
+static int outline_complete(struct writer *writer, const struct log_entry *entry,
+                            const struct outline **outline)
+{
+    struct command_entry_view view;
+    if (*outline != NULL) {
+        return 0;
+    }
+    const int error = writer_entry_decode(writer, entry, &view);
+    if (error != 0) {
         return error;
     }
-    *ret_outline = outline_make(&writer->outline, view);
-    return *ret_outline != NULL ? 0 : -ENOMEM;
+    *outline = outline_make(&writer->outline, view);
+    return *outline != NULL ? 0 : -ENOMEM;
 }
 
 /* Adds the rows for the entry at `position`, and updates the revision and the volume's times.
@@ -216,12 +242,9 @@ static int index_entry(struct writer *writer, const struct log_entry *entry,
 {
     struct volume *volume = &writer->volume;
     struct rows *rows = &writer->rows;
-    int error;
-    if (outline == NULL) {
-        error = entry_outline(writer, entry, &outline);
-        if (error != 0) {
-            return is_out_of_memory(error) ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
-        }
+    int error = outline_complete(writer, entry, &outline);
+    if (error != 0) {
+        return error;
     }
     if (outline->needs_outcome && outcome == NULL) {
         return -ENODATA;
@@ -337,6 +360,33 @@ static int groups_add(struct writer *writer, uint64_t index, const struct log_en
     return error;
 }
 
+static int commands_add(struct writer *writer, uint64_t index, struct log_entry entry,
+                        const struct outline *outline, const struct log_entry *outcome,
+                        bool may_split)
+{
+    const uint64_t position = writer->volume.entries_end;
+    const size_t first = writer->rows.n;
+    int error = outline_complete(writer, &entry, &outline);
+    if (error != 0) {
+        return error;
+    }
+    const bool is_packed = outline->dictionary != 0;
+    if (is_packed && (writer->dictionary == NULL ||
+                      command_dictionary_number(writer->dictionary) != outline->dictionary)) {
+        return -ENODATA;
+    }
+    error = index_entry(writer, &entry, outline, outcome->payload, outcome->bytes, position);
+    if (error == 0 && is_packed) {
+        error = packed_entry_packer_wrap(&writer->packing, writer->dictionary, &writer->carriers,
+                                         position, &entry);
+    }
+    if (error != 0) {
+        return error;
+    }
+    const bool splits = may_split && !is_packed && has_large_command(&writer->rows, first);
+    return groups_add(writer, index, &entry, outcome, splits);
+}
+
 static int entry_add(struct writer *writer, uint64_t index, const struct log_entry *entry,
                      const struct outline *outline, const void *outcome, size_t outcome_bytes,
                      bool may_split)
@@ -346,14 +396,7 @@ static int entry_add(struct writer *writer, uint64_t index, const struct log_ent
     if (entry->type == writer->command_type) {
         const struct log_entry before = {
             .type = VOLUME_OUTCOME, .payload = outcome, .bytes = outcome_bytes};
-        const size_t first = writer->rows.n;
-        int error =
-            index_entry(writer, entry, outline, outcome, outcome_bytes, volume->entries_end);
-        if (error != 0) {
-            return error;
-        }
-        error = groups_add(writer, index, entry, &before,
-                           may_split && has_large_command(&writer->rows, first));
+        const int error = commands_add(writer, index, *entry, outline, &before, may_split);
         if (error != 0) {
             return error;
         }
@@ -374,8 +417,13 @@ int writer_add(struct writer *writer, uint64_t index, const struct log_entry *en
 int writer_add_loaded(struct writer *writer, uint64_t index, const struct log_entry *entry,
                       const struct volume_entry_reader *reader)
 {
+    struct log_entry inner = *entry;
+    if (reader->dictionary != NULL) {
+        writer_dictionary_set(writer, reader->dictionary);
+        inner = packed_entry_inner(entry);
+    }
     writer->place.index = index - 1;
-    return entry_add(writer, index, entry, outline_make(&writer->outline, reader->entry),
+    return entry_add(writer, index, &inner, outline_make(&writer->outline, reader->entry),
                      reader->stored_outcome.payload, reader->stored_outcome.bytes,
                      reader->is_split);
 }

@@ -47,6 +47,8 @@ struct writer {
 
     struct packed_entry_dictionary_carriers
         carriers; /* The entries of this volume that hold dictionaries */
+    const struct tiers_dictionary *dictionary; /* See writer_dictionary_set. Referenced */
+    struct packed_entry_packer packing;
     struct rows rows;
     struct command_decompressor *decompressor;
     struct outline_buffer outline;
@@ -65,6 +67,13 @@ int writer_restart(struct writer *writer, uint64_t number, const struct history_
 int writer_resume(struct writer *writer, uint64_t number);
 /* Like writer_resume, but changes no file. Nothing may be added afterwards. */
 int writer_read(struct writer *writer, uint64_t number);
+
+/* Sets the dictionary of the packed puts in the next entries. Adding an entry that needs another one
+ * gives -ENODATA. */
+void writer_dictionary_set(struct writer *writer, const struct tiers_dictionary *dictionary);
+/* Decompresses and validates an entry. The view is valid until the writer's next use. */
+int writer_entry_decode(struct writer *writer, const struct log_entry *entry,
+                        struct command_entry_view *ret_view);
 
 /* Adds the entry `index`, which follows the last one. `outline` is a summary of its commands and
  * keys; if NULL, the entry is decoded. Returns -EBADMSG if the entry is damaged, and -ENODATA if it

@@ -44,6 +44,7 @@ void eraser_add(void *context, const struct state_erasure *erasure)
                                                           .from_len = erasure->from_len,
                                                           .to = erasure->to,
                                                           .to_len = erasure->to_len}};
+        history_feed_dictionary(replica);
         history_erase(replica->history_feed->history, &versions);
     }
     history_leftover_erase(replica->history_feed->left, erasure->serial);

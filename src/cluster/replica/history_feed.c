@@ -27,6 +27,7 @@
 #include "state/command/compression.h"
 #include "state/command/outline.h"
 #include "tiers/backlog.h"
+#include "tiers/frames.h"
 #include "tiers/kept.h"
 #include "tiers/purge.h"
 #include "tiers/replaced.h"
@@ -150,7 +151,19 @@ int history_feed_open(struct replica *replica)
         .context = replica};
     replica->history_feed->limit = replica->history_feed->told = UINT64_MAX;
     replica->history_feed->history = history_start(&history);
+    history_feed_dictionary(replica);
     return replica->history_feed->history != NULL ? 0 : -1;
+}
+
+void history_feed_dictionary(struct replica *replica)
+{
+    struct history_feed *feed = replica->history_feed;
+    const struct tiers_dictionary *dictionary =
+        tiers_shared_dictionary(state_dictionary(replica->state));
+    if (feed->history != NULL && dictionary != feed->dictionary) {
+        feed->dictionary = dictionary;
+        history_dictionary_set(feed->history, dictionary);
+    }
 }
 
 void history_feed_stop(struct replica *replica, uint64_t wait_ms)
@@ -359,6 +372,7 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
                           const struct state_effects *effects)
 {
     struct history_feed *feed = replica->history_feed;
+    history_feed_dictionary(replica);
     if (effects->outcome_needed) {
         feed->needed = index;
     }

@@ -27,6 +27,7 @@ struct replica;
 struct replica_operation;
 struct replica_status;
 struct state_effects;
+struct tiers_dictionary;
 
 /* What has been handed to the history, and what waits for it. `history` is NULL if this node keeps
  * no history. Only history_feed.c writes the fields. */
@@ -34,6 +35,7 @@ struct history_feed {
     struct history *history;
     struct history_leftover *left; /* The files left by a history that is now turned off; or NULL */
     struct history_loan *loan;     /* Entries that the history may be reading; NULL: none */
+    const struct tiers_dictionary *dictionary; /* The last that the history was given, or NULL */
 
     /* When history_feed_turn() last put off handing entries to the history, because too few had
      * gathered. */
@@ -71,6 +73,8 @@ struct history_feed {
 /* Starts the history's thread, if the node keeps a history. Call it after the log is open, and
  * before the Raft loop runs. Returns 0, or -1 if memory or a thread is lacking. */
 int history_feed_open(struct replica *replica);
+/* Gives the history the state's dictionary of packed puts, if that has changed. */
+void history_feed_dictionary(struct replica *replica);
 /* history_feed_stop ends the history's thread, and cancels all queries. The history first gets
  * `wait_ms`, normally HISTORY_FEED_STOP_MS, to store the applied entries: the engine's last flush
  * depends on that. Any thread may call it, as long as the Raft loop can still be woken. */

@@ -342,6 +342,7 @@ void replica_operation_free(struct replica_operation *operation)
     free(operation->refusal);
     if (operation->type == REPLICA_WRITE) {
         free(operation->command);
+        free(operation->frames);
         rules_document_free(operation->document);
         free(operation->counts);
         free(operation->lagging);

@@ -151,6 +151,7 @@ struct replica_operation {
         struct {
             void *command; /* The encoded command, from malloc */
             size_t command_bytes;
+            struct command_frames *frames; /* From replica_pack, or NULL */
             /* A dry run: the command is not proposed. The leader only checks it against the quotas,
              * and charges nothing. */
             bool is_dry;

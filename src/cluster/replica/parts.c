@@ -40,6 +40,7 @@
 #include "cluster/replica/write/batch.h"
 #include "cluster/replica/write/locks.h"
 #include "cluster/replica/write/pacer.h"
+#include "cluster/replica/write/packer.h"
 #include "cluster/replica/write/precedence.h"
 
 #include <stdlib.h>
@@ -53,6 +54,7 @@ struct replica_parts {
     struct quotas quotas;
     struct pacer pacer;
     struct batcher batcher;
+    struct packer packer;
     struct throttle throttle;
     struct forward_client client;
     struct forward_server server;
@@ -102,6 +104,7 @@ bool parts_allocate(struct replica *replica)
     replica->quotas = &parts->quotas;
     replica->pacer = &parts->pacer;
     replica->batcher = &parts->batcher;
+    replica->packer = &parts->packer;
     replica->throttle = &parts->throttle;
     replica->client = &parts->client;
     replica->server = &parts->server;

@@ -14,6 +14,7 @@
 #include "base/number.h"
 #include "base/prefetch.h"
 #include "cluster/history/changes.h"
+#include "tiers/frames.h"
 #include "tiers/replaced.h"
 
 #include <assert.h>
@@ -375,7 +376,7 @@ static size_t collected_bytes(const struct search *search)
 }
 
 /* Builds a change with the key of `named`, the value of `valued`, which may be NULL, and the
- * metadata of `version`. If out of memory, the result's key is NULL. */
+ * metadata of `version`. After a failure, the result's key is NULL. */
 static struct history_change change_make(const struct tiers_record *named,
                                          const struct tiers_record *valued,
                                          const struct tiers_former *version)
@@ -386,7 +387,11 @@ static struct history_change change_make(const struct tiers_record *named,
     }
     const void *value = NULL;
     if (memory != NULL && valued != NULL) {
-        value = memcpy(memory + named->key_len, tiers_record_value(valued), valued->value_len);
+        value = memory + named->key_len;
+        if (tiers_record_copy_value(valued, memory + named->key_len) != 0) {
+            free(memory);
+            return (struct history_change){0};
+        }
     }
     return (struct history_change){.key = memory,
                                    .key_len = named->key_len,

@@ -29,6 +29,7 @@
 #include "cluster/replica/transfer/manifest.h"
 #include "cluster/replica/transfer/transfer.h"
 #include "cluster/replica/write/batch.h"
+#include "cluster/replica/write/packer.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/log.h"
 #include "runtime/memory_budget.h"
@@ -89,6 +90,7 @@ static void replica_free(struct replica *replica)
     quotas_close(replica);
     queue_close(&replica->queue);
     batcher_close(replica);
+    packer_close(replica->packer);
     forward_client_close(replica);
     forward_server_close(replica);
     mail_close(replica->mail);
@@ -124,6 +126,7 @@ static struct replica *replica_new(const struct replica_options *options)
     }
     status_open(&replica->status);
     moved_open(replica->moved);
+    packer_open(replica->packer);
     replica->tiers = options->tiers;
     forward_client_open(replica);
     forward_server_open(replica);

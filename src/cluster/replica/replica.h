@@ -38,6 +38,10 @@ int replica_admit(struct replica *replica, const struct replica_operation *opera
 void replica_send(struct replica *replica, struct replica_operation *first,
                   struct replica_operation *last);
 
+/* Compresses the values of an admitted write if this node leads, so that no node needs to do it
+ * again. Call it before replica_send, on the requester's thread. A write works without it, too. */
+void replica_pack(struct replica *replica, struct replica_operation *write);
+
 /* Returns the inbox in which the questions of other members arrive, as admitted operations of type
  * REPLICA_ANSWER. Only one thread may take them. That thread replaces each `message` by its answer,
  * and passes the operation to replica_send before replica_stop. */

@@ -75,7 +75,8 @@ struct replica {
     struct precedence *precedence; /* Writes whose key is reserved for another writer */
     struct quotas *quotas;         /* Enforces the quotas of key prefixes */
     struct pacer *pacer;           /* Paces large deletes */
-    struct batcher *batcher;       /* Packs writes into log entries */
+    struct batcher *batcher;       /* Gathers writes in log entries */
+    struct packer *packer;         /* Compresses their values */
     struct throttle *throttle;     /* Slows writes down when flushes fall behind */
 
     /* forward/: requests between members */

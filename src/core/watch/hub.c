@@ -16,6 +16,7 @@
 
 #include "base/array.h"
 #include "core/watch/recent.h"
+#include "tiers/frames.h"
 
 #include <assert.h>
 #include <stddef.h>
@@ -65,7 +66,8 @@ struct hub {
     struct watch_page page;
     struct watch_event *events, *previous;
     uint32_t *numbers;
-    size_t events_max, previous_max, numbers_max;
+    const struct tiers_record **opened; /* The plain copies of the page's packed records */
+    size_t events_max, previous_max, numbers_max, n_opened, opened_max;
     bool has_previous; /* The previous version of every event in the page so far is known */
 };
 
@@ -128,8 +130,25 @@ static void page_free(struct hub *hub)
     if (hub->page.made != NULL) {
         hub->page.made_free(hub->page.made);
     }
+    while (hub->n_opened > 0) {
+        tiers_record_release(hub->opened[--hub->n_opened]);
+    }
     hub->page = (struct watch_page){0};
     hub->page_subject = NULL;
+}
+
+/* Returns the record with a plain value, which lasts as long as the page. Returns NULL if out of
+ * memory. */
+static const struct tiers_record *plain_of(struct hub *hub, const struct tiers_record *record)
+{
+    if (!record->is_packed) {
+        return record;
+    }
+    if (!array_reserve(&hub->opened, &hub->opened_max, hub->n_opened + 1) ||
+        tiers_record_open(record, &hub->opened[hub->n_opened]) != 0) {
+        return NULL;
+    }
+    return hub->opened[hub->n_opened++];
 }
 
 static struct watch_event event_of(const struct tiers_record *record)
@@ -163,9 +182,15 @@ static size_t previous_add(struct hub *hub, const struct watch_event *event,
         return 0;
     }
     hub->previous[hub->page.n] = (struct watch_event){0};
-    if (!is_new && !former->tombstone) {
-        hub->previous[hub->page.n] = event_of(former);
+    if (is_new || former->tombstone) {
+        return 0;
     }
+    const struct tiers_record *plain = plain_of(hub, former);
+    if (plain == NULL) {
+        hub->has_previous = false;
+        return 0;
+    }
+    hub->previous[hub->page.n] = event_of(plain);
     return hub->previous[hub->page.n].value_len;
 }
 
@@ -185,13 +210,19 @@ static size_t page_add(struct hub *hub, const struct range_set *keys, uint64_t a
         return SIZE_MAX;
     }
     for (size_t i = 0; i < n; i++) {
-        struct watch_event event = event_of(changes->records[hub->numbers[i]]);
-        if (event.revision > after) {
-            bytes += previous_add(
-                hub, &event, changes->formers != NULL ? changes->formers[hub->numbers[i]] : NULL);
-            hub->events[hub->page.n++] = event;
-            bytes += event.key_len + event.value_len + sizeof(event);
+        const uint32_t number = hub->numbers[i];
+        if (tiers_record_meta(changes->records[number])->mod_revision <= after) {
+            continue;
         }
+        const struct tiers_record *record = plain_of(hub, changes->records[number]);
+        if (record == NULL) {
+            return SIZE_MAX;
+        }
+        const struct watch_event event = event_of(record);
+        bytes +=
+            previous_add(hub, &event, changes->formers != NULL ? changes->formers[number] : NULL);
+        hub->events[hub->page.n++] = event;
+        bytes += event.key_len + event.value_len + sizeof(event);
     }
     return bytes;
 }
@@ -598,6 +629,7 @@ void hub_free(struct hub *hub)
     free(hub->events);
     free(hub->previous);
     free(hub->numbers);
+    free(hub->opened);
     free(hub);
 }
 

@@ -220,6 +220,7 @@ int request_outgoing_add(struct loop *loop, struct replica_operation *operation)
     if (operation->type == REPLICA_WRITE) {
         struct request *request = operation->owner;
         request->write = operation;
+        replica_pack(loop->server->options.replica, operation);
     }
     if (loop->outgoing_first == NULL) {
         loop->outgoing_first = operation;

@@ -8,13 +8,13 @@
 
 #include "base/bytes.h"
 #include "state/command/signature.h"
+#include "tiers/frames.h"
 
 #include <assert.h>
 #include <string.h>
 
 #define ENTRY_HEAD_BYTES  8
 #define LENGTH_BYTES      4
-#define HEAD_BYTES        16
 #define OP_HEAD_BYTES     24
 #define LEASE_BYTES       8
 #define COMMAND_BYTES_MAX (UINT32_C(1) << 30)
@@ -152,11 +152,19 @@ static bool op_of_import(const struct command_op *op)
                : op->type == COMMAND_OP_DELETE && op_has_only_key(op);
 }
 
+static bool packed_valid(enum command_type type, const struct command_op *op)
+{
+    return (type == COMMAND_WRITE || type == COMMAND_TXN) &&
+           op->packed_len > COMMAND_PACKED_HEAD_BYTES && op->packed_len < op->value_len &&
+           op->value_len >= TIERS_FRAME_VALUE_BYTES_MIN &&
+           op->value_len <= TIERS_FRAME_VALUE_BYTES_MAX;
+}
+
 /* Whether a command of this type may have this operation. */
 static bool op_valid(enum command_type type, const struct command_op *op)
 {
     if (op->key_len == 0 || op->key_len > TIERS_LONG_KEY_BYTES_MAX ||
-        op->value_len > TIERS_VALUE_BYTES_MAX) {
+        op->value_len > TIERS_VALUE_BYTES_MAX || (op->packed != NULL && !packed_valid(type, op))) {
         return false;
     }
     switch (type) {
@@ -172,6 +180,8 @@ static bool op_valid(enum command_type type, const struct command_op *op)
     case COMMAND_LEASE_SET:
     case COMMAND_LEASE_END:
         return op->type == COMMAND_OP_REQUEST ? op_of_txn(op) : op_of_id(type, op);
+    case COMMAND_DICTIONARY:
+        return op->type == COMMAND_OP_PUT && op_of_naming(op);
     case COMMAND_IMPORT:
         return op_of_import(op);
     case COMMAND_EXPIRE:
@@ -262,6 +272,7 @@ static bool op_count_valid(enum command_type type, size_t n_ops)
     case COMMAND_CLUSTER_VERSION:
     case COMMAND_COMPACT:
     case COMMAND_CLOCK:
+    case COMMAND_DICTIONARY:
         return n_ops == 1;
     }
     return false;
@@ -269,21 +280,49 @@ static bool op_count_valid(enum command_type type, size_t n_ops)
 
 /* ---- Encoding ---- */
 
+/* Returns the size of the value as the operation stores it. */
+static size_t stored_len(const struct command_op *op)
+{
+    return op->packed != NULL ? op->packed_len : op->value_len;
+}
+
 size_t command_size(enum command_type type, const struct command_op *ops, size_t n_ops)
 {
     if (!op_count_valid(type, n_ops)) {
         return 0;
     }
-    uint64_t bytes = HEAD_BYTES;
+    uint64_t bytes = COMMAND_HEAD_BYTES;
     struct order order = {0};
     for (size_t i = 0; i < n_ops; i++) {
         if (!op_valid(type, &ops[i]) || !order_accepts(&order, type, &ops[i], i + 1 == n_ops)) {
             return 0;
         }
         bytes += OP_HEAD_BYTES + (ops[i].lease != 0 ? LEASE_BYTES : 0) + ops[i].key_len +
-                 ops[i].value_len;
+                 stored_len(&ops[i]);
     }
     return bytes <= COMMAND_BYTES_MAX ? bytes : 0;
+}
+
+unsigned char *command_op_encode(const struct command_op *op, unsigned char *to)
+{
+    const size_t value_len = stored_len(op);
+    to[0] = (unsigned char)op->type;
+    to[1] = (unsigned char)(op->options | (op->lease != 0 ? COMMAND_HAS_LEASE : 0) |
+                            (op->packed != NULL ? COMMAND_PACKED : 0));
+    bytes_little_endian_put(to + 2, (uint16_t)op->key_len, 2);
+    bytes_little_endian_put(to + 4, (uint32_t)value_len, 4);
+    bytes_little_endian_put(to + 8, op->flags, 8);
+    bytes_little_endian_put(to + 16, op->expires_ms, 8);
+    to += OP_HEAD_BYTES;
+    if (op->lease != 0) {
+        bytes_little_endian_put(to, op->lease, LEASE_BYTES);
+        to += LEASE_BYTES;
+    }
+    to = mempcpy(to, op->key, op->key_len);
+    if (value_len > 0) {
+        memcpy(to, op->packed != NULL ? op->packed : op->value, value_len);
+    }
+    return to + value_len;
 }
 
 void command_encode(enum command_type type, const struct command_op *ops, size_t n_ops,
@@ -291,31 +330,14 @@ void command_encode(enum command_type type, const struct command_op *ops, size_t
 {
     assert(op_count_valid(type, n_ops));
     unsigned char *at = ret_bytes;
-    memset(at, 0, HEAD_BYTES);
+    memset(at, 0, COMMAND_HEAD_BYTES);
     at[0] = (unsigned char)type;
     bytes_little_endian_put(at + 2, (uint16_t)n_ops, 2);
     bytes_little_endian_put(at + 8, time_ms, 8);
-    at += HEAD_BYTES;
+    at += COMMAND_HEAD_BYTES;
     for (size_t i = 0; i < n_ops; i++) {
-        const struct command_op *op = &ops[i];
-        assert(op_valid(type, op));
-        at[0] = (unsigned char)op->type;
-        at[1] = (unsigned char)(op->options | (op->lease != 0 ? COMMAND_HAS_LEASE : 0));
-        bytes_little_endian_put(at + 2, (uint16_t)op->key_len, 2);
-        bytes_little_endian_put(at + 4, (uint32_t)op->value_len, 4);
-        bytes_little_endian_put(at + 8, op->flags, 8);
-        bytes_little_endian_put(at + 16, op->expires_ms, 8);
-        at += OP_HEAD_BYTES;
-        if (op->lease != 0) {
-            bytes_little_endian_put(at, op->lease, LEASE_BYTES);
-            at += LEASE_BYTES;
-        }
-        memcpy(at, op->key, op->key_len);
-        at += op->key_len;
-        if (op->value_len > 0) {
-            memcpy(at, op->value, op->value_len);
-        }
-        at += op->value_len;
+        assert(op_valid(type, &ops[i]));
+        at = command_op_encode(&ops[i], at);
     }
 }
 
@@ -336,16 +358,20 @@ void command_entry_begin(struct command_entry_writer *writer, void *buffer)
                                             .next = (unsigned char *)buffer + ENTRY_HEAD_BYTES};
 }
 
-void *command_entry_add(struct command_entry_writer *writer, const void *command, size_t bytes)
+void *command_entry_reserve(struct command_entry_writer *writer, size_t bytes)
 {
-    assert(bytes >= HEAD_BYTES && writer->count < UINT32_MAX);
+    assert(bytes >= COMMAND_HEAD_BYTES && writer->count < UINT32_MAX);
     size_t item_size = command_entry_item_size(bytes);
     bytes_little_endian_put(writer->next, (uint32_t)bytes, 4);
-    memcpy(writer->next + LENGTH_BYTES, command, bytes);
     memset(writer->next + LENGTH_BYTES + bytes, 0, item_size - LENGTH_BYTES - bytes);
     writer->next += item_size;
     writer->count++;
     return writer->next - item_size + LENGTH_BYTES;
+}
+
+void *command_entry_add(struct command_entry_writer *writer, const void *command, size_t bytes)
+{
+    return memcpy(command_entry_reserve(writer, bytes), command, bytes);
 }
 
 void command_entry_end(struct command_entry_writer *writer)
@@ -361,6 +387,19 @@ void command_entry_end(struct command_entry_writer *writer)
 static bool has_lease(const unsigned char *op)
 {
     return (op[1] & COMMAND_HAS_LEASE) != 0 && op[0] != COMMAND_OP_GUARD;
+}
+
+/* Moves the encoded value of a packed put to op->packed, and reads the length of the plain one. */
+static void packed_take(struct command_op *op)
+{
+    op->options &= (uint8_t)~COMMAND_PACKED;
+    op->packed = op->value;
+    op->packed_len = (uint32_t)op->value_len;
+    op->value = NULL;
+    op->value_len = 0;
+    if (op->packed_len >= COMMAND_PACKED_HEAD_BYTES) {
+        op->value_len = bytes_little_endian_get(op->packed + 4, 2);
+    }
 }
 
 void command_view_next(struct command_view *view, struct command_op *ret_op)
@@ -382,6 +421,9 @@ void command_view_next(struct command_view *view, struct command_op *ret_op)
     }
     ret_op->value = (const unsigned char *)ret_op->key + ret_op->key_len;
     view->next_op = (const unsigned char *)ret_op->value + ret_op->value_len;
+    if ((at[1] & COMMAND_PACKED) != 0 && at[0] == COMMAND_OP_PUT) {
+        packed_take(ret_op);
+    }
 }
 
 /* Parses the header of a command without checking it. `size` must cover at least the header and the
@@ -393,14 +435,14 @@ static struct command_view view_of(const unsigned char *command, size_t size)
                                  .time_ms = bytes_little_endian_get(command + 8, 8),
                                  .signature = command + size - command[1],
                                  .signature_bytes = command[1],
-                                 .next_op = command + HEAD_BYTES};
+                                 .next_op = command + COMMAND_HEAD_BYTES};
 }
 
 static bool signature_fits(size_t bytes, size_t command_bytes)
 {
     return bytes == 0 || (bytes >= COMMAND_ADDRESS_BYTES &&
                           bytes <= COMMAND_ADDRESS_BYTES + COMMAND_USER_BYTES_MAX &&
-                          bytes <= command_bytes - HEAD_BYTES);
+                          bytes <= command_bytes - COMMAND_HEAD_BYTES);
 }
 
 struct command_view command_view_of(const void *bytes, size_t size)
@@ -411,7 +453,7 @@ struct command_view command_view_of(const void *bytes, size_t size)
 int command_decode(const void *bytes, size_t size, struct command_view *ret_view)
 {
     const unsigned char *at = bytes;
-    if (size < HEAD_BYTES || size > COMMAND_BYTES_MAX || !signature_fits(at[1], size) ||
+    if (size < COMMAND_HEAD_BYTES || size > COMMAND_BYTES_MAX || !signature_fits(at[1], size) ||
         bytes_little_endian_get(at + 4, 4) != 0) {
         return TIERS_CORRUPT;
     }
@@ -421,7 +463,7 @@ int command_decode(const void *bytes, size_t size, struct command_view *ret_view
     }
     struct command_view cursor = view;
     struct order order = {0};
-    size_t left = size - HEAD_BYTES - view.signature_bytes;
+    size_t left = size - COMMAND_HEAD_BYTES - view.signature_bytes;
     for (size_t i = 0; i < view.n_ops; i++) {
         size_t head = OP_HEAD_BYTES;
         if (left >= head && has_lease(cursor.next_op)) {
@@ -463,7 +505,7 @@ void command_time_set(void *command, uint64_t time_ms, uint64_t start_ms)
     unsigned char *bytes = command;
     size_t n_ops = bytes[0] == COMMAND_TXN ? bytes_little_endian_get(bytes + 2, 2) : 0;
     struct command_view view = {.time_ms = bytes_little_endian_get(bytes + 8, 8),
-                                .next_op = bytes + HEAD_BYTES};
+                                .next_op = bytes + COMMAND_HEAD_BYTES};
     bytes_little_endian_put(bytes + 8, time_ms, 8);
     for (size_t i = 0; i < n_ops; i++) {
         unsigned char *at = bytes + (view.next_op - bytes);
@@ -480,6 +522,7 @@ void command_op_erase(unsigned char *op)
 {
     struct command_op put;
     command_view_next(&(struct command_view){.next_op = op}, &put);
+    assert(put.packed == NULL);
     memset(op + ((const unsigned char *)put.value - op), 0, put.value_len);
     op[1] &= (unsigned char)~COMMAND_KEEP_EXPIRY;
     bytes_little_endian_put(op + 16, COMMAND_ERASED, 8);

@@ -8,6 +8,9 @@
 
 /* Keys of member and cluster commands are ids of 8 bytes, big-endian. */
 #define COMMAND_ID_BYTES 8
+/* The bytes before a command's first operation, and before the frame of a packed put. */
+#define COMMAND_HEAD_BYTES        16
+#define COMMAND_PACKED_HEAD_BYTES 14
 
 /* A command that has passed command_decode. Reading its operations needs no further check. */
 struct command_view {
@@ -27,13 +30,16 @@ struct command_view command_view_of(const void *bytes, size_t size);
 /* Decodes the next operation into *ret_op. Call it n_ops times at most. */
 void command_view_next(struct command_view *view, struct command_op *ret_op);
 
+/* Encodes a valid operation at `to`, and returns the address behind it. */
+unsigned char *command_op_encode(const struct command_op *op, unsigned char *to);
+
 /* Replaces the time_ms of a valid encoded command. In a transaction it also shifts the expiry
  * times, so that the TTLs of the keys count from `start_ms`. */
 void command_time_set(void *command, uint64_t time_ms, uint64_t start_ms);
 /* This expires_ms marks a put whose value was erased on request from the history, the archive of
  * earlier versions of keys. It never occurs in the Raft log. */
 #define COMMAND_ERASED UINT64_MAX
-/* Overwrites the value of an encoded put, lock or unlock with zeros, and marks the operation with
+/* Overwrites the value of an encoded plain put, lock or unlock with zeros, and marks it with
  * COMMAND_ERASED. `op` points to the operation's first byte, as command_view.next_op does. */
 void command_op_erase(unsigned char *op);
 /* Whether this operation of a COMMAND_WRITE or COMMAND_TXN writes a key's value. Puts, locks and

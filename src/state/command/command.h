@@ -17,7 +17,7 @@
  *   u64       time_ms, a Unix time: first by the requester's clock, in the log by the cluster's
  *   then for each operation:
  *   u8        operation
- *   u8        options; 0 outside transactions
+ *   u8        options; outside transactions only COMMAND_PACKED
  *   u16       key_len
  *   u32       value_len
  *   u64       flags
@@ -80,6 +80,9 @@
  * of users and roles (grants/change.h).
  *
  * RULE is like GRANT, with the key "U" and a change of the rules for prefixes (rules/change.h).
+ *
+ * DICTIONARY has one put, whose key is "D" and whose value comes from tiers_samples_train. It is the
+ * only command of its entry. The history keeps it without that value.
  *
  * ERASE may begin with a request, an author and a note. Then it has one delete or delete range,
  * which names the keys.
@@ -152,6 +155,8 @@ enum command_type {
     COMMAND_RULE = 18,
     /* One step of a migration from another store: see machine/import.h. Needs cluster version 3. */
     COMMAND_IMPORT = 19,
+    /* Sets the dictionary of packed puts: see packed_put.h. Needs cluster version 8. */
+    COMMAND_DICTIONARY = 20,
 };
 
 enum command_import_step {
@@ -206,6 +211,7 @@ enum command_option {
     /* From cluster version 7 on, a put with the flags 0 keeps the key's format flags
      * (base/syntax/format_flags.h), unless it has this option. */
     COMMAND_CLEAR_FLAGS = 64,
+    COMMAND_PACKED = 128, /* Set by the encoder for a packed put, which a WRITE may have too */
 };
 
 /* An option of COMMAND_OP_REQUEST, from cluster version 3 on: if the command is refused, that
@@ -262,6 +268,10 @@ struct command_op {
     uint64_t flags;
     uint64_t expires_ms;
     uint64_t lease;
+    /* The encoded value of a packed put (packed_put.h), or NULL. If it is set, `value` is NULL, and
+     * `value_len` is the length of the plain value. */
+    const unsigned char *packed;
+    uint32_t packed_len;
 };
 
 /* Validates a command, and returns the number of bytes that command_encode will write. Returns 0 if
@@ -285,6 +295,8 @@ struct command_entry_writer {
 void command_entry_begin(struct command_entry_writer *writer, void *buffer);
 /* Appends an encoded command to the entry. Returns the address of the copy in the entry. */
 void *command_entry_add(struct command_entry_writer *writer, const void *command, size_t bytes);
+/* Like command_entry_add, but the caller writes the command to the returned address. */
+void *command_entry_reserve(struct command_entry_writer *writer, size_t bytes);
 void command_entry_end(struct command_entry_writer *writer);
 
 #endif

@@ -5,6 +5,7 @@
 #include "base/array.h"
 #include "base/key.h"
 #include "base/number.h"
+#include "state/command/packed_put.h"
 
 #include <stdlib.h>
 
@@ -26,6 +27,9 @@ static bool command_add(struct outline_buffer *buffer, struct outline *outline,
         command_view_next(command, &op);
         outline->needs_outcome |= command->type != COMMAND_WRITE || op.type != COMMAND_OP_PUT;
         outline->has_names |= op.type == COMMAND_OP_AUTHOR || op.type == COMMAND_OP_NOTE;
+        if (op.packed != NULL) {
+            outline->dictionary = command_op_dictionary(&op);
+        }
         /* Skip the key if the entry needs an outcome: that separate record of the entry's effects
          * lists the changed keys anyway. Also skip a key that equals the previous one. Such pairs
          * occur because the history stores a single old version as two puts of its key: the
@@ -62,6 +66,7 @@ const struct outline *outline_make(struct outline_buffer *buffer, struct command
         command_entry_view_next(&entry, &command);
         outline.first_ms = outline.first_ms != 0 ? outline.first_ms : command.time_ms;
         outline.last_ms = number_most(outline.last_ms, command.time_ms);
+        outline.sets_dictionary = command.type == COMMAND_DICTIONARY && entry.count == 1;
         if (!command_add(buffer, &outline, &command, i)) {
             return NULL;
         }

@@ -19,7 +19,9 @@ struct outline {
      * show which keys changed. The history then also needs the separate record of these changes
      * (outcome.h). */
     bool needs_outcome;
-    bool has_names; /* A command says who made the change (author) or why (note) */
+    bool has_names;       /* A command says who made the change (author) or why (note) */
+    bool sets_dictionary; /* The entry is a single COMMAND_DICTIONARY */
+    uint32_t dictionary;  /* The number of the dictionary that its packed puts need, or 0 */
 };
 
 /* The key of a put in a COMMAND_WRITE, or the cluster id of a COMMAND_CLUSTER_INIT or

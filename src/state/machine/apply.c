@@ -17,6 +17,7 @@
 #include "base/cluster_version_table.h"
 #include "state/command/request.h"
 #include "state/grants/stamp.h"
+#include "state/machine/dictionary_row.h"
 #include "state/machine/erasure_rows.h"
 #include "state/machine/lease.h"
 #include "state/machine/outdated_leases.h"
@@ -371,6 +372,7 @@ static int command_refusal(const struct state *state, enum command_type type)
     if ((type > COMMAND_CLUSTER_VERSION && state->cluster_version < CLUSTER_VERSION_OF_TXN) ||
         (type == COMMAND_ERASE && state->cluster_version < CLUSTER_VERSION_OF_ERASE) ||
         (type == COMMAND_IMPORT && state->cluster_version < CLUSTER_VERSION_OF_IMPORT) ||
+        (type == COMMAND_DICTIONARY && state->cluster_version < CLUSTER_VERSION_OF_FRAMES) ||
         (type == COMMAND_RULE && state->cluster_version < CLUSTER_VERSION_OF_RULES)) {
         return STATE_TOO_EARLY;
     }
@@ -445,6 +447,9 @@ static int apply_command(struct state *state, struct command_view *command,
         break;
     case COMMAND_CLOCK:
         error = apply_clock(state, command);
+        break;
+    case COMMAND_DICTIONARY:
+        error = dictionary_row_set(&state->store, command, &ret_result->status);
         break;
     case COMMAND_CLUSTER_VERSION:
         error = apply_cluster_version(state, command);

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/cluster_version_table.h"
+#include "state/machine/dictionary_row.h"
 
 #include <string.h>
 
@@ -108,6 +109,10 @@ int erasure_rows_add(struct store *store, uint64_t serial, unsigned cluster_vers
         return error;
     }
     error = row_decode(key, value, bytes, &erasure);
+    if (error != 0) {
+        return error;
+    }
+    error = dictionary_row_erase(store, &erasure);
     if (error != 0) {
         return error;
     }

@@ -5,10 +5,12 @@
 #include "state/machine/state.h"
 
 #include "base/cluster_version_table.h"
+#include "state/machine/dictionary_row.h"
 #include "state/machine/erasure_rows.h"
 #include "state/machine/lease.h"
 #include "state/machine/reconcile.h"
 #include "state/machine/state_private.h"
+#include "tiers/frames.h"
 #include "tiers/repair.h"
 
 #include <assert.h>
@@ -47,6 +49,9 @@ static int row_load(void *context, const struct tiers_row *row)
     if (row_has_key(row, FINISHED_COPIES_KEY)) {
         return finished_copies_load(&state->copies, row);
     }
+    if (row_has_key(row, DICTIONARY_ROW_KEY)) {
+        return dictionary_row_load(&state->store, row);
+    }
     if (store_load(&state->store, row)) {
         return 0;
     }
@@ -62,6 +67,9 @@ void state_features_enable(struct state *state)
     state->store.renews_outputs = state->cluster_version >= CLUSTER_VERSION_OF_CHECK_NOTES;
     state->deduplication.is_strict = state->cluster_version >= CLUSTER_VERSION_OF_STRICT_IDS;
     state->effects.with_expiry = state->cluster_version >= CLUSTER_VERSION_OF_KEEP_EXPIRY;
+    if (state->cluster_version >= CLUSTER_VERSION_OF_FRAMES) {
+        tiers_shared_use(state->store.tiers, state->store.dictionary);
+    }
 }
 
 void state_sole_member_update(struct state *state)
@@ -175,6 +183,7 @@ void state_close(struct state *state)
     catalog_rows_close(&state->names);
     deduplication_free(&state->deduplication);
     replay_doubts_clear(&state->store.doubts);
+    tiers_shared_release(state->store.dictionary);
     command_decompressor_free(state->decompressor);
     free(state);
 }
@@ -242,6 +251,11 @@ const struct state_import *state_import(const struct state *state)
 const struct state_copies *state_copies(const struct state *state)
 {
     return &state->copies;
+}
+
+struct tiers_shared *state_dictionary(const struct state *state)
+{
+    return state->store.dictionary;
 }
 
 size_t state_members_max(const struct state *state)

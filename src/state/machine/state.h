@@ -25,6 +25,7 @@ struct naming_registry;
 struct published;
 struct rules;
 struct state;
+struct tiers_shared;
 
 /* Why a command was not carried out, or only in part. Every node computes the same status. */
 enum state_status {
@@ -296,6 +297,8 @@ unsigned state_cluster_version(const struct state *state);
 const struct state_clock *state_clock(const struct state *state);
 const struct state_import *state_import(const struct state *state);
 const struct state_copies *state_copies(const struct state *state);
+/* Returns the dictionary of packed puts, or NULL. It is valid until the next entry is applied. */
+struct tiers_shared *state_dictionary(const struct state *state);
 /* Whether the command's request id is already remembered, so that applying the command would change
  * nothing. The command must have an id. Runs on the Raft loop. */
 bool state_is_repetition(struct state *state, const struct command_view *command);

@@ -8,6 +8,7 @@
 
 #include "base/array.h"
 #include "base/bytes.h"
+#include "state/command/packed_put.h"
 #include "tiers/repair.h"
 
 #include <assert.h>
@@ -263,6 +264,26 @@ static int finish_hidden_put(struct store *store, const struct command_op *op)
     return replay_doubts_anew_add(&store->doubts, store->revision);
 }
 
+/* Puts a plain or a packed value into the engine. */
+static int value_put(struct store *store, const struct command_op *op, uint64_t flags,
+                     const struct tiers_claims *claims)
+{
+    struct tiers_frame frame;
+    if (op->packed == NULL) {
+        return tiers_put_claimed(store->tiers, TIERS_SPACE_USER, op->key, op->key_len, op->value,
+                                 op->value_len, flags, op->expires_ms, claims, store->revision);
+    }
+    if (command_op_frame(op, tiers_shared_dictionary(store->dictionary), &frame)) {
+        return tiers_put_frame(store->tiers, op->key, op->key_len, &frame, flags, op->expires_ms,
+                               claims, store->revision);
+    }
+    /* Only damage can have cost the dictionary, and with it this value. */
+    if (store_tolerates(store, TIERS_CORRUPT)) {
+        return tiers_hide(store->tiers, op->key, op->key_len, store->revision);
+    }
+    return TIERS_CORRUPT;
+}
+
 int store_put(struct store *store, const struct command_op *op, uint64_t flags,
               const struct tiers_claims *claims, const struct store_key *old)
 {
@@ -279,13 +300,12 @@ int store_put(struct store *store, const struct command_op *op, uint64_t flags,
         }
         return tiers_hide(store->tiers, op->key, op->key_len, store->revision);
     }
-    uint64_t revision = store_revision(store);
+    (void)store_revision(store);
     int error = update_rows_for_put(store, op, &was, op->expires_ms, claims);
     if (error != 0) {
         return error;
     }
-    error = tiers_put_claimed(store->tiers, TIERS_SPACE_USER, op->key, op->key_len, op->value,
-                              op->value_len, flags, op->expires_ms, claims, revision);
+    error = value_put(store, op, flags, claims);
     if (error != 0) {
         return error;
     }

@@ -35,6 +35,7 @@ struct store {
     bool taken;                /* The current command has already advanced `revision` */
     uint64_t expires_first_ms; /* No key expires before this time */
     struct state_clock clock;
+    struct tiers_shared *dictionary; /* Of packed puts, or NULL: see dictionary_row.h */
     /* Some key may have a lease, a lock or an expiry time. While this is false, writes can skip the
      * secondary indexes. */
     bool bound;

@@ -90,6 +90,7 @@ void forward_server_take(struct replica *replica, const struct forward_frame *fr
     }
     if (operation->type == REPLICA_WRITE) {
         driver_prefer(&replica->driver, frame->from);
+        replica_pack(replica, operation);
     }
     dispatch_take_from(replica, operation, (struct driver_witness){frame->from, frame->term});
 }

@@ -18,9 +18,10 @@
 #include "cluster/replica/operation_private.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/throttle.h"
+#include "cluster/replica/write/packer.h"
 #include "cluster/replica/write/result.h"
 #include "state/command/compression.h"
-
+#include "state/command/packed_put.h"
 #include "state/command/request.h"
 
 #include <assert.h>
@@ -72,7 +73,7 @@ uint64_t batcher_count(const struct batcher *batcher, bool (*is_like)(const void
 }
 
 /* Returns how many pending writes go into the next entry, and sets *ret_bytes to the size of that
- * entry. */
+ * entry with plain values. */
 static size_t batch_choose(const struct replica *replica, size_t *ret_bytes)
 {
     const struct batcher *batcher = replica->batcher;
@@ -118,6 +119,15 @@ static uint64_t elapsed_take(struct replica *replica)
     return elapsed_ms;
 }
 
+static void *command_add(struct command_entry_writer *writer, const struct replica_operation *write)
+{
+    if (write->frames != NULL) {
+        return command_entry_add_packed(writer, write->command, write->command_bytes,
+                                        write->frames);
+    }
+    return command_entry_add(writer, write->command, write->command_bytes);
+}
+
 /* Moves the first n pending writes into a batch, and their commands into an entry. */
 static struct write_batch *batch_gather(struct replica *replica, size_t n, void *entry)
 {
@@ -137,7 +147,7 @@ static struct write_batch *batch_gather(struct replica *replica, size_t n, void 
         if (command_has_request(operation->command)) {
             command_request_elapsed_set(operation->command, elapsed_take(replica));
         }
-        void *copy = command_entry_add(&writer, operation->command, operation->command_bytes);
+        void *copy = command_add(&writer, operation);
         timekeeper_stamp(replica->timekeeper, &time, copy, operation->command_bytes);
     }
     command_entry_end(&writer);
@@ -195,10 +205,11 @@ static void batch_return(struct replica *replica, struct write_batch *batch, int
 static bool batch_submit(struct replica *replica)
 {
     struct batcher *batcher = replica->batcher;
-    struct raft_buffer entry;
-    size_t n = batch_choose(replica, &entry.len);
+    size_t plain_bytes;
+    const size_t n = batch_choose(replica, &plain_bytes);
     assert(n > 0);
-    size_t bytes = entry.len;
+    const size_t bytes = packer_entry_prepare(replica, batcher->pending.first, n);
+    struct raft_buffer entry = {.len = bytes};
     bool deletes = health_deletes_apart(replica) && batcher->pending.first->deletes;
     if (!health_reserve(replica, entry.len, deletes || operation_is_own(batcher->pending.first))) {
         return false;
@@ -237,7 +248,7 @@ static bool batch_submit(struct replica *replica)
         throttle_update(replica);
         batcher->batches_appended++;
         batcher->entries_appended += n;
-        batcher->proposed_bytes += bytes;
+        batcher->proposed_bytes += plain_bytes;
         batcher->proposed_log_bytes += log_bytes;
         return true;
     }

@@ -20,7 +20,7 @@ struct write_batch {
     raft_term term;
     uint64_t submitted_ms;
     uint64_t stored_ms; /* When the entry was stored in this node's log; 0: not yet */
-    size_t bytes;       /* Size of the entry before compression */
+    size_t bytes;       /* Size of the entry before LZ4 */
     size_t n;
     struct replica_operation *operations[];
 };

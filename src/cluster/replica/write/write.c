@@ -13,6 +13,7 @@
 #include "cluster/replica/write/batch.h"
 #include "cluster/replica/write/locks.h"
 #include "cluster/replica/write/pacer.h"
+#include "cluster/replica/write/packer.h"
 #include "cluster/replica/write/precedence.h"
 #include "cluster/replica/write/result.h"
 #include "cluster/replica/write/stage.h"
@@ -190,6 +191,7 @@ void write_turn(struct replica *replica)
     released_run(replica);
     quotas_turn(replica);
     released_run(replica);
+    packer_turn(replica);
 }
 
 /* Puts the writes that have passed all stages into log entries. It repeats, because submitting an

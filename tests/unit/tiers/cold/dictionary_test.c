@@ -34,7 +34,9 @@ static bool feed(struct cold_samples *samples, struct random *random, bool alike
         } else {
             random_fill(random, value, VALUE_BYTES);
         }
-        cold_samples_add(samples, "key", 3, value, value_len);
+        if (cold_samples_want(samples, value_len)) {
+            cold_samples_take(samples, "key", 3, value, value_len);
+        }
     }
     return cold_samples_ready(samples);
 }

@@ -113,7 +113,7 @@ TEST_WITH(similar_small_values_get_a_dictionary, set_up, tear_down)
     writes_old_formats = true; /* In a pack, such values hardly need one */
     fixture_open(f, false);
     /* Else the warm tier trains one before any demotion. */
-    f->tiers->warm->encoder.failed_trainings = 10;
+    f->tiers->warm->encoder.fruitless_trainings = 10;
     uint64_t index = 0;
     size_t n = 0;
     while (n < SMALL_KEYS && fixture_stats(f).cold_dictionaries == 0) {
