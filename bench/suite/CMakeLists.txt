@@ -15,7 +15,8 @@ add_executable(redis_commands baselines/redis_commands.c compare/documents.c)
 target_link_libraries(redis_commands PRIVATE benchlib)
 
 # The load generators that the benchmark scripts run.
-add_executable(write_load compare/write_load.c compare/writes.c compare/documents.c compare/tls_transport.c)
+add_executable(write_load compare/write_load.c compare/writes.c compare/corpus.c compare/documents.c
+               compare/tls_transport.c)
 target_link_libraries(write_load PRIVATE benchlib PkgConfig::TIERKV_OPENSSL)
 add_executable(watch_load compare/watch_load.c compare/writes.c)
 target_link_libraries(watch_load PRIVATE benchlib)

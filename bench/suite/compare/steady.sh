@@ -48,6 +48,7 @@ store_defaults() {
     local pair
     for pair; do printf -v "${pair%%=*}" %s "${given[${pair%%=*}]:-${pair#*=}}"; done
     data=(--value-bytes "$value_bytes" --values "$values")
+    if [[ -n ${given[documents]:-} ]]; then data+=(--documents "${given[documents]}"); fi
 }
 
 # store_limit MIB: limits the memory of each node that is started afterwards. 0 means no limit. Sets memory_mib, and
@@ -339,7 +340,12 @@ part_steady() {
     store_defaults rounds=1 seconds=60 keys=300000 value_bytes=1024 values=json rate=2000 memory=0
     store_limit "$memory"
     if $have_etcd && wanted etcd && { measured closed || measured open; }; then sides+=(etcd); fi
-    local -A times_etcd=([json]=2.4 [random]=5)
+    local -A times_etcd=([json]=4.2 [random]=5)
+    if [[ -n ${given[documents]:-} ]]; then
+        store_defaults value_bytes=16384
+        steady_load 2 "documents at most"
+        return
+    fi
     if [[ -z ${given[keys]:-}${given[value_bytes]:-}${given[values]:-} ]]; then steady_load "${times_etcd[json]}" JSON; fi
     store_defaults keys=1000000 value_bytes=256 values=random
     steady_load "${times_etcd[$values]}"

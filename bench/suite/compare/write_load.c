@@ -14,6 +14,7 @@
  * any write has succeeded. The program exits with 1 after any other response, or if a call is still
  * not acknowledged 30 s after the measurement. Single-threaded.
  */
+#include "suite/compare/corpus.h"
 #include "suite/compare/documents.h"
 #include "suite/compare/tls_transport.h"
 #include "suite/compare/writes.h"
@@ -63,6 +64,8 @@
     X(count, value_bytes, "256", 1, VALUE_MAX, "size of a value")                                  \
     X(text, values, "same", 0, 0,                                                                  \
       "same: all alike; random: each has its own random bytes; json: documents, with their keys")  \
+    X(text, documents, "", 0, 0,                                                                   \
+      "a file of values, parted by lines of ---; those above --value-bytes are left out")          \
     X(count, seed, "0", 0, 1e9, "another number gives other keys and values")                      \
     X(count, fill, "0", 0, 2,                                                                      \
       "writes each key once and ends; 1: at random, 2: the last one first")                        \
@@ -131,6 +134,7 @@ struct load {
     size_t batch_keys; /* Keys that one call writes */
     enum api api;
     enum values values;
+    struct corpus corpus; /* With --documents */
     uint64_t random;
     uint64_t n_begun; /* Calls begun since `schedule_ns` */
     uint64_t schedule_ns;
@@ -334,12 +338,24 @@ static void key_write(const struct load *load, uint64_t key, char name[KEY_BYTES
     }
 }
 
-/* Generates a value at `offset` in `body`. Returns the offset after the value. */
-static size_t value_write(struct load *load, unsigned char *body, size_t offset)
+/* Chooses the next value. It has no bytes yet, unless it is a document of the file. */
+static struct corpus_document value_choose(struct load *load)
 {
-    size_t n = load->options.value_bytes;
+    if (load->corpus.n > 0) {
+        return load->corpus.documents[writes_random(&load->random) % load->corpus.n];
+    }
+    return (struct corpus_document){.n = load->options.value_bytes};
+}
 
-    if (load->values == VALUES_JSON) {
+/* Writes the value at `offset` in `body`. Returns the offset after the value. */
+static size_t value_write(struct load *load, struct corpus_document value, unsigned char *body,
+                          size_t offset)
+{
+    const size_t n = value.n;
+
+    if (value.bytes != NULL) {
+        memcpy(body + offset, value.bytes, n);
+    } else if (load->values == VALUES_JSON) {
         document_value(writes_random(&load->random), (char *)body + offset, n);
     } else if (load->values == VALUES_RANDOM) {
         writes_value(&load->random, body + offset, n);
@@ -371,7 +387,8 @@ static uint64_t key_choose(struct load *load, const struct call *call)
 static void put_write(struct load *load, struct call *call)
 {
     char name[KEY_BYTES];
-    size_t value_bytes = load->options.value_bytes, value_at = 0;
+    const struct corpus_document value = value_choose(load);
+    size_t value_at = 0;
 
     call->key = key_choose(load, call);
     key_write(load, call->key, name);
@@ -384,13 +401,13 @@ static void put_write(struct load *load, struct call *call)
         stpcpy(stpcpy(call->path, KEY_PREFIX), name);
         call->request.path = call->path;
     } else if (revision != 0) {
-        value_at = writes_etcd_txn(call->body, name, revision, value_bytes);
+        value_at = writes_etcd_txn(call->body, name, revision, value.n);
         call->request.path = WRITES_ETCD_TXN_PATH;
     } else {
-        value_at = writes_etcd_put(call->body, name, value_bytes);
+        value_at = writes_etcd_put(call->body, name, value.n);
         call->request.path = WRITES_ETCD_PATH;
     }
-    call->request.body_bytes = value_write(load, call->body, value_at);
+    call->request.body_bytes = value_write(load, value, call->body, value_at);
 }
 
 /* Gives the request the path and the body of a transaction with the next keys of --fill. */
@@ -401,8 +418,9 @@ static void batch_write(struct load *load, struct call *call)
 
     for (size_t i = 0; i < load->batch_keys && load->n_unfilled > 0; i++) {
         key_write(load, key_choose(load, call), name);
-        n = writes_etcd_operation(call->body, n, name, load->options.value_bytes);
-        n = value_write(load, call->body, n);
+        const struct corpus_document value = value_choose(load);
+        n = writes_etcd_operation(call->body, n, name, value.n);
+        n = value_write(load, value, call->body, n);
     }
     call->request.path = WRITES_ETCD_TXN_PATH;
     call->request.body_bytes = n;
@@ -670,6 +688,10 @@ int main(int argc, char **argv)
         fprintf(stderr, "write_load: --cas does not work with --fill\n");
         return 2;
     }
+    if (*load.options.documents != '\0' &&
+        !corpus_load(&load.corpus, load.options.documents, load.options.value_bytes)) {
+        return 2;
+    }
     if ((load.options.fill != 0 && !fill_open(&load)) || !calls_open(&load)) {
         fprintf(stderr, "write_load: out of memory\n");
         return 1;
@@ -690,6 +712,7 @@ int main(int argc, char **argv)
             connection_close(&load.nodes[i].connections[j]);
         }
     }
+    corpus_close(&load.corpus);
     free(load.bodies);
     free(load.revisions);
     free(load.unfilled);
