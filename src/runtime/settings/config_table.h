@@ -309,7 +309,7 @@
       "Log entries that the leader has in progress at one time.",                                  \
       "Raise it if the nodes are far apart and writes wait for the network.")                      \
     X(flag, log_compression, "true", 0, 0, EXPERT, MORE,                                           \
-      "Compresses log entries of many or large writes.",                                           \
+      "Has the leader compress values and log entries for all nodes.",                             \
       "Turn it off if values are already compressed.")                                             \
     X(bytes, log_cache_bytes, "auto", 1048576, 1099511627776, EXPERT, MORE,                        \
       "Memory for log entries that wait for a flush, or that followers may still need. "           \
