@@ -54,6 +54,7 @@ int tiers_checkpoint_open(struct tiers *tiers, struct tiers_checkpoint **ret_che
         return error;
     }
     warm_copy_position(checkpoint->copy, &checkpoint->position);
+    checkpoint->version = tiers->sharing.is_on ? CHECKPOINT_VERSION : CHECKPOINT_VERSION_UNSHARED;
     checkpoint->free_bytes = warm_disk_free_bytes(tiers->warm);
     checkpoint->has_heat = engine_heat_is_worth_copying(tiers);
     *ret_checkpoint = checkpoint;
@@ -145,7 +146,7 @@ static int begin_write(struct tiers_checkpoint *checkpoint)
 {
     unsigned char payload[CHECKPOINT_BEGIN_BYTES] = CHECKPOINT_MAGIC;
     const struct tiers_position position = checkpoint->position;
-    bytes_little_endian_put(payload + 8, CHECKPOINT_VERSION, 8);
+    bytes_little_endian_put(payload + 8, checkpoint->version, 8);
     bytes_little_endian_put(payload + 16, position.index, 8);
     bytes_little_endian_put(payload + 24, position.revision, 8);
     bytes_little_endian_put(payload + 32, position.state_hash, 8);

@@ -30,8 +30,11 @@ enum checkpoint_frame_type {
 
 #define CHECKPOINT_MAGIC "TKVSTAT" /* 8 bytes, with the terminating zero */
 /* All versions have the same frames and rows. Below CHECKPOINT_VERSION_DICTIONARIES_FIRST,
- * the compression dictionaries follow the values that need them. */
-#define CHECKPOINT_VERSION                    7
+ * the compression dictionaries follow the values that need them. Above
+ * CHECKPOINT_VERSION_UNSHARED, digests may be split (record/digest.h). Only an engine that shares
+ * its dictionary writes that version, so that 0.9.0 can receive the others. */
+#define CHECKPOINT_VERSION                    8
+#define CHECKPOINT_VERSION_UNSHARED           7
 #define CHECKPOINT_VERSION_DICTIONARIES_FIRST 5
 #define CHECKPOINT_VERSION_OLDEST             1
 

@@ -310,7 +310,7 @@ static void copy_expect(struct copy *copy)
 {
     assert_int_equal(tiers_flush(copy->from->tiers), 0);
     write_tape(copy);
-    tape_expect(copy, CHECKPOINT_VERSION);
+    tape_expect(copy, CHECKPOINT_VERSION_UNSHARED);
 }
 
 /* Key 9 is long. */
@@ -462,7 +462,7 @@ IN_BOTH(merges_do_not_change_a_copy_that_is_open)
     }
     assert_int_equal(tiers_checkpoint_write(checkpoint, tape_write, &copy->tape), 0);
     tiers_checkpoint_close(checkpoint);
-    tape_expect(copy, CHECKPOINT_VERSION);
+    tape_expect(copy, CHECKPOINT_VERSION_UNSHARED);
     fixture_settle(from);
     assert_int_equal(mover_merge_all_status(from->tiers->mover), 0);
     model_expect_all(later, from->tiers);
