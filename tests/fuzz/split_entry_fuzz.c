@@ -32,7 +32,11 @@ static struct split_entry_whole whole_make(const uint8_t *keys, size_t n)
     struct command_entry_writer writer;
     outcome_begin(&outcome);
     for (size_t i = 0; i < n; i++) {
-        ops[i] = (struct command_op){COMMAND_OP_PUT, 0, &keys[i], 1, value, keys[i], 0, 0, 0};
+        ops[i] = (struct command_op){.type = COMMAND_OP_PUT,
+                                     .key = &keys[i],
+                                     .key_len = 1,
+                                     .value = value,
+                                     .value_len = keys[i]};
         outcome_add_put(&outcome,
                         &(struct tiers_meta){
                             .mod_revision = 1, .create_revision = 1, .version = 1, .flags = i % 3},

@@ -10,6 +10,7 @@
 #include "lib/test.h"
 
 #include "lib/random.h"
+#include "lib/shared_dictionary.h"
 #include "record/record.h"
 #include "tiers/tiers.h"
 
@@ -75,6 +76,19 @@ static inline void model_text_fill(uint64_t state, unsigned char *value, size_t 
     }
 }
 
+/* Later revisions were put after tiers_shared_use, and so may have split digests. */
+static uint64_t model_split_revision = UINT64_MAX;
+/* If it is set, model_put makes frames with it where it can. */
+static struct tiers_shared *model_shared;
+
+/* Returns a dictionary that suits the text values. The caller releases it. */
+static inline struct tiers_shared *model_shared_new(uint64_t seed)
+{
+    unsigned char text[4096];
+    model_text_fill(seed, text, sizeof(text));
+    return shared_dictionary_new(text, sizeof(text));
+}
+
 static inline void model_value_fill(size_t number, uint64_t revision, unsigned char *value,
                                     size_t value_len)
 {
@@ -128,6 +142,12 @@ static inline int model_put(struct tiers *tiers, struct model *model, size_t num
     at->exists = true;
     struct tiers_claims claims = model_claims(number, revision);
     model_value_fill(number, revision, model->value, value_len);
+    unsigned char room[TIERS_FRAME_VALUE_BYTES_MAX];
+    struct tiers_frame frame;
+    if (model_shared != NULL &&
+        tiers_frame_make(model_shared, model->value, value_len, room, &frame)) {
+        return tiers_put_frame(tiers, key, key_len, &frame, number, 0, &claims, revision);
+    }
     return tiers_put_claimed(tiers, TIERS_SPACE_USER, key, key_len, model->value, value_len, number,
                              0, &claims, revision);
 }
@@ -157,6 +177,13 @@ static inline uint64_t model_hash(struct model *model)
             size_t key_len = model->key_make(i, key);
             struct tiers_claims claims = model_claims(i, at->meta.mod_revision);
             model_value_fill(i, at->meta.mod_revision, model->value, at->value_len);
+            if (at->meta.mod_revision > model_split_revision &&
+                record_digest_may_split(TIERS_SPACE_USER, at->value_len)) {
+                hash += record_digest_split(key, key_len,
+                                            record_value_hash(model->value, at->value_len),
+                                            at->value_len, &at->meta, &claims);
+                continue;
+            }
             hash += record_digest(TIERS_SPACE_USER, key, key_len, model->value, at->value_len,
                                   &at->meta, &claims);
         }

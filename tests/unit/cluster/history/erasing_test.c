@@ -24,6 +24,7 @@ static int all_open(void **state)
     const int result = temp_folder_set_up(state);
     story_open(&story, false, false);
     story.batch_every = 12;
+    story.dictionary_every = 40;
     serial = 0;
     return result;
 }
@@ -87,6 +88,7 @@ static size_t volume_count(struct volume_series *series, size_t i)
     assert_int_equal(volume_series_file_open(series, i), 0);
     for (uint64_t position = VOLUME_FIRST; position < volume->entries_end; position = reader->end) {
         assert_int_equal(volume_entry_load(reader, volume, position), 0);
+        assert_int_equal(volume_entry_unpack(reader), 0);
         struct command_entry_view entry = reader->entry;
         for (size_t c = 0; c < reader->entry.count; c++) {
             struct command_view command;
@@ -171,13 +173,16 @@ TEST_WITH(a_transaction_that_has_failed_loses_its_value_too, all_open, all_close
     static const char secret[] = "what no version has ever had";
     char key[40];
     const size_t key_len = story_key(1, key);
-    const struct command_op ops[] = {
-        {.type = COMMAND_OP_GUARD,
-         .options = COMMAND_GUARD(COMMAND_VERSION, COMMAND_EQUAL),
-         .key = key,
-         .key_len = key_len,
-         .flags = 1000},
-        {COMMAND_OP_PUT, 0, key, key_len, secret, sizeof(secret), 0, 0, 0}};
+    const struct command_op ops[] = {{.type = COMMAND_OP_GUARD,
+                                      .options = COMMAND_GUARD(COMMAND_VERSION, COMMAND_EQUAL),
+                                      .key = key,
+                                      .key_len = key_len,
+                                      .flags = 1000},
+                                     {.type = COMMAND_OP_PUT,
+                                      .key = key,
+                                      .key_len = key_len,
+                                      .value = secret,
+                                      .value_len = sizeof(secret)}};
     keeper_open(&keeper, &story, "history", 64 << 20);
     go_on(5);
     story_tell(&story, COMMAND_TXN, ops, 1, 2);

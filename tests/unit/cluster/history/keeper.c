@@ -7,6 +7,7 @@
 #include "cluster/history/replaced.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static void files_open(struct keeper *keeper)
@@ -72,7 +73,7 @@ static void replaced_keep(struct keeper *keeper, uint64_t index)
         const struct tiers_record *record = story->changes[k].record;
         if (keeper->saves_lists) {
             assert_true(replaced_add(&list, NULL, index, story->changes[i].record,
-                                     story->changes[k].revision, record, false));
+                                     story->changes[k].revision, story->changes[k].applied, false));
             continue;
         }
         if (story->changes[k].revision > period_journal_after(&keeper->period)) {
@@ -101,10 +102,16 @@ void keeper_take(struct keeper *keeper)
     const uint64_t index = series->writer.place.index + 1;
     const struct log_entry *outcome = &keeper->story->outcomes[index];
     replaced_keep(keeper, index);
-    assert_int_equal(volume_series_add(series, index, &keeper->story->entries[index],
+    struct log_entry entry = keeper->story->entries[index];
+    void *copy;
+    assert_int_equal(journal_dictionaries_prepare(keeper->story->dictionaries, &series->writer,
+                                                  NULL, &entry, &copy),
+                     0);
+    assert_int_equal(volume_series_add(series, index, &entry,
                                        outcome->bytes > 0 ? outcome->payload : NULL,
                                        outcome->bytes),
                      0);
+    free(copy);
 }
 
 void keeper_follow(struct keeper *keeper)
@@ -205,8 +212,7 @@ static size_t change_after(const struct story *story, unsigned key, uint64_t rev
     return found;
 }
 
-/* As a watcher reads them. */
-static void changes_check(struct keeper *keeper, unsigned key, uint64_t after)
+void keeper_changes_check(struct keeper *keeper, unsigned key, uint64_t after)
 {
     static struct history_changes changes;
     const struct story *story = keeper->story;
@@ -241,6 +247,6 @@ void keeper_check(struct keeper *keeper)
         former_check(keeper, i, oldest);
     }
     for (unsigned key = 0; key < STORY_KEYS; key += 3) {
-        changes_check(keeper, key, oldest - 1);
+        keeper_changes_check(keeper, key, oldest - 1);
     }
 }

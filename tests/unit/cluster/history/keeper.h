@@ -41,6 +41,8 @@ int keeper_trim_one(struct period *period, uint64_t now_ms);
 
 /* Whether a change of the story is a put that has been erased. */
 bool keeper_has_erased(const struct keeper *keeper, size_t change);
+/* It has the changes of the key after that revision, as a watcher reads them. */
+void keeper_changes_check(struct keeper *keeper, unsigned key, uint64_t after);
 /* From `oldest` on, it has each change and each key at each revision, unless that is erased. */
 void keeper_check(struct keeper *keeper);
 

@@ -23,6 +23,7 @@ static int all_open(void **state)
     const int result = temp_folder_set_up(state);
     story_open(&story, false, false);
     story.batch_every = 12;
+    story.dictionary_every = 40;
     repair = (struct history_repair){0};
     return result;
 }
@@ -161,6 +162,40 @@ TEST_WITH(damage_anywhere_is_found_and_repaired_from_a_member, all_open, all_clo
         assert_int_equal(scrub_all(), 0);
     }
     assert_int_equal(repair.damages_total, 4 * series->n_volumes);
+    keeper_reopen(&own);
+    assert_int_equal(period_oldest(&own.period), 1);
+    keeper_check(&own);
+}
+
+/* Damages the next entry of the first volume that holds a dictionary, from `position` on. Returns its end. */
+static uint64_t carrier_flip(uint64_t position)
+{
+    struct volume_series *series = &own.period.journal;
+    struct packed_entry_dictionary_places needed[PACKED_ENTRY_DICTIONARIES_MAX];
+    assert_int_equal(volume_series_file_open(series, 0), 0);
+    for (;; position = series->reader.end) {
+        assert_int_equal(volume_entry_load(&series->reader, series->volumes, position), 0);
+        if (packed_entry_needs(&series->reader.stored, needed) > 0) {
+            assert_int_equal(needed->positions[0], position);
+            flip(series, 0, position + 8);
+            return series->reader.end;
+        }
+    }
+}
+
+TEST_WITH(a_dictionary_outlasts_one_damaged_carrier_and_a_member_replaces_both, all_open, all_close)
+{
+    begin(64 << 20, VOLUME_ENTRIES);
+    const uint64_t next = carrier_flip(VOLUME_FIRST);
+    keeper_reopen(&own);
+    const size_t n_lost = unreadable_count(&own);
+    assert_in_range(n_lost, 1, story.n_changes / 2);
+    carrier_flip(next);
+    keeper_reopen(&own);
+    assert_true(unreadable_count(&own) > n_lost);
+    assert_int_equal(scrub_all(), 1);
+    mend(&other);
+    assert_int_equal(scrub_all(), 0);
     keeper_reopen(&own);
     assert_int_equal(period_oldest(&own.period), 1);
     keeper_check(&own);

@@ -40,8 +40,11 @@ static void entry_add(struct period *files, uint64_t revision)
 {
     static const char value[SPLIT_ENTRY_BYTES_MIN / OTHERS];
     static unsigned char command[2 * SPLIT_ENTRY_BYTES_MIN], bytes[2 * SPLIT_ENTRY_BYTES_MIN];
-    struct command_op puts[1 + OTHERS] = {
-        {COMMAND_OP_PUT, 0, &keys[revision], 1, &revision, 8, 0, 0, 0}};
+    struct command_op puts[1 + OTHERS] = {{.type = COMMAND_OP_PUT,
+                                           .key = &keys[revision],
+                                           .key_len = 1,
+                                           .value = &revision,
+                                           .value_len = 8}};
     const size_t n = revision % 3 == 0 ? 1 + OTHERS : 1;
     unsigned char others[1 + OTHERS];
     struct outcome outcome = {0};
@@ -49,8 +52,11 @@ static void entry_add(struct period *files, uint64_t revision)
     for (size_t i = 0; i < n; i++) {
         others[i] = (unsigned char)i;
         if (i > 0) {
-            puts[i] = (struct command_op){COMMAND_OP_PUT, 0, &others[i], 1, value,
-                                          sizeof(value),  0, 0,          0};
+            puts[i] = (struct command_op){.type = COMMAND_OP_PUT,
+                                          .key = &others[i],
+                                          .key_len = 1,
+                                          .value = value,
+                                          .value_len = sizeof(value)};
         }
         outcome_add_put(&outcome, &(struct tiers_meta){0}, NULL);
     }

@@ -3,18 +3,22 @@
 
 #include "base/bytes.h"
 #include "base/cluster_version_table.h"
+#include "base/number.h"
+#include "lib/shared_dictionary.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
 
 #include "state/command/codec.h"
 #include "state/command/member.h"
 #include "state/command/outcome.h"
+#include "state/command/packed_put.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define LEASE 7
+#define LEASE            7
+#define DICTIONARY_BYTES 512
 
 size_t story_key(unsigned key, char ret_text[40])
 {
@@ -34,6 +38,22 @@ static unsigned key_number(const struct tiers_record *record)
 }
 
 static unsigned char values[8][4096];
+
+void story_value_fill(struct story *story, void *value, size_t value_len)
+{
+    const struct tiers_dictionary *dictionary =
+        tiers_shared_dictionary(state_dictionary(story->state));
+    unsigned char *bytes = value;
+    random_fill(&story->random, bytes, value_len);
+    if (dictionary == NULL) {
+        return;
+    }
+    const size_t known = number_least(value_len * 3 / 4, DICTIONARY_BYTES);
+    memcpy(bytes, dictionary->bytes, known);
+    for (size_t i = known; i < value_len; i++) {
+        bytes[i] = '0' + bytes[i] % 64;
+    }
+}
 
 static uint64_t time_next(struct story *story)
 {
@@ -68,7 +88,7 @@ static size_t write_new(struct story *story, void **ret_command)
             ops[i].value = values[i];
             ops[i].value_len = random_below(random, random_below(random, 10) == 0 ? 4096 : 100);
             ops[i].flags = random_below(random, 3);
-            random_fill(random, values[i], ops[i].value_len);
+            story_value_fill(story, values[i], ops[i].value_len);
         }
     }
     return command_new(story, COMMAND_WRITE, ops, n, ret_command);
@@ -80,6 +100,11 @@ static size_t txn_new(struct story *story, void **ret_command)
     struct random *random = &story->random;
     char keys[4][40];
     size_t lengths[4];
+    const size_t value_len = state_dictionary(story->state) != NULL ? 200 : 1;
+    values[0][0] = 'x';
+    if (value_len > 1) {
+        story_value_fill(story, values[0], value_len);
+    }
     for (size_t i = 0; i < 4; i++) {
         lengths[i] = story_key((unsigned)random_below(random, STORY_KEYS), keys[i]);
     }
@@ -94,8 +119,8 @@ static size_t txn_new(struct story *story, void **ret_command)
          .options = COMMAND_KEEP_FLAGS,
          .key = keys[0],
          .key_len = lengths[0],
-         .value = "x",
-         .value_len = 1,
+         .value = values[0],
+         .value_len = value_len,
          .lease = LEASE},
         {.type = random_below(random, 4) == 0 ? COMMAND_OP_DELETE_RANGE : COMMAND_OP_PUT,
          .key = keys[1],
@@ -231,6 +256,18 @@ static void outcome_store(struct story *story, const struct state_effects *effec
                            .bytes = bytes};
 }
 
+/* Returns the dictionary that an entry of these commands may use, as the leader chooses it. */
+static struct tiers_shared *dictionary_choose(const struct story *story, void *const *commands,
+                                              const size_t *sizes, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (command_view_of(commands[i], sizes[i]).n_ops > COMMAND_PACK_OPS_MAX) {
+            return NULL;
+        }
+    }
+    return state_dictionary(story->state);
+}
+
 /* Makes an entry of the commands, which it frees, and applies it to the state and to the model. */
 static void entry_apply(struct story *story, void *const *commands, const size_t *sizes, size_t n)
 {
@@ -243,10 +280,20 @@ static void entry_apply(struct story *story, void *const *commands, const size_t
     assert_non_null(entry);
     struct command_entry_writer writer;
     command_entry_begin(&writer, entry);
+    const struct tiers_shared *shared = dictionary_choose(story, commands, sizes, n);
     for (size_t i = 0; i < n; i++) {
-        command_entry_add(&writer, commands[i], sizes[i]);
+        struct command_frames *frames =
+            shared != NULL ? command_frames_make(shared, commands[i], sizes[i]) : NULL;
+        if (frames != NULL) {
+            command_entry_add_packed(&writer, commands[i], sizes[i], frames);
+            story->n_packed++;
+        } else {
+            command_entry_add(&writer, commands[i], sizes[i]);
+        }
+        free(frames);
         free(commands[i]);
     }
+    bytes = (size_t)(writer.next - writer.base);
     command_entry_end(&writer);
     const void *packed;
     size_t packed_bytes = command_entry_compress(story->compressor, entry, bytes, &packed);
@@ -263,19 +310,41 @@ static void entry_apply(struct story *story, void *const *commands, const size_t
         free(results[i].counts);
     }
     for (size_t i = 0; i < effects.n_changes; i++) {
-        const struct tiers_record *record = effects.changes[i];
+        const struct tiers_record *record = NULL;
+        assert_int_equal(tiers_record_open(effects.changes[i], &record), 0);
         assert_true(story->n_changes < STORY_CHANGES_MAX);
-        tiers_record_retain(record);
+        tiers_record_retain(effects.changes[i]);
         story->changes[story->n_changes++] =
             (struct story_change){.revision = tiers_record_meta(record)->mod_revision,
                                   .time_ms = STORY_TIME_MS + 1000 * story->last,
                                   .key = key_number(record),
-                                  .record = record};
+                                  .record = record,
+                                  .applied = effects.changes[i]};
     }
+}
+
+void story_dictionary_tell(struct story *story)
+{
+    char text[DICTIONARY_BYTES + 1];
+    random_text(random_next(&story->random), text, sizeof(text));
+    const struct shared_dictionary_row row = shared_dictionary_row(text, DICTIONARY_BYTES);
+    const struct command_op op = {.type = COMMAND_OP_PUT,
+                                  .key = "D",
+                                  .key_len = 1,
+                                  .value = row.bytes,
+                                  .value_len = sizeof(row.bytes)};
+    story_tell(story, COMMAND_DICTIONARY, &op, 1, 1);
+    assert_non_null(state_dictionary(story->state));
+    journal_dictionaries_set(story->dictionaries,
+                             tiers_shared_dictionary(state_dictionary(story->state)));
 }
 
 void story_go_on(struct story *story)
 {
+    if (story->dictionary_every != 0 && story->last % story->dictionary_every == 1) {
+        story_dictionary_tell(story);
+        return;
+    }
     struct random *random = &story->random;
     enum { COMMANDS_MAX = 20 };
     void *commands[COMMANDS_MAX];
@@ -317,6 +386,9 @@ void story_open(struct story *story, bool is_old, bool loses)
     memset(story, 0, sizeof(*story));
     story->random = random_new();
     story->compressor = command_compressor_new();
+    story->dictionaries = calloc(1, sizeof(*story->dictionaries));
+    assert_non_null(story->dictionaries);
+    journal_dictionaries_open(story->dictionaries);
     story->is_old = is_old;
     story->loses = loses;
     snprintf(warm, sizeof(warm), "%s/warm", temp_folder);
@@ -338,7 +410,10 @@ void story_close(struct story *story)
 {
     for (size_t i = 0; i < story->n_changes; i++) {
         tiers_record_release(story->changes[i].record);
+        tiers_record_release(story->changes[i].applied);
     }
+    journal_dictionaries_close(story->dictionaries);
+    free(story->dictionaries);
     state_close(story->state);
     assert_int_equal(tiers_close(story->tiers), 0);
     command_compressor_free(story->compressor);

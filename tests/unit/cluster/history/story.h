@@ -5,6 +5,7 @@
 
 #include "lib/random.h"
 
+#include "cluster/history/journal_dictionaries.h"
 #include "cluster/log/format.h"
 #include "state/command/command.h"
 #include "state/command/compression.h"
@@ -21,7 +22,8 @@
 struct story_change {
     uint64_t revision, time_ms;
     unsigned key;
-    const struct tiers_record *record; /* A tombstone if the key was deleted */
+    const struct tiers_record *record;  /* A tombstone if the key was deleted */
+    const struct tiers_record *applied; /* The same as the engine has reported it, maybe packed */
 };
 
 struct story {
@@ -33,6 +35,10 @@ struct story {
     bool loses;  /* Crashes have lost the outcomes of puts alone. There are no transactions */
     /* If not 0, one entry in this many has commands so large that the history splits it */
     unsigned batch_every;
+    /* If not 0, puts are packed, and one entry in this many sets another dictionary */
+    unsigned dictionary_every;
+    struct journal_dictionaries *dictionaries;
+    size_t n_packed; /* Commands with packed puts */
 
     struct log_entry entries[STORY_ENTRIES_MAX]; /* By index */
     struct log_entry outcomes[STORY_ENTRIES_MAX];
@@ -49,6 +55,10 @@ void story_go_on(struct story *story);
 /* Adds an entry of n commands. Each has the next `each` operations, on keys of story_key. */
 void story_tell(struct story *story, enum command_type type, const struct command_op *ops, size_t n,
                 size_t each);
+/* Adds an entry that sets a dictionary. Later puts are packed if their values allow it. */
+void story_dictionary_tell(struct story *story);
+/* Makes a value: random bytes, or text that the dictionary shortens if there is one. */
+void story_value_fill(struct story *story, void *value, size_t value_len);
 void story_close(struct story *story);
 
 /* Writes the name of a key, and returns its length. */
