@@ -477,6 +477,9 @@ int volume_entry_unpack(struct volume_entry_reader *reader)
     reader->dictionary = NULL;
     reader->plain = reader->unpacked;
     reader->plain_bytes = bytes;
+    /* Without the dictionary, writer_add_loaded could not store the packed form again. */
+    reader->stored.payload = reader->plain;
+    reader->stored.bytes = bytes;
     reader->n_marks = 0;
     return volume_error(command_entry_decode(reader->plain, bytes, &reader->entry));
 }

@@ -3,6 +3,7 @@
 
 #include "cluster/history/copy_format.h"
 #include "cluster/history/history.h"
+#include "cluster/history/volume_cut.h"
 #include "unit/cluster/history/keeper.h"
 
 #include <errno.h>
@@ -20,6 +21,7 @@ static int all_open(void **state)
     const int result = temp_folder_set_up(state);
     story_open(&story, false, false);
     story.batch_every = 12;
+    story.dictionary_every = 40;
     source = &keepers[0];
     receiver = &keepers[1];
     return result;
@@ -190,6 +192,42 @@ TEST_WITH(a_receiver_with_a_lower_limit_keeps_to_it, all_open, all_close)
     go_on(5, receiver);
     assert_in_range(period_list_bytes(&receiver->period), SMALL / 4, SMALL + SMALL / 4);
     keeper_check(receiver);
+}
+
+/* Both use the journal's reader, in which the copy leaves an entry with plain puts. */
+TEST_WITH(a_copy_does_not_disturb_the_cut_of_a_volume, all_open, all_close)
+{
+    struct volume_series *journal = &source->period.journal;
+    struct volume_cut cut = {0};
+    story.batch_every = 0;
+    keeper_open(source, &story, "source", LARGE);
+    keeper_open(receiver, &story, "unused", LARGE);
+    go_on(39, NULL);
+    assert_true(story.n_packed > 10);
+    assert_int_equal(volume_series_finish(journal), 0);
+    journal->writer.bytes_max = 1000;
+    volume_cut_begin(&cut, journal, 0, LARGE - journal->volumes[0].bytes / 2);
+    assert_true(cut.is_open);
+    int result = STEP_PAUSED;
+    while (result == STEP_PAUSED) {
+        assert_int_equal(volume_series_file_open(journal, 0), 0);
+        unsigned char *sent = NULL;
+        if (cut.position < journal->volumes[0].entries_end) {
+            assert_int_equal(volume_entry_load(&journal->reader, journal->volumes, cut.position),
+                             0);
+            assert_int_equal(
+                rewrite_entry(&source->period, &journal->reader, journal->volumes, false, 0, &sent),
+                0);
+        }
+        free(sent);
+        result = volume_cut_step(&cut, journal, 0);
+    }
+    assert_int_equal(result, 0);
+    assert_int_equal(volume_cut_commit(&cut, journal), 0);
+    keeper_reopen(source);
+    for (unsigned key = 0; key < STORY_KEYS; key++) {
+        keeper_changes_check(source, key, volume_series_begin(journal));
+    }
 }
 
 TEST_WITH(a_piece_that_is_damaged_does_no_harm, all_open, all_close)
