@@ -389,6 +389,7 @@ if(TIERKV_FUZZ)
   set(libs_dns_fuzz tierkv_dns)
   set(libs_form_fuzz tierkv_form)
   set(libs_formats_fuzz tierkv_formats)
+  set(libs_packed_entry_fuzz tierkv_history)
   set(libs_split_entry_fuzz tierkv_history PkgConfig::TIERKV_LZ4 PkgConfig::TIERKV_XXHASH)
   set(libs_warm_block_fuzz tierkv_tiers)
   # This one is compiled from its two files of the module security.

@@ -1,8 +1,11 @@
 /* Any bytes either are refused or decode to commands that encode to the same bytes again; so do
- * those that are found compressed in them. */
+ * those that are found compressed in them. Packed puts are unpacked or refused, and dictionaries
+ * loaded or refused. */
+#include "lib/shared_dictionary.h"
 #include "state/command/codec.h"
 #include "state/command/compression.h"
 #include "state/command/member.h"
+#include "state/command/packed_put.h"
 #include "state/command/signature.h"
 
 #include <assert.h>
@@ -10,6 +13,43 @@
 #include <string.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* The dictionary of the example "packed". */
+static const char content[] = "{\"kind\":\"Deployment\",\"metadata\":{\"name\":\"web\","
+                              "\"namespace\":\"default\"},\"replicas\":3}";
+
+static void dictionary_check(const struct command_op *op)
+{
+    struct tiers_shared *shared = NULL;
+    if (tiers_shared_load(op->value, op->value_len, &shared) != 0) {
+        return;
+    }
+    unsigned char room[sizeof(content)], value[sizeof(content)];
+    struct tiers_frame frame;
+    if (tiers_frame_make(shared, content, sizeof(content), room, &frame)) {
+        const int error = tiers_frame_open(&frame, value);
+        assert(error == 0 && memcmp(value, content, sizeof(content)) == 0);
+    }
+    assert(tiers_shared_may_have(shared, "", 0, NULL, 0));
+    (void)tiers_shared_may_have(shared, "s", 1, "t", 1);
+    tiers_shared_release(shared);
+}
+
+static void unpacking_check(struct command_entry_view view)
+{
+    static struct tiers_shared *shared;
+    if (shared == NULL) {
+        shared = shared_dictionary_new(content, sizeof(content));
+    }
+    const size_t bytes = command_entry_unpacked_bytes(view);
+    void *plain = malloc(bytes);
+    assert(plain != NULL);
+    if (command_entry_unpack(view, tiers_shared_dictionary(shared), plain) == 0) {
+        const int error = command_entry_decode(plain, bytes, &view);
+        assert(error == 0 && command_entry_unpacked_bytes(view) == bytes);
+    }
+    free(plain);
+}
 
 static void *encode_again(struct command_view *view, size_t *ret_bytes)
 {
@@ -26,6 +66,9 @@ static void *encode_again(struct command_view *view, size_t *ret_bytes)
     struct command_signature signature;
     if (command_signature_read(view, &signature)) {
         bytes = command_sign(command, bytes, &signature);
+    }
+    if (view->type == COMMAND_DICTIONARY) {
+        dictionary_check(ops);
     }
     if (view->type == COMMAND_MEMBER_SET) {
         struct command_member member;
@@ -50,6 +93,7 @@ static void check_entry(const uint8_t *data, size_t size)
     if (command_entry_decode(data, size, &view) != 0) {
         return;
     }
+    unpacking_check(view);
     unsigned char *entry = malloc(size);
     assert(entry != NULL);
     struct command_entry_writer writer;
