@@ -48,7 +48,8 @@
 
 #define SCENARIO_KEYS         150
 #define SCENARIO_MAP_BYTES    (1u << 20)
-#define SCENARIO_BASE         120 /* The index of the prepared state */
+#define SCENARIO_BASE         120                 /* The index of the prepared state */
+#define SCENARIO_PLAIN_LAST   (SCENARIO_BASE + 4) /* Text comes in frames after this index */
 #define SCENARIO_STEPS_MAX    500
 #define SCENARIO_SURVIVED_MAX 4096
 
@@ -60,7 +61,7 @@ enum scenario_kind {
     SCENARIO_PASSING,   /* Cold values pass through memory, and the closing engine lists them */
     SCENARIO_COMPACTION, /* Overwrites until segments are mostly dead. Some kept versions are released */
     SCENARIO_SCRUB,      /* A damaged record is found, and the rest of its segment saved */
-    SCENARIO_COMPRESSION, /* Text: the first frames, a dictionary, the sweep, demotion */
+    SCENARIO_COMPRESSION, /* Text: a dictionary, the sweep, demotion, then a shared dictionary */
     SCENARIO_PURGE,       /* The same, and then a purge of all keys */
     SCENARIO_ORDER,       /* Scattered values and kept versions are merged by key */
     SCENARIO_CONVERSION,  /* The formats are raised, and the old data is converted */
@@ -561,6 +562,14 @@ static inline bool scenario_has_text(enum scenario_kind kind)
     return kind == SCENARIO_COMPRESSION || kind == SCENARIO_PURGE;
 }
 
+/* The warm tier lacks this dictionary at the first flush of its frames, and has it at the second. */
+static inline void scenario_share(struct scenario *scenario)
+{
+    model_shared = model_shared_new(2);
+    tiers_shared_use(scenario->f->tiers, model_shared);
+    tiers_shared_release(model_shared);
+}
+
 static inline bool scenario_kept_release(void *context, const struct tiers_kept *kept)
 {
     struct scenario *scenario = context;
@@ -602,6 +611,7 @@ static inline void scenario_fill(struct scenario *scenario)
 
 static inline void scenario_purge(struct scenario *scenario)
 {
+    tiers_shared_use(scenario->f->tiers, NULL);
     (void)scenario_went_well(scenario, tiers_purge(scenario->f->tiers, 1, NULL, 0, NULL, 0),
                              "purge");
     for (int i = 0; tiers_purged(scenario->f->tiers) == 0; i++) {
@@ -703,6 +713,10 @@ static inline bool scenario_run(struct scenario *scenario, enum scenario_kind ki
         scenario_pass(scenario);
     }
     while (scenario->model->index < scenario_end(kind)) {
+        if (scenario_has_text(kind) && scenario->model->index >= SCENARIO_PLAIN_LAST &&
+            model_shared == NULL) {
+            scenario_share(scenario);
+        }
         if (!scenario_went_well(scenario, scenario_group_apply(scenario, kind), "apply")) {
             return false;
         }
@@ -713,7 +727,7 @@ static inline bool scenario_run(struct scenario *scenario, enum scenario_kind ki
         if (!scenario_went_well(scenario, error, "flush") && error == TIERS_STOPPED) {
             return true;
         }
-        if (scenario_has_text(kind) && scenario->model->index == SCENARIO_BASE + 4) {
+        if (scenario_has_text(kind) && scenario->model->index == SCENARIO_PLAIN_LAST) {
             scenario_dictionary_add(scenario);
         }
         if (kind == SCENARIO_COMPACTION) {
@@ -749,6 +763,13 @@ static inline void scenario_model_set(struct scenario *scenario, enum scenario_k
     scenario->kind = kind;
     model_text_revision =
         scenario_has_text(kind) ? scenario->prepared->revision : scenario_text_revision;
+    model_shared = NULL;
+    model_split_revision = UINT64_MAX;
+    if (scenario_has_text(kind)) {
+        struct model *plain = scenario_model_at(kind, SCENARIO_PLAIN_LAST);
+        model_split_revision = plain->revision;
+        model_free(plain);
+    }
     scenario->model = scenario_model_at(kind, index);
 }
 

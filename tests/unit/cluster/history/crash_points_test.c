@@ -8,6 +8,8 @@
 #include "cluster/history/replaced.h"
 #include "lib/faults/crash_points.h"
 #include "lib/random.h"
+#include "lib/shared_dictionary.h"
+#include "state/command/packed_put.h"
 #include "unit/cluster/history/keeper.h"
 
 #include <ctype.h>
@@ -25,6 +27,8 @@ static const char script[] = "ab|ac|:Bb.c|~aaB<c.BaB<~Bcb|/b.a|c|(a)b.~_c.!";
 #define NOW_MS     (10 * AGE_MS)
 #define BUSY       'B'
 #define BUSY_BYTES 8000
+/* The other keys have packed puts, whose values begin with the dictionary. */
+#define DICTIONARY_BYTES 100
 
 /* What the history has said. It outlasts the processes. */
 static struct promise {
@@ -50,6 +54,10 @@ static struct command_op put_of(uint64_t revision)
     static char value[BUSY_BYTES];
     const size_t bytes = keys[revision] == BUSY ? BUSY_BYTES : 700;
     random_mix_fill(revision, value, bytes);
+    if (keys[revision] != BUSY) {
+        random_text(1 + revision, value, bytes);
+        random_text(0, value, DICTIONARY_BYTES);
+    }
     return (struct command_op){.type = COMMAND_OP_PUT,
                                .key = &keys[revision],
                                .key_len = 1,
@@ -172,7 +180,18 @@ static int entry_add(uint64_t revision)
     struct command_entry_writer writer;
     command_encode(COMMAND_WRITE, &put, 1, revision <= last_old ? AGE_MS : NOW_MS, command);
     command_entry_begin(&writer, bytes);
-    command_entry_add(&writer, command, command_size(COMMAND_WRITE, &put, 1));
+    const size_t command_bytes = command_size(COMMAND_WRITE, &put, 1);
+    if (keys[revision] == BUSY) {
+        command_entry_add(&writer, command, command_bytes);
+    } else {
+        struct tiers_shared *shared = shared_dictionary_new(put.value, DICTIONARY_BYTES);
+        struct command_frames *frames = command_frames_make(shared, command, command_bytes);
+        assert_non_null(frames);
+        command_entry_add_packed(&writer, command, command_bytes, frames);
+        writer_dictionary_set(&period.journal.writer, tiers_shared_dictionary(shared));
+        free(frames);
+        tiers_shared_release(shared);
+    }
     const struct log_entry entry = {
         .type = 1, .payload = bytes, .bytes = (size_t)(writer.next - bytes)};
     command_entry_end(&writer);

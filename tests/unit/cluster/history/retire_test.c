@@ -8,6 +8,7 @@
 #include "cluster/history/history.h"
 #include "cluster/history/kept.h"
 #include "cluster/history/successors.h"
+#include "tiers/frames.h"
 #include "tiers/replaced.h"
 #include "unit/cluster/history/keeper.h"
 
@@ -39,6 +40,7 @@ static int all_open(void **state)
     busy_bytes = 4000;
     fetch = (struct kept_fetch){0};
     story_go_on(&story); /* Raises the cluster's version */
+    story_dictionary_tell(&story);
     keeper_follow(&keeper);
     return result;
 }
@@ -55,7 +57,7 @@ static int all_close(void **state)
  * their volume is retired. Two others fill the journal. */
 static void entry_tell(void)
 {
-    static char texts[3][40], value[BUSY_BYTES_MAX + VALUE_BYTES];
+    static char texts[3][40], value[BUSY_BYTES_MAX + VALUE_BYTES], quiet_value[VALUE_BYTES];
     struct command_op ops[3];
     const size_t n = random_below(&story.random, 3) == 0 ? 3 : 2;
     for (size_t i = 0; i < n; i++) {
@@ -67,6 +69,10 @@ static void entry_tell(void)
                                      .value_len = i < 2 ? busy_bytes : VALUE_BYTES};
     }
     random_mix_fill(story.last, value, busy_bytes + VALUE_BYTES);
+    if (n == 3) { /* Only this put is packed */
+        story_value_fill(&story, quiet_value, VALUE_BYTES);
+        ops[2].value = quiet_value;
+    }
     story_tell(&story, COMMAND_WRITE, ops, n, 1);
     seen.entries_after_handover += keeper.period.handed_over != 0;
     seen.entries_before_handover += keeper.period.handed_over < keeper.period.retiring_upto;
@@ -128,7 +134,8 @@ static void turns_take(void (*entry_add)(void), void (*dropped)(void))
         const size_t n_retirements = seen.retirements;
         const bool is_full = volume_series_bytes(&keeper.period.journal) > LIMIT / 2 * 3;
         const bool rests = keeper.period.retirement == NULL && seen.retirements % 4 == 3;
-        if (!is_full && (rests || random_below(&story.random, 6) == 0)) {
+        const unsigned one_in = keeper.period.handed_over != 0 ? 3 : 6; /* That phase is short */
+        if (!is_full && (rests || random_below(&story.random, one_in) == 0)) {
             entry_add();
         } else {
             trim_step();
@@ -215,6 +222,8 @@ static void kept_entry_add(void)
     entry_tell();
     assert_int_equal(tiers_flush(story.tiers), 0);
     const struct log_entry *outcome = &story.outcomes[story.last];
+    writer_dictionary_set(&period->journal.writer,
+                          tiers_shared_dictionary(state_dictionary(story.state)));
     assert_int_equal(volume_series_add(&period->journal, story.last, &story.entries[story.last],
                                        outcome->payload, outcome->bytes),
                      0);
