@@ -1,6 +1,7 @@
 /* Real processes: erased versions leave all APIs at once, and then all files. */
 #include "base/bytes.h"
 #include "lib/expect.h"
+#include "lib/load.h"
 #include "lib/packs.h"
 #include "lib/process.h"
 #include "lib/random.h"
@@ -448,6 +449,90 @@ TEST_WITH(a_dictionary_in_the_history_is_neither_copied_nor_left_by_an_erasure, 
     cluster = cluster_start(1, (const char *const[]){flag, NULL});
     documents_expect(cluster, DELETED_FIRST, before);
     assert_false(files_have(cluster, 0, "cold/history", secret));
+    cluster_stop(cluster);
+}
+
+static size_t trainings_count(struct cluster *cluster)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < NODES; i++) {
+        n += cluster_logged(cluster, i, "dictionary trained");
+    }
+    return n;
+}
+
+static void expect_in_no_file(struct cluster *cluster, const unsigned char *mark)
+{
+    for (size_t i = 0; i < NODES; i++) {
+        if (files_have(cluster, i, ".", mark)) {
+            fail_msg("the secret is in %s", searched);
+        }
+    }
+}
+
+/* One secret trains the cluster's dictionary. The other is random, and so lies unchanged in a frame. The journal has
+ * the dictionary only for the sake of such frames. */
+TEST_WITH(a_secret_leaves_the_shared_dictionary_and_the_frames, temp_folder_set_up, tear_down)
+{
+    static const char *const folders[] = {"log", "state", "cold/history"};
+    unsigned char secrets[2][MARK_BYTES], value[DOCUMENT_BYTES / 2];
+    char file[PATH_BYTES];
+    struct random random = random_new();
+    struct cluster *cluster =
+        cluster_start(NODES, (const char *const[]){"--flush-interval=100ms", NULL});
+    documents_put(cluster, "secret/", 1, 1200);
+    WAIT_UNTIL(trainings_count(cluster) == 1);
+    write_text(cluster, "PUT /key/settled"); /* The dictionary is applied before this */
+    memcpy(value, document_of(1, 0), sizeof(value));
+    random_fill(&random, value, 4 * MARK_BYTES);
+    memcpy(secrets[0], value + 200, MARK_BYTES);
+    memcpy(secrets[1], value + MARK_BYTES, MARK_BYTES);
+    write_bytes(cluster, "PUT /key/secret/framed", value, sizeof(value));
+    write_text(cluster, textf("PUT /key/app/db %s", document_of(2, 0)));
+    for (size_t i = 0; i < NODES; i++) {
+        for (size_t k = 0; k < 3; k++) {
+            WAIT_UNTIL(files_have(cluster, i, folders[k], secrets[0]));
+            WAIT_UNTIL(files_have(cluster, i, folders[k], secrets[1]));
+        }
+    }
+
+    struct load *load = load_start(&(struct load_options){.endpoints = cluster_endpoints(cluster),
+                                                          .n_threads = 2,
+                                                          .n_keys = 10,
+                                                          .value_bytes = 500,
+                                                          .timeout_ms = WAIT_MS_MAX,
+                                                          .pause_ms = 10,
+                                                          .seed = random_next(&random)});
+    load_wait(load, 20, WAIT_MS_MAX);
+    write_text(cluster, "DELETE /key?prefix=secret/");
+    erase(cluster, "DELETE /history?prefix=secret/");
+    /* This replaces a record that may still be packed with the old dictionary. */
+    write_text(cluster, textf("PUT /key/app/db %s", document_of(2, 1)));
+    snprintf(file, sizeof(file), "%s/backup", temp_folder);
+    expect_run(TIERKV(cluster, "backup", "--history", file), 0, "");
+    for (size_t i = 0; i < NODES; i++) {
+        wait_finished(cluster, i, 1);
+    }
+    load_pause(load);
+    load_verify(load, cluster_endpoints(cluster));
+    load_free(load);
+    for (size_t k = 0; k < 2; k++) {
+        expect_in_no_file(cluster, secrets[k]);
+        sought = secrets[k];
+        assert_false(file_search(file, NULL, FTW_F, NULL));
+    }
+
+    documents_put(cluster, "later/", 3, 1200);
+    WAIT_UNTIL(trainings_count(cluster) == 2);
+    write_text(cluster, textf("PUT /key/app/db %s", document_of(2, 2)));
+    cluster_expect_agreement(cluster);
+    expect_in_no_file(cluster, secrets[0]);
+    for (size_t i = 0; i < NODES; i++) {
+        for (size_t k = 0; k < 3; k++) {
+            eventually(NODE(cluster, i), "GET /history/app/db?level=stale", 200,
+                       textf("~%s", document_of(2, k)));
+        }
+    }
     cluster_stop(cluster);
 }
 

@@ -196,5 +196,14 @@ TEST_WITH(a_damaged_dictionary_is_repaired_from_a_member, NULL, cluster_teardown
     version_put(victim);
     all_nodes_expect();
     assert_int_equal(cluster_logged(cluster, victim, "state received"), 0);
+
+    /* This damage is first met at a start. */
+    const size_t sleeper = (victim + 1) % NODES;
+    cluster_node_stop(cluster, sleeper);
+    row_damage(sleeper);
+    version_put(victim);
+    cluster_node_run(cluster, sleeper);
+    version_put(sleeper);
+    all_nodes_expect();
     cluster_stop(cluster);
 }
