@@ -267,8 +267,13 @@ TEST_WITH(files_wait_for_the_clusters_version_and_copies_never_have_the_form, al
     static char keys[BATCH][40], value[VALUE_BYTES];
     static struct command_op ops[BATCH];
     for (unsigned i = 0; i < BATCH; i++) {
-        ops[i] = (struct command_op){
-            COMMAND_OP_PUT, 0, keys[i], story_key(i, keys[i]), value, sizeof(value), i, i, 0};
+        ops[i] = (struct command_op){.type = COMMAND_OP_PUT,
+                                     .key = keys[i],
+                                     .key_len = story_key(i, keys[i]),
+                                     .value = value,
+                                     .value_len = sizeof(value),
+                                     .flags = i,
+                                     .expires_ms = i};
     }
     for (size_t may_split = 0; may_split < 2; may_split++) {
         keeper.may_split = may_split;
