@@ -45,7 +45,7 @@ struct tiers_checkpoint {
     /* The readable part of a damaged index. NULL unless tiers_checkpoint_skip_hidden was called. */
     struct readable *readable;
     struct tiers_position position;
-    unsigned version; /* Of the stream */
+    unsigned version;    /* Of the stream */
     uint64_t free_bytes; /* Free space on the warm tier's disk when the checkpoint was opened */
     bool allows_lost;
     tiers_checkpoint_report lost;

@@ -5,12 +5,14 @@
 
 #include <stddef.h>
 
+struct corpus_document {
+    const char *bytes;
+    size_t n;
+};
+
 struct corpus {
     char *text;
-    struct corpus_document {
-        const char *bytes;
-        size_t n;
-    } *documents;
+    struct corpus_document *documents;
     size_t n;
 };
 

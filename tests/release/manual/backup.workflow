@@ -1,6 +1,7 @@
 # Backups, and their restore.
 
-$ tierkv put app/color blue | revision > good && tierkv put app/color green && tierkv backup today.tierkv --history && tierkv backup --check today.tierkv > /dev/null
+$ tierkv put app/color blue | revision > good && tierkv put app/color green && tierkv backup today.tierkv --history && \
+    todays_tierkv && tierkv backup --check today.tierkv > /dev/null
 exit 0
 output revision N
 output revision N
@@ -17,7 +18,7 @@ $ tierkv backup earlier.tierkv --revision $(<good) && serve earlier --restore ea
 exit 0
 output revision N
 output app/color	blue
-$ tierkv backup - > piped.tierkv && tierkv backup --check piped.tierkv > /dev/null
+$ tierkv backup - > piped.tierkv && todays_tierkv && tierkv backup --check piped.tierkv > /dev/null
 exit 0
 $ head -c -1 today.tierkv > cut.tierkv && tierkv backup --check cut.tierkv
 exit 6
