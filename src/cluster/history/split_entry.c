@@ -139,7 +139,7 @@ struct splitter {
 static bool change_skip(struct splitter *splitter, const struct command_op *op)
 {
     struct outcome_reader outcome = splitter->outcome;
-    struct outcome_change change;
+    struct outcome_change change = {0};
     if (splitter->is_puts) {
         return op != NULL && outcome_next_put(&splitter->outcome, UINT64_MAX, &change.put) == 0;
     }

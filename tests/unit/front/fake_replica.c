@@ -231,6 +231,11 @@ int replica_admit(struct replica *replica, const struct replica_operation *opera
     return admitted;
 }
 
+void replica_pack([[maybe_unused]] struct replica *replica,
+                  [[maybe_unused]] struct replica_operation *write)
+{
+}
+
 void replica_send(struct replica *replica, struct replica_operation *first,
                   struct replica_operation *last)
 {
