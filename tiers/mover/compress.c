@@ -89,6 +89,7 @@ static bool share(struct mover *mover, struct cold_samples *samples)
     cold_samples_forget(tiers->cold);
     mover_compress_open(mover);
     struct tiers_shared *shared = sharing_dictionary(&tiers->sharing);
+    warm_samples_begin_anew(tiers->warm, shared == NULL);
     const bool is_added = shared != NULL &&
                           warm_dictionary_is_wanted(tiers->warm, shared->trained) &&
                           dictionary_add(tiers, shared->trained);

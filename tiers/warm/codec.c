@@ -60,7 +60,7 @@ void warm_encoder_free(struct warm_encoder *encoder)
 static bool sample_is_wanted(struct warm_encoder *encoder, const struct warm_dictionaries *set,
                              size_t value_len)
 {
-    unsigned trainings = set->n + encoder->fruitless_trainings;
+    unsigned trainings = (encoder->begins_anew ? 0 : set->n) + encoder->fruitless_trainings;
     uint64_t wait_bytes = WAIT_BYTES
                           << (trainings < WAIT_DOUBLINGS_MAX ? trainings : WAIT_DOUBLINGS_MAX);
     encoder->passed_bytes += value_len;

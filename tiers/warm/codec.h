@@ -40,6 +40,9 @@ struct warm_encoder {
      * training. */
     uint64_t passed_bytes;
     unsigned fruitless_trainings; /* Since the last dictionary was added */
+    /* The dictionaries that the index has cause no pause. They were trained before the engine
+     * began to share, and other nodes lack them. */
+    bool begins_anew;
 };
 
 void warm_encoder_free(struct warm_encoder *encoder);

@@ -29,6 +29,11 @@ struct cold_samples *warm_samples_take(struct warm *warm)
     return warm_encoder_samples_take(&warm->encoder);
 }
 
+void warm_samples_begin_anew(struct warm *warm, bool begins_anew)
+{
+    warm->encoder.begins_anew = begins_anew;
+}
+
 bool warm_dictionary_is_wanted(const struct warm *warm, const struct cold_dictionary *dictionary)
 {
     const struct warm_dictionaries *set = &warm->dictionaries;

@@ -16,6 +16,8 @@
 
 /* Hands over the samples for the next dictionary, or returns NULL if they are too few. */
 struct cold_samples *warm_samples_take(struct warm *warm);
+/* Sets whether samples are gathered as if the index had no dictionary. */
+void warm_samples_begin_anew(struct warm *warm, bool begins_anew);
 /* Whether the index lacks this dictionary, and can add it now. */
 bool warm_dictionary_is_wanted(const struct warm *warm, const struct cold_dictionary *dictionary);
 /* Adds a dictionary, and takes a reference to it. The next transaction stores and uses it. Returns

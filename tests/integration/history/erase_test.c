@@ -456,7 +456,7 @@ static size_t trainings_count(struct cluster *cluster)
 {
     size_t n = 0;
     for (size_t i = 0; i < NODES; i++) {
-        n += cluster_logged(cluster, i, "dictionary trained");
+        n += cluster_logged(cluster, i, "dictionary shared");
     }
     return n;
 }

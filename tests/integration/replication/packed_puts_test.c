@@ -76,7 +76,7 @@ static void begin(void)
         strcpy(end, "}");
         write_text(0, "POST /key", body);
     }
-    cluster_wait_logged(cluster, cluster_wait_leader(cluster), "dictionary trained", 1);
+    cluster_wait_logged(cluster, cluster_wait_leader(cluster), "dictionary shared", 1);
 }
 
 static void version_put(size_t node)
@@ -166,7 +166,7 @@ TEST_WITH(packed_puts_outlast_a_failover_a_transfer_and_a_crash_of_all, NULL, cl
     all_nodes_expect();
     size_t n_trained = 0;
     for (size_t node = 0; node < NODES; node++) {
-        n_trained += cluster_logged(cluster, node, "dictionary trained");
+        n_trained += cluster_logged(cluster, node, "dictionary shared");
         assert_int_equal(cluster_logged(cluster, node, "dictionary_trained"), 0);
     }
     assert_int_equal(n_trained, 1);

@@ -262,3 +262,17 @@ TEST_WITH(a_sharing_engine_only_offers_samples_and_a_purge_drops_them, set_up, t
     tiers_shared_release(trained);
     free(bytes);
 }
+
+TEST_WITH(a_dictionary_from_before_the_sharing_does_not_delay_the_first_samples, set_up, tear_down)
+{
+    struct fixture *f = *test_state;
+    fixture_fill(f, f->model, 0, TRAINED_KEYS, VALUE_BYTES);
+    fixture_settle(f);
+    assert_int_equal(fixture_stats(f).cold_dictionaries, 1);
+
+    share(f, NULL);
+    fixture_settle(f);
+    fixture_fill(f, f->model, 0, TRAINED_KEYS, VALUE_BYTES);
+    fixture_settle(f);
+    assert_non_null(f->tiers->sharing.samples);
+}

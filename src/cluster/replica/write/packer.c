@@ -184,7 +184,7 @@ static bool propose(struct replica *replica)
         raft_free(entry.base);
         return false;
     }
-    log_info("dictionary trained", LOG_U64("index", replica->packer->settles_index));
+    log_info("dictionary shared", LOG_U64("index", replica->packer->settles_index));
     return true;
 }
 
