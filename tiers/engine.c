@@ -453,6 +453,12 @@ int tiers_put_claimed(struct tiers *tiers, enum tiers_space space, const void *k
                       claims, true);
 }
 
+void tiers_shared_use(struct tiers *tiers, struct tiers_shared *shared)
+{
+    sharing_dictionary_set(&tiers->sharing, shared);
+    mover_wake(tiers->mover);
+}
+
 int tiers_put_frame(struct tiers *tiers, const void *key, size_t key_len,
                     const struct tiers_frame *frame, uint64_t flags, uint64_t expires_ms,
                     const struct tiers_claims *claims, uint64_t revision)

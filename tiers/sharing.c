@@ -11,7 +11,6 @@
 #include "base/bytes.h"
 #include "base/key.h"
 #include "engine.h"
-#include "mover/mover.h"
 #include "record/frame.h"
 #include "warm/block_layout.h"
 #include "warm/codec.h"
@@ -173,9 +172,8 @@ void sharing_close(struct sharing *sharing)
     pthread_mutex_destroy(&sharing->mutex);
 }
 
-void tiers_shared_use(struct tiers *tiers, struct tiers_shared *shared)
+void sharing_dictionary_set(struct sharing *sharing, struct tiers_shared *shared)
 {
-    struct sharing *sharing = &tiers->sharing;
     struct tiers_shared *before = sharing->shared;
     tiers_shared_retain(shared);
     pthread_mutex_lock(&sharing->mutex);
@@ -183,7 +181,6 @@ void tiers_shared_use(struct tiers *tiers, struct tiers_shared *shared)
     pthread_mutex_unlock(&sharing->mutex);
     tiers_shared_release(before);
     atomic_store(&sharing->is_on, true);
-    mover_wake(tiers->mover);
 }
 
 struct tiers_shared *sharing_dictionary(struct sharing *sharing)

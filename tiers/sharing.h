@@ -27,6 +27,8 @@ struct sharing {
 void sharing_open(struct sharing *sharing);
 void sharing_close(struct sharing *sharing);
 
+/* Turns sharing on, and takes a reference to the dictionary, which may be NULL. */
+void sharing_dictionary_set(struct sharing *sharing, struct tiers_shared *shared);
 /* Returns a new reference to the shared dictionary, or NULL. */
 struct tiers_shared *sharing_dictionary(struct sharing *sharing);
 /* Takes over `samples`, which may be NULL, in place of those that nobody has taken. */

@@ -115,14 +115,6 @@ bool mover_dictionary_step(struct mover *mover)
     return false;
 }
 
-void mover_samples_forget(struct mover *mover, uint64_t serial)
-{
-    cold_samples_forget(mover->tiers->cold);
-    warm_samples_forget(mover->tiers->warm);
-    sharing_samples_offer(&mover->tiers->sharing, NULL, serial);
-    mover->compression.purged = serial;
-}
-
 bool mover_sweep_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;

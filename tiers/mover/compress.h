@@ -18,9 +18,6 @@ void mover_compress_open(struct mover *mover);
  * one. Returns true if it has done some work. */
 bool mover_dictionary_step(struct mover *mover);
 
-/* Drops all samples, because they may contain values that the purge `serial` erases. */
-void mover_samples_forget(struct mover *mover, uint64_t serial);
-
 /* Does one step of the sweep, if a step is due. Returns true if a step has succeeded. */
 bool mover_sweep_step(struct mover *mover);
 

@@ -149,7 +149,10 @@ static int kept_step(struct mover *mover)
 static int sample_keys_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
-    mover_samples_forget(mover, mover->purge.pass.serial);
+    cold_samples_forget(tiers->cold);
+    warm_samples_forget(tiers->warm);
+    sharing_samples_offer(&tiers->sharing, NULL, mover->purge.pass.serial);
+    mover->compression.purged = mover->purge.pass.serial;
     const int error = warm_sample_keys_forget(tiers->warm, &mover->purge.pass.keys);
     if (error) {
         return error;
