@@ -2,10 +2,8 @@
  * placement and eviction policies, with one size each from --hot-bytes and --warm-bytes. It is
  * rated by the means of its rows over all traces.
  *
- * 1. For each pair of sizes, the candidate with the best score wins (see league.h).
- * 2. Among these winners, the fewest cold reads decide. Scores are not comparable between sizes.
- *
- * A tie goes to the default placement and to the smaller sizes. If all data fits on the SSD, the
+ * The fewest cold reads win, first among the policies of each pair of sizes, and then among the
+ * sizes. A tie goes to the default placement and to the smaller sizes. If all data fits on the SSD, the
  * rows say nothing about placement policies, and the default stays.
  *
  * result.h defines the terms.
@@ -33,7 +31,7 @@ struct candidate {
     /* The candidate's row in the first case; NULL if there is no candidate. */
     const struct placement_row *row;
     size_t hot, warm; /* Indexes into the options' lists of sizes */
-    double score, cold_share, read_mean_us;
+    double cold_share, read_mean_us;
 };
 
 /* ---- Choosing the best candidate ---- */
@@ -59,7 +57,7 @@ static bool case_has_sizes(const struct placement_case *of, const struct candida
            of->warm_bytes == of->trace->warm_bytes[candidate->warm];
 }
 
-/* Fills in the candidate's score, share of cold reads, and mean latency. Sets `row` to NULL if the
+/* Fills in the candidate's share of cold reads and its mean latency. Sets `row` to NULL if the
  * measurement failed on a trace, or if no trace has reads. Returns 0, or -1 if out of memory. */
 static int candidate_rate(const struct placement_result *result, const json_t *results,
                           struct candidate *candidate)
@@ -84,8 +82,6 @@ static int candidate_rate(const struct placement_result *result, const json_t *r
     }
     candidate->cold_share = placement_league_mean(rows, "cold_share");
     candidate->read_mean_us = placement_league_mean(rows, "read_mean_us");
-    candidate->score =
-        placement_league_score(placement_league_mean(rows, "gap_closed"), candidate->cold_share);
     json_decref(rows);
     return error;
 }
@@ -95,8 +91,8 @@ static bool has_better_policies(const struct candidate *one, const struct candid
     if (one->row == NULL || other->row == NULL) {
         return one->row != NULL;
     }
-    if (one->score != other->score) {
-        return one->score > other->score;
+    if (one->cold_share != other->cold_share) {
+        return one->cold_share < other->cold_share;
     }
     if ((one->row->rule == NULL) != (other->row->rule == NULL)) {
         return one->row->rule == NULL;

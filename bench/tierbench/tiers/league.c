@@ -1,7 +1,9 @@
-/* Builds the league: the ranking of the policies over all cases (traces and tier sizes). Each case
- * has the same weight, however long its trace is. A policy's figures, such as its share of cold
- * reads, are means over the cases that have them. The exception is the SSD bytes written per read,
- * which are a ratio of totals. */
+/* Builds the league: the ranking of the policies over all cases (traces and tier sizes), by their
+ * mean share of cold reads. Each case has the same weight, however long its trace is. The mean of
+ * the gap closed would not do: a case with a tiny gap would outweigh all others.
+ *
+ * A policy's figures are means over the cases that have them. The exception is the SSD bytes
+ * written per read, which are a ratio of totals. */
 #include "tierbench/tiers/league.h"
 
 #include "tierbench/base/results.h"
@@ -10,6 +12,12 @@
 
 #include <math.h>
 #include <string.h>
+
+/* A lead is noise unless it has LEAD_ERRORS_MIN standard errors, which rules out chance among few
+ * reads, and is LEAD_SHARE_MIN of the follower's cold reads. A small change in the order of the
+ * engine's moves can change them by that much. */
+#define LEAD_ERRORS_MIN 3
+#define LEAD_SHARE_MIN  0.02
 
 static const char *const averaged[] = {"gap_closed",         "cold_share",    "read_mean_us",
                                        "read_p99_us",        "cost",          "warm_written_bytes",
@@ -27,6 +35,19 @@ double placement_league_mean(const json_t *rows, const char *member)
         }
     }
     return n > 0 ? sum / n : NAN;
+}
+
+/* Returns the standard error of the rows' mean share of cold reads. */
+static double cold_share_error(const json_t *rows)
+{
+    double variances = 0;
+
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const double share = member_number(row, "cold_share");
+        variances += share * (1 - share) / fmax(member_number(row, "reads"), 1);
+    }
+    return sqrt(variances) / (double)json_array_size(rows);
 }
 
 /* Builds the ranking's entry for one policy. `rows` is a JSON array with that policy's result in
@@ -51,27 +72,21 @@ static json_t *entry_of(const json_t *rows)
     error |=
         json_object_set_new(entry, "warm_written_bytes_per_read", results_number(bytes_per_read));
     error |= json_object_set_new(entry, "gap_closed_min", results_number(least));
+    error |= json_object_set_new(entry, "cold_share_error", results_number(cold_share_error(rows)));
     return results_unless(error, entry);
 }
 
-double placement_league_score(double gap_closed, double cold_share)
+static double cold_share_of(const json_t *entry)
 {
-    return isnan(gap_closed) ? -cold_share : gap_closed;
+    return member_number(entry, "cold_share");
 }
 
-static double score_of(const json_t *entry)
-{
-    return placement_league_score(member_number(entry, "gap_closed"),
-                                  member_number(entry, "cold_share"));
-}
-
-/* Inserts the entry in order of descending score, and takes ownership of it. Fails if `entry` is
- * NULL. */
+/* Inserts the entry in order of cold reads, and takes ownership of it. Fails if `entry` is NULL. */
 static int league_insert(json_t *league, json_t *entry)
 {
     size_t at = json_array_size(league);
 
-    while (at > 0 && score_of(entry) > score_of(json_array_get(league, at - 1))) {
+    while (at > 0 && cold_share_of(entry) < cold_share_of(json_array_get(league, at - 1))) {
         at--;
     }
     return json_array_insert_new(league, at, entry);
@@ -102,6 +117,15 @@ static json_t *league_of(const json_t *results)
     return results_unless(error, league);
 }
 
+static bool lead_is_clear(const json_t *first, const json_t *second)
+{
+    const double lead = cold_share_of(second) - cold_share_of(first);
+    const double error =
+        hypot(member_number(first, "cold_share_error"), member_number(second, "cold_share_error"));
+
+    return lead > LEAD_ERRORS_MIN * error && lead > LEAD_SHARE_MIN * cold_share_of(second);
+}
+
 static void tell_leader(const json_t *results, json_t *findings)
 {
     const json_t *league = json_object_get(results, "league"), *best[2] = {NULL, NULL};
@@ -109,19 +133,18 @@ static void tell_leader(const json_t *results, json_t *findings)
 
     for (size_t i = 0; i < json_array_size(league) && n < 2; i++) {
         const json_t *entry = json_array_get(league, i);
-        if (strcmp(placement_row_name(entry), "belady") != 0 &&
-            !isnan(member_number(entry, "gap_closed"))) {
+        if (strcmp(placement_row_name(entry), "belady") != 0) {
             best[n++] = entry;
         }
     }
-    if (n == 2) {
-        results_say(findings,
-                    "%s comes first: it closes %.1f %% of the gap from LRU to Belady%s. "
-                    "%s follows with %.1f %%.",
-                    member_text(best[0], "name"), 100 * member_number(best[0], "gap_closed"),
-                    placement_n_cases(results) > 1 ? ", on average" : "",
-                    member_text(best[1], "name"), 100 * member_number(best[1], "gap_closed"));
+    if (n < 2 || cold_share_of(best[1]) == 0) {
+        return;
     }
+    results_say(findings, "%s comes first, with %.2f %% cold reads%s. %s follows with %.2f %%.%s",
+                placement_row_name(best[0]), 100 * cold_share_of(best[0]),
+                placement_n_cases(results) > 1 ? " on average" : "", placement_row_name(best[1]),
+                100 * cold_share_of(best[1]),
+                lead_is_clear(best[0], best[1]) ? "" : " This lead is within the noise.");
 }
 
 static void tell_overload(const json_t *rows, json_t *findings)

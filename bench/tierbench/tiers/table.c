@@ -137,7 +137,7 @@ static void print_league(const json_t *results, int width, FILE *out)
     const json_t *league = json_object_get(results, "league");
 
     fprintf(out,
-            "\nThe league: means of %zu cases\n\n"
+            "\nThe league: means of %zu cases, the fewest cold reads first\n\n"
             "%*s      %% of gap closed  %% cold     us of a read       MiB written    cost a   SSD "
             "bytes\n"
             "%*s         mean   worst   reads     mean     p99       SSD     HDD     month  for a "

@@ -250,8 +250,8 @@ TEST_WITH(each_combination_has_the_figures_of_a_run_of_its_own, temp_folder_set_
                        : 0;
         }
         assert_near(number(entry, "gap_closed"), sum / 4);
-        assert_true(i == 0 || number(entry, "gap_closed") <=
-                                  number(element(all, "league", i - 1), "gap_closed"));
+        assert_true(i == 0 || number(entry, "cold_share") >=
+                                  number(element(all, "league", i - 1), "cold_share"));
     }
     json_decref(one);
     json_decref(all);

@@ -309,22 +309,18 @@ static void write_case(struct page *page, const json_t *one, const json_t *rows)
 static void draw_league(struct page *page, const json_t *league)
 {
     struct dot_row marks[ROWS_MAX];
-    struct dots chart = {.axis = axis_make("Gap closed", NUMBER_CHANGE, false),
+    struct dots chart = {.axis = axis_make("Reads from the hard disk", NUMBER_SHARE, false),
                          .rows = marks,
                          .n = rows_drawn(league)};
 
-    if (isnan(member_number(json_array_get(league, 0), "gap_closed"))) {
-        write_outcomes(table_begin(page, "Means of all cases", false), league, false);
-        return;
-    }
     for (size_t i = 0; i < chart.n; i++) {
         const json_t *entry = json_array_get(league, i);
         marks[i] = dots_row(placement_row_name(entry), svg_style_of(1),
-                            estimate_exact(member_number(entry, "gap_closed")), NUMBER_SHARE);
+                            estimate_exact(member_number(entry, "cold_share")), NUMBER_SHARE);
     }
     html_figure_begin(page, "The league",
-                      "The share of the gap from LRU to Belady that each closes in the reads from "
-                      "the hard disk; higher is better. All figures are means of the cases.");
+                      "The share of the reads that reach the hard disk; lower is better. All "
+                      "figures are means of the cases.");
     dots_draw(page, &chart, false);
     write_outcomes(table_begin(page, "Means of all cases", false), league, false);
     html_figure_end(page);
