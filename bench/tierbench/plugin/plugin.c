@@ -6,6 +6,7 @@
 #include "tierbench/plugin/guard.h"
 #include "tierbench/plugin/library.h"
 #include "tierbench/plugin/variant.h"
+#include "tierbench/sized/sized.h"
 
 #include <dlfcn.h>
 #include <string.h>
@@ -216,6 +217,18 @@ static const char *parameters_of(const char *word)
     return strchrnul(slash != NULL && !in_value ? slash : word, ':');
 }
 
+/* Returns the policy of this name that weighs sizes, or NULL. Such a policy is registered only when
+ * the command line names it. Until then a library may use its name. */
+static const struct policy_type *sized_find(const char *name)
+{
+    size_t i = 0;
+
+    while (sized_at(i) != NULL && strcmp(sized_at(i)->name, name) != 0) {
+        i++;
+    }
+    return sized_at(i);
+}
+
 /* Finds a built-in policy by name, or loads a policy by path. `name` has no parameters. On failure,
  * prints an error and returns NULL. */
 static const struct policy_type *base_find(const char *name)
@@ -226,6 +239,9 @@ static const struct policy_type *base_find(const char *name)
         return plugin != NULL ? plugin->guarded : NULL;
     }
     const struct policy_type *type = policy_find(name);
+    if (type == NULL && sized_find(name) != NULL) {
+        return has_room(name) ? register_policy(name, sized_find(name)) : NULL;
+    }
     if (type == NULL) {
         (void)options_refuse("policy", name, "no such policy (--help lists all)");
     }
@@ -274,7 +290,7 @@ const char *plugin_unknown(const char *word)
     }
     char name[PLUGIN_NAME_BYTES_MAX];
     snprintf(name, sizeof(name), "%.*s", (int)strcspn(word, ":"), word);
-    if (policy_find(name) != NULL) {
+    if (policy_find(name) != NULL || sized_find(name) != NULL) {
         return NULL;
     }
     if (strchr(name, '=') != NULL) {
@@ -333,17 +349,18 @@ typedef const struct policy_type *policy_lister(size_t i);
 
 void plugin_policies_help(const char *other, FILE *out)
 {
-    policy_lister *const lists[] = {policy_at, tiers_policy_extra_at};
+    policy_lister *const lists[] = {policy_at, tiers_policy_extra_at, sized_at};
+    const size_t n_lists = sizeof(lists) / sizeof(lists[0]);
 
     fputs("Policies:", out);
-    for (size_t list = 0; list < 2; list++) {
+    for (size_t list = 0; list < n_lists; list++) {
         for (size_t i = 0; lists[list](i) != NULL; i++) {
             fprintf(out, " %s", lists[list](i)->name);
         }
     }
     fprintf(out, " %s\n", other);
     fputs("Parameters follow the name, as in s3fifo:small=0.2:hits=1. With their defaults:\n", out);
-    for (size_t list = 0; list < 2; list++) {
+    for (size_t list = 0; list < n_lists; list++) {
         for (size_t i = 0; lists[list](i) != NULL; i++) {
             variant_help(lists[list](i), out);
         }

@@ -3,6 +3,7 @@
  * wrapped in a guard, which checks each rank against the contract of tiers/placement.h. Any thread
  * may ask for ranks. */
 #include "tierbench/plugin/plugin.h"
+#include "tierbench/sized/sized.h"
 
 #include "tierbench/base/options.h"
 #include "tierbench/plugin/guard.h"
@@ -153,6 +154,7 @@ static void refuse_unknown(const char *word)
     }
     policies_append(policy_at, why, sizeof(why));
     policies_append(tiers_policy_extra_at, why, sizeof(why));
+    policies_append(sized_at, why, sizeof(why));
     (void)options_refuse("placement", word, why);
 }
 

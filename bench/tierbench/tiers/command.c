@@ -183,16 +183,11 @@ static void cases_add(struct placement_result *result, struct placement_trace *t
     }
 }
 
-static int result_open(struct placement_result *result)
+/* Opens the traces. If one has recorded sizes, `options` may get further policies. */
+static int traces_open(struct placement_options *options, struct placement_result *result)
 {
-    const struct placement_options *options = result->options;
-    size_t cases_max = options->n_traces * options->hot.n * options->warm.n;
-
-    result->n_rows_each = (options->n_rules + options->n_classicals) * options->n_policies + 2;
     result->traces = calloc(options->n_traces, sizeof(*result->traces));
-    result->cases = calloc(cases_max, sizeof(*result->cases));
-    result->rows = calloc(cases_max * result->n_rows_each, sizeof(*result->rows));
-    if (result->traces == NULL || result->cases == NULL || result->rows == NULL) {
+    if (result->traces == NULL) {
         return refuse_memory();
     }
     for (; result->n_traces < options->n_traces; result->n_traces++) {
@@ -200,7 +195,26 @@ static int result_open(struct placement_result *result)
         if (trace_open(options, result->n_traces, trace) != 0) {
             return -1;
         }
-        cases_add(result, trace);
+        if (trace->source.key_sizes != NULL) {
+            placement_options_add_sized(options);
+        }
+    }
+    return 0;
+}
+
+static int cases_open(struct placement_result *result)
+{
+    const struct placement_options *options = result->options;
+    size_t cases_max = options->n_traces * options->hot.n * options->warm.n;
+
+    result->n_rows_each = (options->n_rules + options->n_classicals) * options->n_policies + 2;
+    result->cases = calloc(cases_max, sizeof(*result->cases));
+    result->rows = calloc(cases_max * result->n_rows_each, sizeof(*result->rows));
+    if (result->cases == NULL || result->rows == NULL) {
+        return refuse_memory();
+    }
+    for (size_t i = 0; i < result->n_traces; i++) {
+        cases_add(result, &result->traces[i]);
     }
     return 0;
 }
@@ -238,12 +252,13 @@ static int reports_write(const struct placement_result *result)
 }
 
 /* Measures all rows and writes the reports. Returns the exit status. */
-static int measure(const struct placement_options *options)
+static int measure(struct placement_options *options)
 {
     struct placement_result result = {.options = options};
     bool whole = false;
 
-    if (files_check(options) == 0 && result_open(&result) == 0) {
+    if (files_check(options) == 0 && traces_open(options, &result) == 0 &&
+        cases_open(&result) == 0) {
         ending_defer();
         size_t done = placement_jobs_run(&result);
         whole = done > 0 && ending_signal() == 0 && reports_write(&result) == 0 &&

@@ -3,6 +3,7 @@
 
 #include "tierbench/base/results.h"
 #include "tierbench/plugin/plugin.h"
+#include "tierbench/sized/sized.h"
 #include "tiers/tiers.h"
 
 #include <limits.h>
@@ -24,7 +25,8 @@ static const struct option_entry entries[] = {
     OPTION(list, "placement", placement, "all", 0, 0,
            "Placement policies: default (density), frequency, scan, balanced, recency, all of "
            "these, or a library such as ./mine.so. Eviction policies can compete for "
-           "the SSD too, such as s3fifo, arc, wtinylfu, lirs or a library."),
+           "the SSD too, such as s3fifo, arc, wtinylfu, lirs, gdsf, lhd or a library. With "
+           "recorded sizes, all includes gdsf and lhd."),
     OPTION(list, "policy", policy, "lru", 0, 0,
            "Eviction policies of the hot tier: lru, fifo, lfu, lirs, clock, sieve, slru, twoq, "
            "arc, s3fifo, wtinylfu, all of these, auto, or a library such as ./mine.so."),
@@ -342,6 +344,12 @@ static int derive_devices(struct placement_options *options)
     return 0;
 }
 
+static size_t rows_count(const struct placement_options *options, size_t n_placements)
+{
+    return options->n_traces * options->hot.n * options->warm.n *
+           (options->n_policies * n_placements + 2);
+}
+
 static int derive_fields(struct placement_options *options)
 {
     static const char *const formats[] = {"table", "csv", "json", NULL};
@@ -366,8 +374,7 @@ static int derive_fields(struct placement_options *options)
     if (options->rate > 0 && options->rate < 1e-6) {
         return options_refuse("rate", "", "give at least 0.000001");
     }
-    size_t rows = options->n_traces * options->hot.n * options->warm.n *
-                  (options->n_policies * (options->n_rules + options->n_classicals) + 2);
+    size_t rows = rows_count(options, options->n_rules + options->n_classicals);
     if (rows > PLACEMENT_ROWS_MAX) {
         fprintf(stderr,
                 "tierbench: these traces, sizes, rules and policies make %zu rows; the most "
@@ -392,6 +399,22 @@ int placement_options_parse(struct placement_options *options, int argc, char **
         return parsed;
     }
     return derive_fields(options);
+}
+
+void placement_options_add_sized(struct placement_options *options)
+{
+    for (size_t i = 0; options->has_all_rules && sized_at(i) != NULL; i++) {
+        const char *name = sized_at(i)->name;
+        const size_t n_placements = options->n_rules + options->n_classicals + 1;
+        bool is_taken = is_name_of_other_row(options, name);
+        for (size_t other = 0; other < options->n_classicals; other++) {
+            is_taken |= strcmp(options->classicals[other]->name, name) == 0;
+        }
+        if (!is_taken && n_placements <= PLACEMENT_LIST_MAX &&
+            rows_count(options, n_placements) <= PLACEMENT_ROWS_MAX) {
+            options->classicals[options->n_classicals++] = sized_at(i);
+        }
+    }
 }
 
 void placement_options_close(struct placement_options *options)

@@ -63,4 +63,8 @@ struct placement_options {
 int placement_options_parse(struct placement_options *options, int argc, char **argv);
 void placement_options_close(struct placement_options *options);
 
+/* Extends `--placement all` by the policies that weigh sizes. Skips a policy whose name is taken,
+ * or which would make too many rows. */
+void placement_options_add_sized(struct placement_options *options);
+
 #endif
