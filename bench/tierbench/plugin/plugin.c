@@ -357,8 +357,11 @@ void plugin_policies_help(const char *other, FILE *out)
         for (size_t i = 0; lists[list](i) != NULL; i++) {
             fprintf(out, " %s", lists[list](i)->name);
         }
+        if (list == 0) {
+            fprintf(out, " %s\nOnly for comparisons:", other);
+        }
     }
-    fprintf(out, " %s\n", other);
+    fputc('\n', out);
     fputs("Parameters follow the name, as in s3fifo:small=0.2:hits=1. With their defaults:\n", out);
     for (size_t list = 0; list < n_lists; list++) {
         for (size_t i = 0; lists[list](i) != NULL; i++) {

@@ -38,7 +38,7 @@ const char *plugin_unknown(const char *word);
 int plugin_is_policy(const char *word, bool *ret_is_policy);
 
 /* Lists the built-in policies and their parameters, for --help. The text `other` is appended to the
- * list of names. */
+ * names of the policies that a server has. */
 void plugin_policies_help(const char *other, FILE *out);
 
 /* Returns the placement rule for a word such as `balanced` or `./mine.so`. The same file always

@@ -1,9 +1,11 @@
 /* Finds the lower bound of a trace's misses: numbers the keys, and runs Belady's algorithm for each
- * capacity. Single-threaded. */
+ * capacity. If capacities count bytes, that algorithm takes all entries to be as small as the
+ * smallest. The bound of reuses.h then counts where it is higher. Single-threaded. */
 #include "tierbench/simulate/bound.h"
 
 #include "tierbench/base/ending_signals.h"
 #include "tierbench/simulate/belady.h"
+#include "tierbench/simulate/reuses.h"
 #include "tierbench/trace/listed.h"
 
 #include <errno.h>
@@ -20,10 +22,27 @@ struct numbering {
     size_t n_slots;
     uint64_t *hashes; /* The key's hash for each number */
     uint32_t last;
-    uint32_t previous; /* The number of the latest access */
 };
 
 #define DELETED (UINT32_C(1) << 31) /* Set in a slot whose key was deleted */
+
+/* What a cache must hold of a key to hit its next access. */
+struct held {
+    /* The smallest size from the key's last write on. A read that hits does not resize an entry. */
+    uint32_t bytes;
+    uint32_t used_at; /* The count of accesses up to the key's last one; 0 if it had none */
+};
+
+/* The reads and writes of a trace, except those that hit in any cache. */
+struct accesses {
+    uint32_t *keys; /* The key number of each access */
+    uint32_t n, n_warmup;
+    /* The other fields are set only if capacities count bytes. */
+    struct held *held;    /* Indexed by key number */
+    struct reuse *reuses; /* Those after the warm-up */
+    size_t n_reuses;
+    uint32_t bytes_least;
+};
 
 uint64_t bound_requests_max(const struct study *study)
 {
@@ -40,13 +59,26 @@ static uint32_t *slot_of(const struct numbering *numbering, uint64_t hash)
     return &numbering->slots[i];
 }
 
-/* Stores the key number of each read or write of `view` in `keys`, and returns their count. Deletes
- * take effect only if `deletes` is set. */
-static size_t number_view(struct numbering *numbering, const struct trace_view *view, bool deletes,
-                          uint32_t *keys)
+/* Notes the size of the latest access, and its reuse. Time in the warm-up costs nothing. */
+static void size_note(struct accesses *accesses, uint32_t bytes, bool writes)
 {
-    size_t n = 0;
+    struct held *held = &accesses->held[accesses->keys[accesses->n - 1]];
 
+    if (held->used_at > 0 && accesses->n > accesses->n_warmup) {
+        uint32_t since = held->used_at > accesses->n_warmup ? held->used_at : accesses->n_warmup;
+        accesses->reuses[accesses->n_reuses++] = (struct reuse){held->bytes, accesses->n - since};
+    }
+    if (held->used_at == 0 || writes || bytes < held->bytes) {
+        held->bytes = bytes;
+    }
+    held->used_at = accesses->n;
+    accesses->bytes_least = bytes < accesses->bytes_least ? bytes : accesses->bytes_least;
+}
+
+/* Appends the accesses of `view`. Deletes take effect only if `deletes` is set. */
+static void number_view(struct numbering *numbering, const struct trace_view *view, bool deletes,
+                        bool warms, struct accesses *accesses)
+{
     for (size_t i = 0; i < view->n; i++) {
         uint32_t *slot = slot_of(numbering, view->hashes[i]);
         if (view->ops[i] == 'd') {
@@ -54,27 +86,26 @@ static size_t number_view(struct numbering *numbering, const struct trace_view *
             continue;
         }
         if (listed_skips_tiers(view->ops[i])) {
-            keys[n++] = numbering->previous; /* Like a repeat, it hits and changes nothing */
             continue;
         }
         if (*slot == 0 || (*slot & DELETED) != 0) {
             *slot = ++numbering->last;
             numbering->hashes[*slot] = view->hashes[i];
         }
-        numbering->previous = *slot;
-        keys[n++] = *slot;
+        accesses->keys[accesses->n++] = *slot;
+        accesses->n_warmup += warms;
+        if (accesses->held != NULL) {
+            size_note(accesses, view->sizes[i], view->ops[i] == 'w');
+        }
     }
-    return n;
 }
 
-/* Stores the key number of each read or write of the trace in `keys`. *ret_warmup gets the number
- * of these accesses in the warm-up. Returns 0 or a negative errno. */
-static int number_keys(const struct study *study, const struct trace *trace, uint32_t *keys,
-                       size_t *ret_warmup)
+/* Fills `accesses` from the trace. Returns 0 or a negative errno. */
+static int number_keys(const struct study *study, const struct trace *trace,
+                       struct accesses *accesses)
 {
     struct numbering numbering = {.n_slots = 2 * trace->n_keys_all + 1};
     struct trace_block *block = malloc(sizeof(*block));
-    size_t n = 0, warmup = 0;
 
     numbering.slots = calloc(numbering.n_slots, sizeof(*numbering.slots));
     numbering.hashes = calloc(trace->n_accesses + 1, sizeof(*numbering.hashes));
@@ -83,36 +114,67 @@ static int number_keys(const struct study *study, const struct trace *trace, uin
         struct trace_view view;
         bool warms = from < study->warmup;
         error = trace_view(trace, from, warms ? study->warmup : trace->n_requests,
-                           1u << TRACE_HASHES | 1u << TRACE_OPS, block, &view);
+                           1u << TRACE_HASHES | 1u << TRACE_SIZES | 1u << TRACE_OPS, block, &view);
         if (error == 0) {
-            n += number_view(&numbering, &view, (study->ignores & SIMULATE_DELETES) == 0, keys + n);
-            warmup = warms ? n : warmup;
+            number_view(&numbering, &view, (study->ignores & SIMULATE_DELETES) == 0, warms,
+                        accesses);
             from += view.n;
         }
     }
     free(numbering.hashes);
     free(numbering.slots);
     free(block);
-    *ret_warmup = warmup;
+    return error;
+}
+
+static int misses_by_bytes(const struct accesses *accesses, uint64_t bytes, uint64_t *ret_misses)
+{
+    const uint64_t counted = accesses->n - accesses->n_warmup;
+    const uint64_t misses =
+        counted - reuses_hits_max(accesses->reuses, accesses->n_reuses, (double)bytes, counted);
+    /* The cache gets one extra slot, because Belady's algorithm inserts every entry, and a policy
+     * may refuse one. */
+    const uint64_t objects =
+        accesses->bytes_least > 0 ? bytes / accesses->bytes_least + 1 : UINT64_MAX;
+    int error = belady_misses(accesses->keys, accesses->n, accesses->n_warmup, objects, ret_misses);
+
+    if (error == 0 && misses > *ret_misses) {
+        *ret_misses = misses;
+    }
     return error;
 }
 
 int bound_find(const struct study *study, const struct trace *trace, uint64_t *ret_misses)
 {
-    uint32_t *keys = calloc(trace->n_accesses, sizeof(*keys));
-    size_t warmup = 0;
-    if (keys == NULL) {
-        return -ENOMEM;
+    const bool by_bytes = study->options->by_bytes;
+    struct accesses accesses = {.keys = calloc(trace->n_accesses, sizeof(*accesses.keys)),
+                                .bytes_least = UINT32_MAX};
+    int error = -ENOMEM;
+
+    if (by_bytes) {
+        accesses.held = calloc(trace->n_accesses + 1, sizeof(*accesses.held));
+        accesses.reuses = calloc(trace->n_accesses, sizeof(*accesses.reuses));
     }
-    int error = number_keys(study, trace, keys, &warmup);
+    if (accesses.keys != NULL &&
+        (!by_bytes || (accesses.held != NULL && accesses.reuses != NULL))) {
+        error = number_keys(study, trace, &accesses);
+    }
+    free(accesses.held);
+    if (error == 0 && by_bytes) {
+        reuses_sort(accesses.reuses, accesses.n_reuses);
+    }
     for (size_t c = 0; c < study->n_capacities && error == 0; c++) {
+        const uint64_t capacity = study->capacities[c].simulated;
         if (ending_signal() != 0) {
             error = -ECANCELED;
-            break;
+        } else if (by_bytes) {
+            error = misses_by_bytes(&accesses, capacity, &ret_misses[c]);
+        } else {
+            error = belady_misses(accesses.keys, accesses.n, accesses.n_warmup, capacity,
+                                  &ret_misses[c]);
         }
-        error = belady_misses(keys, trace->n_accesses, warmup, study->capacities[c].simulated,
-                              &ret_misses[c]);
     }
-    free(keys);
+    free(accesses.reuses);
+    free(accesses.keys);
     return error;
 }

@@ -10,6 +10,7 @@
 #include "tierbench/base/results.h"
 #include "tierbench/base/text.h"
 #include "tierbench/simulate/bound.h"
+#include "tierbench/sized/sized.h"
 #include "tierbench/trace/caveats.h"
 
 #include <inttypes.h>
@@ -372,17 +373,17 @@ static void tell_bound(const struct study *study, json_t *sentences)
 {
     if (study->bounds != NULL) {
         bool expires = study->trace.traits.ttls && (study->ignores & SIMULATE_TTL) == 0;
-        results_say(sentences,
-                    SIMULATE_BELADY " knows all future requests%s: no policy can miss less.",
-                    expires ? ", and ignores TTLs" : "");
-    } else if (study->options->by_bytes) {
-        results_say(sentences, SIMULATE_BELADY " is left out: it needs capacities in objects.");
+        results_say(
+            sentences, SIMULATE_BELADY " knows all future requests%s: no policy can miss less.%s",
+            expires ? ", and ignores TTLs" : "",
+            study->options->by_bytes ? " By bytes it is a lower bound that may be out of reach."
+                                     : "");
     } else if (study->trace.n_requests > bound_requests_max(study)) {
         results_say(sentences, SIMULATE_BELADY " is left out: the trace has more than %s.%s",
                     text_count(bound_requests_max(study), "request").text,
                     study->options->belady_named
                         ? ""
-                        : " Name it in --policies to give it up to 20 bytes for each request.");
+                        : " Name it in --policies to give it up to 28 bytes for each request.");
     }
 }
 
@@ -400,6 +401,12 @@ json_t *simulate_notes(const struct study *study)
     for (size_t p = 0; p < study->options->n_policies; p++) {
         if (!competes(study, p)) {
             results_say(notes, "The findings leave out the ensemble: it is a yardstick only.");
+        }
+        const struct policy_type *type = study->options->policies[p].type;
+        if (type == &sized_gdsf || type == &sized_lhd) {
+            results_say(notes, "A server does not have %s%s.", type->name,
+                        study->options->by_bytes ? ""
+                                                 : ", which weighs sizes only with --by bytes");
         }
     }
     return notes;

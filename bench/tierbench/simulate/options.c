@@ -5,6 +5,7 @@
 #include "tierbench/base/options.h"
 #include "tierbench/base/statistics.h"
 #include "tierbench/plugin/plugin.h"
+#include "tierbench/sized/sized.h"
 #include "tierbench/trace/generate.h"
 
 #include <errno.h>
@@ -32,7 +33,8 @@ static void print_help(void)
          "first access to a key is a miss.\n"
          "\n"
          "  --policies LIST    Policies to compare, separated by commas, or all.\n"
-         "                     [all but fifo, lfu and lirs]\n"
+         "                     [all but fifo, lfu and lirs; gdsf and lhd only for a trace\n"
+         "                     file with sizes]\n"
          "  --policy FILE.so   A policy of your own, beside those of --policies. See\n"
          "                     docs/guides/own-policy.md.\n"
          "  --capacities LIST  Cache sizes: shares of the distinct keys (1% or 0.01),\n"
@@ -60,8 +62,8 @@ static void print_help(void)
     putchar('\n');
     plugin_policies_help(ENSEMBLE, stdout);
     puts("\n" ENSEMBLE " follows the best of the first eight policies.\n" SIMULATE_BELADY
-         " shows the fewest possible misses, if capacities count objects. Name it\n"
-         "in --policies to get it in CSV, or for more than 5 million requests.");
+         " shows the fewest possible misses; by bytes it may be out of reach. Name\n"
+         "it in --policies to get it in CSV, or for more than 5 million requests.");
 }
 
 static int add_policy(struct simulate_options *options, const char *name,
@@ -91,13 +93,15 @@ static int add_usual_policies(struct simulate_options *options)
     return add_policy(options, ENSEMBLE, &policy_auto);
 }
 
-/* Adds the built-in policies that tierkvd does not offer (fifo, lfu, lirs). Call this after the
+/* Adds a list of built-in policies that tierkvd does not offer. Call this after the
  * user's policy libraries are loaded, because a library may replace such a policy by using its
  * name. */
-static int add_extra_policies(struct simulate_options *options)
+static int add_extra_policies(struct simulate_options *options,
+                              const struct policy_type *(*list)(size_t i))
 {
-    for (size_t i = 0; tiers_policy_extra_at(i) != NULL; i++) {
-        const struct policy_type *type = policy_find(tiers_policy_extra_at(i)->name);
+    for (size_t i = 0; list(i) != NULL; i++) {
+        const struct policy_type *namesake = policy_find(list(i)->name);
+        const struct policy_type *type = namesake != NULL ? namesake : list(i);
         if (add_policy(options, type->name, type) != 0) {
             return -1;
         }
@@ -316,11 +320,12 @@ static int derive_fields(struct simulate_options *options, int argc, char **argv
     if (options->trace == NULL && options->reader.format != NULL) {
         return options_refuse_unused("trace-format", TRACE_READER_NO_FILE);
     }
-    if ((!options->policies_chosen || options->n_policies == 0) &&
-        add_usual_policies(options) != 0) {
+    options->policies_chosen &= options->n_policies > 0;
+    if (!options->policies_chosen && add_usual_policies(options) != 0) {
         return -1;
     }
-    if (options->all_named && add_extra_policies(options) != 0) {
+    if (options->all_named && (add_extra_policies(options, tiers_policy_extra_at) != 0 ||
+                               add_extra_policies(options, sized_at) != 0)) {
         return -1;
     }
     if (!options->unit_given) {
@@ -330,6 +335,13 @@ static int derive_fields(struct simulate_options *options, int argc, char **argv
         return each_part(options, CAPACITIES_DEFAULT, add_capacity);
     }
     return 0;
+}
+
+void simulate_options_add_sized(struct simulate_options *options)
+{
+    if (!options->policies_chosen) {
+        (void)add_extra_policies(options, sized_at); /* The others run even if these do not fit */
+    }
 }
 
 int simulate_options_parse(struct simulate_options *options, int argc, char **argv)

@@ -65,4 +65,7 @@ struct simulate_options {
  * message on stderr. Strings are borrowed from argv. */
 int simulate_options_parse(struct simulate_options *options, int argc, char **argv);
 
+/* Adds the policies that weigh sizes, unless the user chose the policies, or there are too many. */
+void simulate_options_add_sized(struct simulate_options *options);
+
 #endif

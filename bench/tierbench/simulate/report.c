@@ -105,7 +105,8 @@ int simulate_plot(const struct study *study, const char *path)
         return -1;
     }
     FILE *script = plot_script(plot);
-    size_t n = options->n_policies + (study->bounds != NULL);
+    /* A chart by bytes shows the byte miss ratio, which has no bound. */
+    size_t n = options->n_policies + (study->bounds != NULL && !options->by_bytes);
     for (size_t i = 0; i < n; i++) {
         fprintf(script, "$policy%zu << END\n", i);
         for (size_t c = 0; c < study->n_capacities; c++) {

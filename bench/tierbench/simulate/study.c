@@ -148,8 +148,8 @@ static int tell_error(const struct study *study, int error)
     return -1;
 }
 
-/* Adds one round's misses of Belady's optimal algorithm at each capacity. With a trace file, the
- * rounds differ only in the key hashes, which that algorithm ignores. So later rounds reuse the
+/* Adds one round's lower bound of misses at each capacity. With a trace file, the
+ * rounds differ only in the key hashes, which the bound ignores. So later rounds reuse the
  * first result. */
 static int add_bounds(struct study *study, size_t round, const struct trace *trace,
                       uint64_t accesses)
@@ -172,13 +172,13 @@ static int add_bounds(struct study *study, size_t round, const struct trace *tra
     return 0;
 }
 
-/* Whether to compute Belady's lower bound. CSV has the bound only on request, but an HTML report
+/* Whether to compute the lower bound. CSV has the bound only on request, but an HTML report
  * always needs it. */
 static bool has_bounds(const struct study *study)
 {
     const struct simulate_options *options = study->options;
 
-    return !options->by_bytes && study->trace.n_requests <= bound_requests_max(study) &&
+    return study->trace.n_requests <= bound_requests_max(study) &&
            (options->format != SIMULATE_CSV || options->belady_named || options->report != NULL);
 }
 
@@ -240,7 +240,7 @@ static int run_round(struct study *study, size_t round)
     return error;
 }
 
-int study_run(struct study *study, const struct simulate_options *options)
+int study_run(struct study *study, struct simulate_options *options)
 {
     *study = (struct study){.options = options,
                             .name = options->trace != NULL ? options->trace : options->generate,
@@ -251,6 +251,9 @@ int study_run(struct study *study, const struct simulate_options *options)
     }
     if (!options->ignores_given && study->trace.traits.plain) {
         study->ignores = SIMULATE_DELETES | SIMULATE_RESIZES;
+    }
+    if (options->trace != NULL && study->trace.unique_bytes > study->trace.n_keys) {
+        simulate_options_add_sized(options);
     }
     if (choose_capacities(study) != 0 || choose_warmup(study) != 0) {
         return -1;

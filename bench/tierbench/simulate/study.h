@@ -37,15 +37,15 @@ struct study {
     struct study_capacity capacities[SIMULATE_CAPACITIES_MAX];
     size_t n_capacities;
     struct study_cell *cells;
-    /* The lower bound of misses (Belady's algorithm) at each capacity, or NULL if it is not
+    /* The lower bound of misses (bound.h) at each capacity, or NULL if it is not
      * computed. These cells count no bytes. */
     struct study_cell *bounds;
 };
 
-/* Loads the trace and runs the simulations. Skips capacities below one object or byte, with a
+/* Loads the trace and runs the simulations. A trace with sizes may add policies to `options`. Skips capacities below one object or byte, with a
  * warning. After the first round a signal only stops the simulations, so call ending_raise() after
  * writing the reports. Returns 0, or -1 after a message on stderr. Close the study in any case. */
-int study_run(struct study *study, const struct simulate_options *options);
+int study_run(struct study *study, struct simulate_options *options);
 void study_close(struct study *study);
 
 const struct study_cell *study_cell(const struct study *study, size_t capacity, size_t policy);

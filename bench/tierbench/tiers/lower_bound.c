@@ -4,13 +4,12 @@
  *
  * - Belady's algorithm, as if all values were as small as the smallest. This is the optimum if all
  *   values have one size.
- * - PFOO-L (Berger, Beckmann and Harchol-Balter, 2018). A hit costs the value's size times the time
- *   since its last use. The budget is the cache's size times the total time, and is spent on the
- *   cheapest hits.
+ * - PFOO-L, for values of different sizes (simulate/reuses.h).
  */
 #include "tierbench/tiers/lower_bound.h"
 
 #include "tierbench/simulate/belady.h"
+#include "tierbench/simulate/reuses.h"
 #include "tierbench/tiers/room.h"
 #include "tierbench/tiers/store_shape.h"
 #include "tierbench/trace/listed.h"
@@ -34,9 +33,7 @@ struct future {
     /* The input of Belady's algorithm: first each key once, as a warm-up, then key.object of each
      * access. */
     uint32_t *objects;
-    /* For each read, what it costs to make it a cache hit: the value's size times the time since
-     * its last use. */
-    double *costs;
+    struct reuse *reuses;  /* One for each read */
     uint32_t *hot_charges; /* Memory that a value takes, indexed by its size */
     uint32_t n_uses, n_reads;
     uint64_t n_cached; /* Further reads, which the node's cache of lists answers */
@@ -78,33 +75,14 @@ static void future_read(struct future *future, struct source *source)
         if (request.op == 'w') {
             key->object = at;
         } else {
-            future->costs[future->n_reads++] =
-                (double)(future->n_uses - key->used_at) *
-                room_warm_bytes(
-                    shape_stored_bytes(future->trace, source_value_bytes(source, request.key)));
+            future->reuses[future->n_reads++] =
+                (struct reuse){.bytes = room_warm_bytes(shape_stored_bytes(
+                                   future->trace, source_value_bytes(source, request.key))),
+                               .time = future->n_uses - key->used_at};
         }
         key->used_at = future->n_uses;
         future->objects[at] = key->object;
     }
-}
-
-static int cost_compare(const void *a, const void *b)
-{
-    double left = *(const double *)a, right = *(const double *)b;
-
-    return (left > right) - (left < right);
-}
-
-static uint64_t hits_affordable(struct future *future, double bytes)
-{
-    double left = bytes * future->n_uses;
-    uint64_t hits = 0;
-
-    qsort(future->costs, future->n_reads, sizeof(*future->costs), cost_compare);
-    while (hits < future->n_reads && future->costs[hits] <= left) {
-        left -= future->costs[hits++];
-    }
-    return hits;
 }
 
 static int future_bound(struct future *future, const struct placement_case *of,
@@ -135,7 +113,8 @@ static int future_bound(struct future *future, const struct placement_case *of,
     if (error != 0) {
         return error;
     }
-    uint64_t hits = hits_affordable(future, bytes);
+    reuses_sort(future->reuses, future->n_reads);
+    uint64_t hits = reuses_hits_max(future->reuses, future->n_reads, bytes, future->n_uses);
     hits = hits < future->n_uses - misses ? hits : future->n_uses - misses;
     *ret_figures = (struct placement_figures){
         .warm_values = (uint64_t)fmin(bytes / sum * (double)source->keys, (double)keys),
@@ -154,18 +133,18 @@ int placement_belady(const struct placement_case *of, struct placement_figures *
     }
     struct future future = {.keys = calloc(source->keys, sizeof(struct key)),
                             .objects = calloc(source->keys + uses_max, sizeof(uint32_t)),
-                            .costs = calloc(uses_max, sizeof(double)),
+                            .reuses = calloc(uses_max, sizeof(struct reuse)),
                             .trace = of->trace,
                             .hot_charges = room_hot_charges(source)};
     int error = -ENOMEM;
 
-    if (future.keys != NULL && future.objects != NULL && future.costs != NULL &&
+    if (future.keys != NULL && future.objects != NULL && future.reuses != NULL &&
         future.hot_charges != NULL) {
         future_read(&future, source);
         error = future_bound(&future, of, ret_figures);
     }
     free(future.hot_charges);
-    free(future.costs);
+    free(future.reuses);
     free(future.objects);
     free(future.keys);
     return error;

@@ -491,6 +491,25 @@ TEST_WITH(belady_is_a_bound_with_mixed_sizes, temp_folder_set_up, temp_folder_te
     json_decref(results);
 }
 
+/* The small values would all fit, but the large ones push them out of an LRU cache. */
+TEST_WITH(recorded_sizes_bring_the_policies_that_weigh_them, temp_folder_set_up,
+          temp_folder_tear_down)
+{
+    snprintf(trace_path, sizeof(trace_path), "%s/mixed.txt", temp_folder);
+    FILE *file = fopen(trace_path, "we");
+    assert_non_null(file);
+    for (size_t i = 0; i < 800; i++) {
+        fprintf(file, "%zu %d\n", 1 + i % 200, i % 4 == 0 ? 80000 : 100);
+    }
+    assert_int_equal(fclose(file), 0);
+    json_t *results = parsed(
+        tiers(trace_path, "--value-bytes=trace", "--warm-bytes=1MiB", "--format=json", NULL));
+    assert_true(figure(results, "lru", "cold_share") == 1);
+    assert_true(figure(results, "gdsf", "cold_share") < 0.5);
+    assert_true(figure(results, "lhd", "cold_share") < 0.5);
+    json_decref(results);
+}
+
 /* The values of the loop would fit. Only its first round is played. */
 TEST_WITH(unread_keys_take_room_in_all_rows, temp_folder_set_up, temp_folder_tear_down)
 {

@@ -10,6 +10,7 @@
 #include "lib/test.h"
 
 #include "tierbench/simulate/jobs.h"
+#include "tierbench/sized/sized.h"
 #include "tierbench/trace/builder.h"
 #include "tierbench/trace/generate.h"
 
@@ -42,6 +43,7 @@ static const struct tolerance {
     {"arc", "arc", 0.01, 0.01},       {"s3fifo", "s3fifo", 0.01, 0.01},
     {"slru", "slru", 0.01, 1},        {"wtinylfu", "wtinylfu", 0.01, 1},
     {"fifo", "fifo", EXACT, EXACT},   {"lirs", "lirs", 0.001, 0.001},
+    {"gdsf", "gdsf", EXACT, EXACT},   {"lhd", "lhd", 0.01, 0.03},
 };
 #define N_TOLERANCES (sizeof(tolerances) / sizeof(tolerances[0]))
 
@@ -240,6 +242,16 @@ static size_t check_rows(const struct trace *trace, size_t from, size_t to, size
             }
             failed += compare(rows[i].trace, &jobs[p], rows[i].ratio, 0);
             (*checked)++;
+        }
+        /* These are slow, so they run only where the reference has them. */
+        for (size_t p = 0; sized_at(p) != NULL; p++) {
+            struct simulate_job job = {.simulation = jobs[0].simulation};
+            if (strcmp(rows[i].policy, sized_at(p)->name) == 0) {
+                job.simulation.policy = sized_at(p);
+                assert_int_equal(simulate_jobs_run(&job, 1, 1), 0);
+                failed += compare(rows[i].trace, &job, rows[i].ratio, 0);
+                (*checked)++;
+            }
         }
     }
     failed += compare_ensemble(rows[from].trace, jobs, n_policies);

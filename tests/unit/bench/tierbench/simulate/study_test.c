@@ -2,6 +2,7 @@
 #include "lib/test.h"
 
 #include "lib/process.h"
+#include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "lib/whole_file.h"
 
@@ -290,9 +291,61 @@ TEST(belady_follows_the_rules_of_the_policies_and_stands_apart)
     assert_int_equal(fewest_misses(0), 4);
     simulate(path, "--policies=lru", "--capacities=2", "--warmup=6");
     assert_int_equal(fewest_misses(0), 2);
-    simulate(path, "--policies=lru,belady", "--capacities=2", "--by=bytes");
-    assert_int_equal(json_array_size(json_object_get(results, "belady")), 0);
-    assert_non_null(strstr(told, "belady is left out: it needs capacities in objects."));
+}
+
+TEST(the_bound_by_bytes_spends_the_room_on_the_cheapest_hits)
+{
+    /* In 6 accesses, 10 bytes pay for the hit on a, and for one on b or c. */
+    whole_file_write_text(path, "a 1 r\nb 10 r\nc 10 r\na 1 r\nb 10 r\nc 10 r\n");
+    simulate(path, "--policies=lru", "--capacities=9,10,21", "--by=bytes");
+    assert_int_equal(fewest_misses(0), 5);
+    assert_int_equal(fewest_misses(1), 4);
+    assert_int_equal(fewest_misses(2), 3);
+    /* A read does not resize the entry, but a write does. */
+    whole_file_write_text(path, "a 1 r\na 50 r\na 50 r\na 50 w\na 1 r\n");
+    simulate(path, "--policies=lru", "--capacities=9", "--by=bytes", "--ignore=none");
+    assert_int_equal(count_of("misses"), 2);
+    assert_int_equal(fewest_misses(0), 2);
+}
+
+TEST(no_policy_misses_less_than_the_bound_by_bytes)
+{
+    struct random random = random_new();
+    FILE *file = fopen(path, "we");
+
+    assert_non_null(file);
+    for (size_t i = 0; i < 3000; i++) {
+        uint64_t key = random_below(&random, 1 + random_below(&random, 100));
+        fprintf(file, "%d %d %c\n", (int)key + 1, 1 << (key % 8 + random_below(&random, 2)),
+                "rrrrrrrwwd"[random_below(&random, 10)]);
+    }
+    assert_int_equal(fclose(file), 0);
+    for (size_t warms = 0; warms < 2; warms++) {
+        simulate(path, "--policies=all", "--capacities=1,100,1000,100000", "--by=bytes",
+                 "--ignore=none", warms ? "--warmup=2900" : "--warmup=0");
+        const size_t n = json_array_size(json_object_get(results, "results"));
+        for (size_t row = 0; row < n; row++) {
+            json_int_t capacity = json_integer_value(member_of(row, "capacity"));
+            json_int_t misses = json_integer_value(member_of(row, "misses"));
+            json_int_t fewest =
+                fewest_misses((capacity > 1) + (capacity > 100) + (capacity > 1000));
+            assert_in_range(misses, fewest, capacity > 1000 ? fewest : 3000);
+        }
+    }
+}
+
+TEST(a_trace_with_sizes_gets_the_policies_that_weigh_them)
+{
+    whole_file_write_text(path, "a 10 r\nb 20 r\n");
+    simulate(path, "--capacities=30", "--by=bytes");
+    assert_says("results", "\"gdsf\"");
+    assert_says("results", "\"lhd\"");
+    const size_t n = json_array_size(json_object_get(results, "results"));
+    simulate(path, "--capacities=30", "--policies=lhd");
+    assert_int_equal(json_array_size(json_object_get(results, "results")), 1);
+    whole_file_write_text(path, "a\nb\n");
+    simulate(path, "--capacities=30");
+    assert_int_equal(json_array_size(json_object_get(results, "results")), n - 2);
 }
 
 static void assert_prints(const char *policies, const char *option, const char *words, bool wanted)
