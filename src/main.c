@@ -16,6 +16,7 @@
  */
 #include "api/etcd/call.h"
 #include "api/etcd/rpc.h"
+#include "api/ops/bill.h"
 #include "api/routes.h"
 #include "base/number.h"
 #include "cluster/replica/replica.h"
@@ -133,6 +134,12 @@ static int sizes_choose(struct node *node)
         return node_fail("too little memory", error_text);
     }
     memory_share(config, node->capacity.loops, &node->memory);
+    const bool has_memory_size = config->memory_bytes != 0 || config->hot_bytes == 0;
+    bill_process_set(
+        &(struct bill_process){.memory_bytes = has_memory_size ? limits.memory_bytes : 0,
+                               .parts = memory_parts_set(config),
+                               .write_bytes_max = config_write_bytes_max(config),
+                               .loops = node->capacity.loops});
     if (node->capacity.connections_max < config->connections_max) {
         log_warning("connections_max lowered to what the limit of open files allows",
                     LOG_U64("connections_max", node->capacity.connections_max),

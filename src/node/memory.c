@@ -24,8 +24,7 @@ uint64_t memory_bytes_of(const struct config *config)
     return memory_budget_default(container_bytes, machine_bytes, config->hot_bytes != 0);
 }
 
-/* Returns a budget in which only the parts that the user has set have their sizes. */
-static struct memory_budget budget_set(const struct config *config)
+struct memory_budget memory_parts_set(const struct config *config)
 {
     return (struct memory_budget){.hot = memory_part(config->hot_bytes),
                                   .buffers = memory_part(config->buffers_bytes_max),
@@ -40,7 +39,7 @@ static uint64_t memory_bytes_needed(const struct config *config, unsigned loops)
     uint64_t bytes = STEP_BYTES;
     while (!memory_budget_holds(bytes, config_write_bytes_max(config),
                                 number_most(loops, bytes / CAPACITY_LOOP_MEMORY_BYTES),
-                                budget_set(config))) {
+                                memory_parts_set(config))) {
         bytes += (bytes / 64 / STEP_BYTES + 1) * STEP_BYTES;
     }
     return bytes;
@@ -51,7 +50,7 @@ static uint64_t write_mib_allowed(const struct config *config, unsigned loops)
 {
     const uint64_t bytes = memory_bytes_of(config);
     uint64_t write_bytes = MEMORY_BUDGET_WRITE_BYTES_USUAL;
-    while (memory_budget_holds(bytes, write_bytes + (1 << 20), loops, budget_set(config))) {
+    while (memory_budget_holds(bytes, write_bytes + (1 << 20), loops, memory_parts_set(config))) {
         write_bytes += 1 << 20;
     }
     return write_bytes >> 20;
@@ -61,7 +60,8 @@ int memory_check(const struct config *config, unsigned loops, char *error_text,
                  size_t error_text_size)
 {
     const uint64_t bytes = memory_bytes_of(config);
-    if (memory_budget_holds(bytes, config_write_bytes_max(config), loops, budget_set(config))) {
+    if (memory_budget_holds(bytes, config_write_bytes_max(config), loops,
+                            memory_parts_set(config))) {
         return 0;
     }
     snprintf(error_text, error_text_size,
@@ -77,7 +77,7 @@ int memory_check(const struct config *config, unsigned loops, char *error_text,
 void memory_share(const struct config *config, unsigned loops, struct memory_budget *ret_budget)
 {
     const uint64_t bytes = memory_bytes_of(config);
-    *ret_budget = budget_set(config);
+    *ret_budget = memory_parts_set(config);
     const uint64_t needed =
         memory_budget_share(bytes, config_write_bytes_max(config), loops, ret_budget);
     allocator_tune(bytes);

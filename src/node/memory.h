@@ -10,6 +10,8 @@
 /* Returns the memory budget of the whole process: the setting memory_bytes, or a default derived
  * from the container or machine. */
 uint64_t memory_bytes_of(const struct config *config);
+/* Returns a budget in which only the parts that the user has set have their sizes. */
+struct memory_budget memory_parts_set(const struct config *config);
 /* Checks that the memory holds the largest write that the settings allow. Returns 0, or -1 with
  * error_text, which names settings that would hold. */
 int memory_check(const struct config *config, unsigned loops, char *error_text,

@@ -6,8 +6,10 @@
  */
 #include "api/ops/tiers.h"
 
+#include "api/ops/bill.h"
 #include "api/ops/cost_query.h"
 #include "api/ops/size_advice.h"
+#include "cluster/replica/replica.h"
 #include "core/monitor/totals.h"
 #include "runtime/metrics_system.h"
 
@@ -394,6 +396,23 @@ static json_t *sizes_json(const struct tiers_advice *advice)
     return json_pack("{soso}", "hot", hot, "warm", warm);
 }
 
+/* Adds the totals of the splits "now" and "asked", and the object "bill". */
+static void bill_add(json_t *object, struct replica *replica, const struct tiers_advice *advice)
+{
+    json_t *now = json_object_get(object, "now"), *asked = json_object_get(object, "asked");
+    struct replica_status status;
+
+    replica_status(replica, &status);
+    const double history_bytes = (double)status.history_bytes;
+    bill_total_add(now, advice, history_bytes);
+    if (asked != NULL) {
+        bill_total_add(asked, advice, history_bytes);
+    }
+    if (advice->enough_reads && advice->input.quantile == 0) {
+        json_object_set_new(object, "bill", bill_json(advice, history_bytes, now, settings_json));
+    }
+}
+
 void tiers_cost_report(struct report *report)
 {
     const struct front_server_options *options = &report->loop->server->options;
@@ -435,5 +454,6 @@ void tiers_cost_report(struct report *report)
         report_error(report, 400, "bad_query", "policy must be one of those in /tiers/curve");
         return;
     }
+    bill_add(object, options->replica, &advice);
     send_figures(report, object);
 }

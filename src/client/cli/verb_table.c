@@ -55,6 +55,7 @@ static const char health_details[] =
 static const char tiers_details[] =
     "Each node places its data by itself: hot is memory, warm the SSD, cold the hard disk. Reads\n"
     "are those of the last minute, with their measured mean time. Needs the right monitor.\n"
+    "Below the table are the node's cost, and the cheapest settings that keep its read time.\n"
     "The last line says whether more memory or a larger SSD would shorten the reads more.\n"
     "\n"
     "With PREFIX it counts the keys that begin with it, each in its fastest tier, and their bytes\n"

@@ -190,6 +190,8 @@ TEST(the_cost_names_the_cheapest_split_beside_all_in_memory)
     assert_true(number(cost, "cheapest.latency_us") <= 50.01);
     assert_true(number(cost, "cheapest.cost") < number(cost, "all_in_memory_cost"));
     assert_true(number(cost, "now.hot_bytes") == 1 << 20);
+    assert_true(number(cost, "now.memory_bytes") > 64 << 20);
+    assert_true(number(cost, "now.total_cost") > number(cost, "now.cost") + 4 * 0.064);
     json_decref(cost);
     /* The curve may not have all reads yet. */
     WAIT_UNTIL(patient_share("cheapest.share_cold") > 0);

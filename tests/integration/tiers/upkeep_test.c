@@ -142,6 +142,7 @@ BACKUP_TEST(the_command_line_advises_on_sizes_once_it_has_seen_enough_reads)
     REPEAT_UNTIL(says(NODE(cluster, 0), "GET /key/only", 200, "") &&
                  says(NODE(cluster, 0), "GET /tiers/curve", 200, "~'enough_reads': true"));
     TIERKV(0, "\nNeither more memory nor a larger SSD would help", cluster, "tiers");
+    TIERKV(0, "\nThe hard disk saves next to nothing", cluster, "tiers");
     expect(NODE(cluster, 0), "GET /status", 200, "");
     TIERKV(0, "\nNeither", cluster, "tiers", "--node", answered_text("id"));
     cluster_stop(cluster);

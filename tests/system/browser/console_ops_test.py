@@ -219,8 +219,10 @@ class OperationsTest(ConsoleCase):
         def predicted() -> bool:
             policy = self.texts(".comparison code")[0].split()[-1]
             cost = leader.api("GET", f"/tiers/cost?hot_bytes={4 << 20}&warm_bytes={1 << 20}&policy={policy}")
-            rates = [100 * cost[split][share] for share in ("share_hot", "share_cold")
-                     for split in ("now", "asked", "cheapest")]
+            if "bill" not in cost:
+                return False
+            rates = [100 * split[share] for share in ("share_hot", "share_cold")
+                     for split in (cost["now"], cost["asked"], cost["bill"]["cheapest"])]
             return self.agree(".comparison td", rates)
 
         def with_reads(probe: Callable[[], bool], wanted: str) -> None:
@@ -267,6 +269,7 @@ class OperationsTest(ConsoleCase):
                     if (!['/tiers/curve', '/tiers/cost'].includes(pathname) || !response.ok) return response;
                     const reply = await response.json();
                     for (const point of reply.points ?? []) point.reads_in_view += 1000;
+                    reply.bill ??= {{cheapest: reply.now, saving: ''}};
                     return Response.json({{...reply, enough_reads: pathname === '{path}' ? {enough} : true}});
                 }}""")
 

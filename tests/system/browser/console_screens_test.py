@@ -154,9 +154,10 @@ class ScreensTest(KeysCase):
         self.open("overview")
         wait(is_advised, lambda: self.describe("the advice"))
         self.see("Memory", ".slider-name")
-        tiers, prices = leader.api("GET", "/tiers"), leader.api("GET", "/tiers/cost")["prices"]
-        ssd_cost = prices["ssd"] * tiers["warm"]["budget_bytes"] / 1e9
-        cost = prices["memory"] * tiers["hot"]["budget_bytes"] / 1e9 + ssd_cost
+        self.see("The hard disk saves next to nothing", ".advice")
+        tiers, priced = leader.api("GET", "/tiers"), leader.api("GET", "/tiers/cost")
+        ssd_cost = priced["prices"]["ssd"] * tiers["warm"]["budget_bytes"] / 1e9
+        cost = priced["now"]["total_cost"]
         now, asked, _ = map(float, row("Cost a month"))
         self.assertAlmostEqual(now, cost, delta=cost / 100)
         sizes = row("SSD")

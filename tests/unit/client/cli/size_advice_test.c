@@ -36,6 +36,14 @@ TEST(the_advice_of_the_node_is_printed)
                         "\nBuy.\n");
 }
 
+TEST(the_bill_comes_before_the_last_line)
+{
+    json_t *cost = page("{\"enough_reads\": true, \"advice\": \"Buy.\", \"bill\": {\"saving\": "
+                        "\"Save.\", \"settings\": \"--less\", \"hard_disk\": \"Sell.\"}}");
+
+    assert_string_equal(advice(page(CURVE), cost), "\nSave.\n  --less\nSell.\n\nBuy.\n");
+}
+
 TEST(a_node_that_cannot_know_gives_no_figures)
 {
     assert_non_null(strstr(advice(page("{\"points\": [{}], \"enough_reads\": false}"), NULL),

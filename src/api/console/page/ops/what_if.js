@@ -9,10 +9,11 @@ import {Chart, lineLegend} from './chart.js';
 import {bestPolicy, curveTable, drawCurve, policiesOf} from './curve.js';
 
 /**
- * @typedef {Record<'hot_bytes' | 'warm_bytes' | 'share_hot' | 'share_cold' | 'latency_us' | 'cost', number>
- *   & {meets_target: boolean}} Split
- * @typedef {Record<'now' | 'asked' | 'cheapest', Split> & Record<'prices' | 'latencies_us', Record<string, number>>
- *   & {target: {latency_us: number}, all_in_memory_cost: number, advice?: string}} Cost
+ * @typedef {Record<'hot_bytes' | 'warm_bytes' | 'share_hot' | 'share_cold' | 'latency_us' | 'total_cost',
+ *   number>} Split
+ * @typedef {{cheapest: Split, saving: string, settings?: string, hard_disk?: string}} Bill
+ * @typedef {Record<'now' | 'asked', Split> & Record<'prices' | 'latencies_us', Record<string, number>>
+ *   & {bill: Bill, advice?: string}} Cost
  * @typedef {import('./curve.js').Choice} Choice
  * @typedef {Choice & {ssd: number}} Sizes
  * @typedef {{hot: number, warm: number}} Doublings of the present sizes
@@ -28,7 +29,7 @@ const MIB = 2 ** 20;
 const MEDIA = ['memory', 'ssd', 'hdd'];
 const money = new Intl.NumberFormat('en', {maximumSignificantDigits: 3}).format;
 
-/** The user's own prices, latencies and target, as parameters of /tiers/cost. @type {Record<string, string>} */
+/** The user's own prices and latencies, as parameters of /tiers/cost. @type {Record<string, string>} */
 let assumptions = {};
 
 /** Spells a size as a setting, which is at least 1 MiB. @param {number} size */
@@ -53,15 +54,14 @@ function choose({points, now}, doublings) {
 }
 
 /** @param {Cost} cost @param {string} node */
-function editAssumptions({prices, latencies_us, target}, node) {
+function editAssumptions({prices, latencies_us}, node) {
   /** @param {string} label @param {string} name @param {number} value */
   const input = (label, name, value) =>
     labeled(label, h('input', {name, value, type: 'number', min: 0, step: 'any', required: true}));
   /** @param {string} legend @param {Record<string, number>} values @param {string} suffix */
   const group = (legend, values, suffix) => h('fieldset.triple', null, h('legend', null, legend),
     MEDIA.map((name, i) => input(MEDIUM[TIERS[i]], name + suffix, values[name])));
-  return dialog('Target and prices', [
-    input('Target for the mean read, in µs', 'latency_us', target.latency_us),
+  return dialog('Prices and read times', [
     group('Price of a GB a month, in any currency', prices, ''),
     group('Assumed time of a read, in µs', latencies_us, '_us'),
   ], {
@@ -74,20 +74,16 @@ function editAssumptions({prices, latencies_us, target}, node) {
   });
 }
 
-/** @param {Split} split */
-const showSettings = ({hot_bytes, warm_bytes}) => dialog('The cheapest split', [
-  h('p', null, 'Put these lines into the node’s configuration file, and reload the node with SIGHUP. ',
-    'Flags and variables override the file. The prediction holds only for the present load.'),
-  command(`hot_bytes: ${setting(hot_bytes)}`),
-  command(`warm_bytes: ${setting(warm_bytes)}`),
-]);
+/** @param {Cost} cost */
+const advice = ({advice, bill}) => h('div.advice', null,
+  h('p', null, bill.saving),
+  bill.settings && command(bill.settings),
+  h('p', null, [bill.hard_disk, advice].filter(Boolean).join(' ')));
 
 /** @param {Prediction} prediction @param {Sizes} asked @param {() => unknown} edit */
 function comparison({cost, priced}, asked, edit) {
   /** @param {string} name @param {(split: Split) => string} cell */
-  const row = (name, cell) => [name, ...[cost.now, cost.asked, cost.cheapest].map(cell)];
-  /** @param {string} text @param {() => unknown} click */
-  const action = (text, click) => h('button.link', {click}, text);
+  const row = (name, cell) => [name, ...[cost.now, cost.asked, cost.bill.cheapest].map(cell)];
   return h('div.comparison', {'aria-busy': priced.size !== asked.size || priced.ssd !== asked.ssd},
     table(['~Figure', '>Now', '>What if', '>Cheapest'], [
       row('Memory', split => bytes(split.hot_bytes)),
@@ -95,12 +91,10 @@ function comparison({cost, priced}, asked, edit) {
       row('Hit rate', split => percent(split.share_hot)),
       row('Cold reads', split => percent(split.share_cold)),
       row('Mean read', split => micros(split.latency_us)),
-      row('Cost a month', split => money(split.cost)),
+      row('Cost a month', split => money(split.total_cost)),
     ]),
     h('p.muted.small', null,
-      cost.cheapest.meets_target ? action('Cheapest split', () => showSettings(cost.cheapest)) : 'There is no split',
-      ' for a mean read of ', action(micros(cost.target.latency_us), edit), ' at ', action('your prices', edit),
-      `. All data in memory would cost ${money(cost.all_in_memory_cost)}.`),
+      'The whole node, at ', h('button.link', {click: edit}, 'your prices'), '. The cheapest is no slower than now.'),
     command(`--hot-bytes ${setting(asked.size)} --policy ${asked.policy}`),
     command(`--warm-bytes ${setting(asked.ssd)}`));
 }
@@ -127,7 +121,7 @@ async function predict(node, doublings, signal) {
   const priced = choose(curve, doublings);
   const cost = await get('tiers/cost',
     {node, hot_bytes: priced.size, warm_bytes: priced.ssd, policy: priced.policy, ...assumptions}, signal);
-  return cost.enough_reads ? {...curve, priced, cost} : {off: false};
+  return cost.enough_reads && cost.bill ? {...curve, priced, cost} : {off: false};
 }
 
 /** @param {AbortSignal} signal @param {() => Promise<string>} whose */
@@ -168,7 +162,7 @@ export function whatIf(signal, whose) {
     const asked = choose(data, doublings);
     const drawn = points.map(point => Math.round(4 * Math.log2(point.hot_bytes / now.size)) / 4);
     return h('div.prediction', null,
-      cost.advice && h('p.advice', null, cost.advice),
+      advice(cost),
       h('div', null, chart.show(drawCurve(points, now, () => choose(data, doublings)), () => curveTable(points)),
         h('div.slider-name.small', {'aria-hidden': true}, h('strong', null, 'Memory')),
         slider('hot', 'Size of memory', now.size, [...SPAN, ...drawn]),
