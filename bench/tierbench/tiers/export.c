@@ -203,6 +203,17 @@ static json_t *notes_json(const struct placement_result *result)
     return notes;
 }
 
+/* Whether a row has one of the engine's eviction policies on the SSD. GDSF and LHD do not count. */
+static bool has_classical(const struct placement_options *options)
+{
+    for (size_t i = 0; i < options->n_classicals; i++) {
+        if (policy_find(options->classicals[i]->name) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Builds the JSON results. The fields of the first case are repeated at the top level. */
 json_t *placement_json(const struct placement_result *result)
 {
@@ -233,7 +244,7 @@ json_t *placement_json(const struct placement_result *result)
         json_decref(results);
         return NULL;
     }
-    if (options->has_all_rules && options->n_classicals == 0) {
+    if (options->has_all_rules && !has_classical(options)) {
         results_say(json_object_get(results, "findings"),
                     "Classical eviction policies were left out, and may do better. To compare them "
                     "too, give "
