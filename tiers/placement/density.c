@@ -96,17 +96,27 @@ static size_t state_of(size_t kind, size_t level, size_t age)
 
 /* Computes a prior read rate for each level and age, for states with few observations. It pools the
  * states of that level and age whose last access was a read. If these have few reads too, it leans
- * on the next lower level, or on rate_assumed. */
+ * on the next lower level, or on rate_assumed.
+ *
+ * If too few keys have had an age to expect GUESS_READS reads, it also leans on the younger age,
+ * as if rates fell with 1 / (age + 1). This matters if the SSD has ample room: a tick is then long,
+ * and real rates are far above rate_assumed. A tick may take the keys in use to an age that no key
+ * has had, and they must not fall below the keys that nobody reads. */
 static void rates_guess(const struct density *density, double ret_rates[][DENSITY_AGES])
 {
     for (size_t level = 0; level < DENSITY_LEVELS; level++) {
         for (size_t age = 0; age < DENSITY_AGES; age++) {
-            const double guess =
-                fmax(rate_assumed(level, age), level > 1 ? ret_rates[level - 1][age] : 0);
             double reads = 0, key_ticks = 0;
             for (size_t gap = 0; gap < DENSITY_GAPS; gap++) {
                 reads += density->of[state_of(gap, level, age)].reads;
                 key_ticks += density->of[state_of(gap, level, age)].key_ticks;
+            }
+            double guess =
+                fmax(rate_assumed(level, age), level > 1 ? ret_rates[level - 1][age] : 0);
+            const double younger =
+                age > 0 ? ret_rates[level][age - 1] * (double)age / (double)(age + 1) : 0;
+            if (key_ticks * younger < GUESS_READS) {
+                guess = fmax(guess, younger);
             }
             const double weight = GUESS_READS / (1 + reads / GUESS_HALF_READS);
             ret_rates[level][age] = (reads + weight) / (key_ticks + weight / guess);

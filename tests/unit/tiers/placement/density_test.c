@@ -81,6 +81,31 @@ TEST(a_few_keys_that_are_polled_soon_rank_above_the_unread_ones)
     heat_free(store.heat);
 }
 
+/* If the SSD has ample room, a tick is long: most keys in use are read within the first one. Each
+ * further tick takes some of them to an age of which nothing is known yet. */
+TEST(keys_in_use_rank_above_the_unread_ones_at_an_age_that_none_has_had)
+{
+    enum { USED = 1000, SEED = 132 };
+    struct store store = store_new(10 * USED, 1u << 18);
+    struct random random;
+    random_init(&random, SEED);
+    for (unsigned tick = 0; tick < 3; tick++) {
+        for (unsigned i = 0; i < USED; i++) {
+            heat_touch(store.heat, numbered_key(random_next(&random) % USED).hash);
+        }
+        heat_learn(store.heat, store.keys, 1);
+        tracker_age(heat_tracker(store.heat), (struct heat_use_aging){.ticks = 1});
+        const unsigned unread = heat_use(store.heat, numbered_key(USED).hash, 0, 0).density;
+        unsigned below = 0;
+        for (unsigned i = 0; i < USED; i++) {
+            below += heat_use(store.heat, numbered_key(i).hash, 0, 0).density < unread;
+        }
+        print_message("seed %d: %u keys in use rank below %u\n", SEED, below, unread);
+        assert_int_equal(below, 0);
+    }
+    heat_free(store.heat);
+}
+
 /* Each key is read twice, four ticks apart. */
 TEST(a_key_whose_time_is_over_ranks_below_one_with_fewer_reads)
 {
