@@ -124,7 +124,7 @@ static double warm_least(const struct search *search, double hot_bytes, double l
 }
 
 /* Returns the cheapest split in whole MiB that keeps the read time, or the present one if none does.
- * Among equal totals, the largest hot tier wins. */
+ * Among equal totals, the hot tier nearest to the present one wins: its prediction is the surest. */
 static json_t *cheapest_json(const struct search *search, bool all_on_ssd)
 {
     const struct tiers_advice *advice = search->advice;
@@ -144,7 +144,8 @@ static json_t *cheapest_json(const struct search *search, bool all_on_ssd)
         json_t *split =
             search->split_of(advice, hot_bytes, warm_least(search, hot_bytes, least, most));
         total_set(split, &advice->input.prices, memory_needed(hot_bytes), search->history_bytes);
-        if (best == NULL || figure(split, "total_cost") * ROUNDING < figure(best, "total_cost")) {
+        const double weight = step >= 0 ? 1 / ROUNDING : ROUNDING;
+        if (best == NULL || figure(split, "total_cost") * weight < figure(best, "total_cost")) {
             json_decref(best);
             best = json_incref(split);
         }
