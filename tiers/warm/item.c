@@ -196,6 +196,7 @@ __attribute__((flatten)) int warm_item_decode(const MDB_val *key, const MDB_val 
     item.cold = !compressed && (in[0] & ITEM_COLD) != 0;
     item.is_headless = compressed && is_dense;
     item.is_substitute = false;
+    item.lacks_digest = false;
     item.digest = bytes_little_endian_get(in + PREFIX_BYTES, 8);
     item.value = item.frame = NULL;
     item.frame_len = item.dictionary = 0;
