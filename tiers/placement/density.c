@@ -99,7 +99,7 @@ static size_t state_of(size_t kind, size_t level, size_t age)
  * on the next lower level, or on rate_assumed.
  *
  * If too few keys have had an age to expect GUESS_READS reads, it also leans on the younger age,
- * as if rates fell with 1 / (age + 1). This matters if the SSD has ample room: a tick is then long,
+ * as if each age halved the rate. This matters if the SSD has ample room: a tick is then long,
  * and real rates are far above rate_assumed. A tick may take the keys in use to an age that no key
  * has had, and they must not fall below the keys that nobody reads. */
 static void rates_guess(const struct density *density, double ret_rates[][DENSITY_AGES])
@@ -113,8 +113,7 @@ static void rates_guess(const struct density *density, double ret_rates[][DENSIT
             }
             double guess =
                 fmax(rate_assumed(level, age), level > 1 ? ret_rates[level - 1][age] : 0);
-            const double younger =
-                age > 0 ? ret_rates[level][age - 1] * (double)age / (double)(age + 1) : 0;
+            const double younger = age > 0 ? ret_rates[level][age - 1] / 2 : 0;
             if (key_ticks * younger < GUESS_READS) {
                 guess = fmax(guess, younger);
             }
