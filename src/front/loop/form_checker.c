@@ -518,6 +518,11 @@ static bool put_check(void *context, const struct command_op *put)
     const struct rule *rules[RULES_MAX];
 
     if (turn->n_seen++ < job->n_checked) {
+        /* The time slice begins after these puts. If passing them used it up, each turn would check
+         * only one put. */
+        if (turn->n_seen == job->n_checked) {
+            turn->until_us = clock_now_us() + TURN_US;
+        }
         return true;
     }
     if (turn->is_cut_short) {
