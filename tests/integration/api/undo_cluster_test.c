@@ -47,6 +47,25 @@ static void first_write_run(size_t node, const char *target)
     fail_msg("the undo does not write");
 }
 
+/* Sends the undo to the node until it ends, and returns the number of changed keys. No key may stay.
+ * A slow machine takes more steps. */
+static uint64_t steps_run(size_t node, const char *target)
+{
+    char next[256] = "";
+    uint64_t n_changed = 0;
+
+    for (size_t i = 0; i < STEPS_MAX; i++) {
+        eventually(VIA(node), "POST %s%s", 200, "{'stayed':0}", target, next);
+        n_changed += answered_json("checking") == NULL ? answered_number("changed") : 0;
+        if (answered_json("next") == NULL) {
+            return n_changed;
+        }
+        snprintf(next, sizeof(next), "&next=%s", answered_text("next"));
+    }
+    fail_msg("the undo does not end");
+    return 0;
+}
+
 TEST_WITH(the_same_request_finishes_an_undo_after_a_failover, NULL, cluster_teardown)
 {
     char target[128];
@@ -62,11 +81,9 @@ TEST_WITH(the_same_request_finishes_an_undo_after_a_failover, NULL, cluster_tear
     assert_in_range(n_first, 1, BATCHES * BATCH - 1);
     cluster_node_kill(cluster, leader);
     cluster_wait_leader(cluster);
-    first_write_run(follower, target);
-    assert_true(answered(textf("{'changed':" REVISION ",'unchanged':" REVISION ",'stayed':0}",
-                               BATCHES * BATCH - n_first, n_first)));
+    assert_int_equal(steps_run(follower, target), BATCHES * BATCH - n_first);
 
-    expect(VIA(follower), "POST %s", 200, "{'changed':0,'stayed':0}", target);
+    assert_int_equal(steps_run(follower, target), 0);
     expect(VIA(follower), "GET /key?prefix=t/&limit=%d", 200, "~good", BATCHES * BATCH);
     assert_false(answered("~bad"));
     cluster_stop(cluster);
