@@ -398,11 +398,11 @@ TEST(each_version_is_installed_in_the_newest_format)
     fixture_fill(copy.from, copy.model, 0, KEYS, VALUE_BYTES);
     fixture_settle(copy.from);
     assert_int_equal(copy.from->tiers->warm->dictionaries.n, 1);
-    for (uint64_t version = 1; version <= 7; version++) {
+    for (uint64_t version = 1; version <= CHECKPOINT_VERSION; version++) {
         write_tape_as(&copy, version);
         tape_expect(&copy, version);
     }
-    write_tape_as(&copy, 8);
+    write_tape_as(&copy, CHECKPOINT_VERSION + 1);
     assert_int_equal(install(&copy, &position), TIERS_VERSION);
     model_text_revision = UINT64_MAX;
     fixture_free(copy.from);
