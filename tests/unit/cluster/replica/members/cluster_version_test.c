@@ -225,6 +225,8 @@ HASTY_TEST(a_node_that_talks_to_old_members_never_raises_their_version)
     old_cluster_make(fixture);
     nodes[0].options_adjust = directory_is_new;
     nodes[1].election_timeout_ms = 600000; /* So nodes[0] is elected */
+    /* It must not step down on a busy machine: nodes[1] would grant no second vote. */
+    nodes[0].election_timeout_ms = 2000;
     node_restart_with(&nodes[1], OLDER);
     node_restart_with(&nodes[0], TIERKV_VERSION);
     WAIT_UNTIL(has_given_up);
