@@ -385,9 +385,6 @@ TEST(only_a_violation_that_the_undo_adds_keeps_fields_and_files)
 
 TEST(a_whole_schema_is_checked_with_the_changes_of_all_steps)
 {
-#ifdef TESTS_SANITIZED
-    skip(); /* The check of so many keys would come near its limit of processor time */
-#endif
     struct totals totals;
     const uint64_t empty = WRITE(ROOT, "PUT /key/i/a 0");
     fill("i/list/", 0, MANY, "1");
