@@ -49,15 +49,19 @@ static void first_write_run(size_t node, const char *target)
 
 /* Sends the undo to the node until it ends, and returns the number of changed keys. No key may stay.
  * A slow machine takes more steps. */
-static uint64_t steps_run(size_t node, const char *target)
+static uint64_t steps_run(size_t node, const char *target, uint64_t n_unchanged)
 {
     char next[256] = "";
     uint64_t n_changed = 0;
 
     for (size_t i = 0; i < STEPS_MAX; i++) {
         eventually(VIA(node), "POST %s%s", 200, "{'stayed':0}", target, next);
-        n_changed += answered_json("checking") == NULL ? answered_number("changed") : 0;
+        if (answered_json("checking") == NULL) {
+            n_changed += answered_number("changed");
+            n_unchanged -= answered_number("unchanged");
+        }
         if (answered_json("next") == NULL) {
+            assert_int_equal(n_unchanged, 0);
             return n_changed;
         }
         snprintf(next, sizeof(next), "&next=%s", answered_text("next"));
@@ -81,9 +85,9 @@ TEST_WITH(the_same_request_finishes_an_undo_after_a_failover, NULL, cluster_tear
     assert_in_range(n_first, 1, BATCHES * BATCH - 1);
     cluster_node_kill(cluster, leader);
     cluster_wait_leader(cluster);
-    assert_int_equal(steps_run(follower, target), BATCHES * BATCH - n_first);
+    assert_int_equal(steps_run(follower, target, n_first), BATCHES * BATCH - n_first);
 
-    assert_int_equal(steps_run(follower, target), 0);
+    assert_int_equal(steps_run(follower, target, BATCHES * BATCH), 0);
     expect(VIA(follower), "GET /key?prefix=t/&limit=%d", 200, "~good", BATCHES * BATCH);
     assert_false(answered("~bad"));
     cluster_stop(cluster);
