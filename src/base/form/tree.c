@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/form/time_limit.h"
+#include "base/number.h"
 #include "base/plain_text.h"
 #include "base/syntax/settings.h"
 #include "base/utf8.h"
@@ -13,8 +14,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BLOCK_BYTES   8000
-#define INSERTION_MAX 48 /* Up to this many members, insertion sort is faster than qsort() */
+/* The arena's blocks grow with the tree, because most trees hold the single value of a field. */
+#define BLOCK_BYTES_MIN 256
+#define BLOCK_BYTES_MAX 8000
+#define INSERTION_MAX   48 /* Up to this many members, insertion sort is faster than qsort() */
 
 /* A block of the tree's arena. tree_take() allocates from the end of the block towards its start.
  */
@@ -37,7 +40,9 @@ void *tree_take(struct tree *tree, size_t bytes)
 {
     bytes = (bytes | (sizeof(void *) - 1)) + 1;
     if (bytes > tree->block_left) {
-        const size_t size = bytes > BLOCK_BYTES ? bytes : BLOCK_BYTES;
+        const size_t usual =
+            number_least(BLOCK_BYTES_MIN + 4 * tree->blocks_bytes, BLOCK_BYTES_MAX);
+        const size_t size = number_most(bytes, usual);
         struct tree_block *block = malloc(sizeof(*block) + size);
         if (block == NULL) {
             tree_fail_memory(tree);
@@ -114,7 +119,7 @@ bool tree_count(struct tree *tree, size_t n_nodes)
 bool tree_push(struct tree *tree, const struct tree_node *node)
 {
     if (tree->n_open == tree->open_capacity &&
-        !array_reserve(&tree->open, &tree->open_capacity, tree->n_open + INSERTION_MAX)) {
+        !array_reserve(&tree->open, &tree->open_capacity, tree->n_open + 1)) {
         return tree_fail_memory(tree);
     }
     tree->open[tree->n_open++] = *node;

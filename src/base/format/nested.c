@@ -62,20 +62,24 @@ static void string_write(const struct writer *writer, const char *text, size_t n
 
 /* Returns false for a JSON number that YAML 1.1 would read as a string. In YAML 1.1, a number with
  * an exponent needs both a decimal point and a sign in the exponent. */
-static bool yaml_versions_agree(const struct parse_tree_node *node)
+static bool yaml_versions_agree(const char *literal)
 {
-    const char *rest = node->text + strspn(node->text, SYNTAX_DIGITS "-.");
-    return node->kind != PARSE_TREE_LITERAL || (*rest != 'e' && *rest != 'E') ||
-           (strchr(node->text, '.') != NULL && (rest[1] == '+' || rest[1] == '-'));
+    const char *rest = literal + strspn(literal, SYNTAX_DIGITS "-.");
+    return (*rest != 'e' && *rest != 'E') ||
+           (strchr(literal, '.') != NULL && (rest[1] == '+' || rest[1] == '-'));
 }
 
 /* Returns whether an import would yield exactly the same bytes if the value were written without
  * quotes. A non-empty object never qualifies, because it would be read back as several settings. */
 static bool reads_back_unquoted(bool is_yaml, const char *value, size_t n)
 {
-    if (n == 0 ||
-        (*value != '[' && strcmp(value, "{}") != 0 && parse_tree_literal_length(value) != n)) {
+    if (n == 0) {
         return false;
+    }
+    /* Most values are no arrays, and a parser for each would cost far more than the rest. */
+    if (*value != '[') {
+        return (n == 2 && strcmp(value, "{}") == 0) ||
+               (parse_tree_literal_length(value) == n && (!is_yaml || yaml_versions_agree(value)));
     }
     struct settings_format_error ignored;
     struct syntax_cursor cursor = {value, 1, &ignored};
@@ -84,7 +88,7 @@ static bool reads_back_unquoted(bool is_yaml, const char *value, size_t n)
     const struct parse_tree_node *node = parse(&parse_tree);
     struct text json = {0};
     bool is_same = false;
-    if (node != NULL && node->height <= LEVELS_MAX && (!is_yaml || yaml_versions_agree(node))) {
+    if (node != NULL && node->height <= LEVELS_MAX) {
         parse_tree_to_json(node, false, &json);
         is_same = json.n == n && memcmp(json.bytes, value, n) == 0;
     }
