@@ -48,8 +48,8 @@ void controller_histogram_add(struct controller_histogram *histogram, unsigned h
 void controller_histogram_fade(struct controller_histogram *histogram, uint64_t budget_bytes);
 
 /* While writes far outnumber reads (controller_input.writes_alone), only values that nobody has
- * read get the ranks from 0 to this number. */
-#define CONTROLLER_UNREAD_RANK_MAX 1
+ * read get the ranks from 0 to this number, by their size. */
+#define CONTROLLER_UNREAD_RANK_MAX 3
 
 struct controller_input {
     uint64_t warm_used_bytes;  /* Bytes that count against the budget */
