@@ -12,7 +12,7 @@
 #include <string.h>
 
 #define NAME_BYTES 32
-#define HELP_BYTES 256
+#define HELP_BYTES 1024
 
 /* Writes the name as on the command line, with - instead of _. */
 static void flag_name(const struct option_entry *entry, char name[NAME_BYTES])

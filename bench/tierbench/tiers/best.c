@@ -277,8 +277,8 @@ static json_t *server_json(const struct placement_result *result, const struct c
     if (best->row == NULL) {
         results_say(
             advice,
-            "There are no settings for a server. They need a row with reads, and with policies "
-            "that a server has, such as those of --placement default --policy lru.");
+            "There are no settings for a server. Either the traces have no reads, or a server "
+            "lacks the policies of all rows. It has those of --placement default --policy lru.");
         return json_null();
     }
     for (size_t i = 0; i < result->n_traces; i++) {

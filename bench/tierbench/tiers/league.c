@@ -28,8 +28,11 @@ double placement_league_mean(const json_t *rows, const char *member)
     double sum = 0, n = 0;
 
     for (size_t i = 0; i < json_array_size(rows); i++) {
-        double value = member_number(json_array_get(rows, i), member);
-        if (!isnan(value)) {
+        const json_t *row = json_array_get(rows, i);
+        const double value = member_number(row, member);
+        /* A case without reads has no share of cold reads, although its row says 0. */
+        const bool is_void = strcmp(member, "cold_share") == 0 && member_number(row, "reads") == 0;
+        if (!isnan(value) && !is_void) {
             sum += value;
             n++;
         }
@@ -137,7 +140,7 @@ static void tell_leader(const json_t *results, json_t *findings)
             best[n++] = entry;
         }
     }
-    if (n < 2 || cold_share_of(best[1]) == 0) {
+    if (n < 2 || !(cold_share_of(best[1]) > 0)) {
         return;
     }
     results_say(findings, "%s comes first, with %.2f %% cold reads%s. %s follows with %.2f %%.%s",

@@ -10,9 +10,11 @@ struct outcome {
 
 static void row_add(json_t *rows, const char *name, const struct outcome *of, double cold_share)
 {
+    const double gap = of->lru - of->belady;
+
     json_array_append_new(rows, json_pack("{ss sI sf sf}", "name", name, "reads", of->reads,
                                           "cold_share", cold_share, "gap_closed",
-                                          (of->lru - cold_share) / (of->lru - of->belady)));
+                                          gap > 0 ? (of->lru - cold_share) / gap : 0));
 }
 
 static void expect(const struct outcome cases[2], const char *sentence)
@@ -55,4 +57,10 @@ TEST(a_tiny_lead_among_many_reads_is_noise)
     expect((struct outcome[]){{100000000, 0.505, 0.5, 0}, {100000000, 0.505, 0.5, 0}},
            "lru comes first, with 50.00 % cold reads on average. own follows with 50.50 %. This "
            "lead is within the noise.");
+}
+
+TEST(a_trace_without_reads_does_not_lower_the_means)
+{
+    expect((struct outcome[]){{100000, 0.1, 0.3, 0}, {0, 0, 0, 0}},
+           "own comes first, with 10.00 % cold reads on average. lru follows with 30.00 %.");
 }
