@@ -162,6 +162,10 @@ static bool saves_much(double total, double instead_of)
     return total < instead_of * (1 - SAVING_MIN);
 }
 
+#define COST_SENTENCE                                                                              \
+    "This node costs %.*f a month by the setting tier-prices, with its process, index, log and "   \
+    "history. "
+
 /* Returns the decimals that show three digits of a cost, but at least the cents. */
 static int decimals_of(double cost)
 {
@@ -174,14 +178,15 @@ static json_t *saving_sentence(const json_t *now, const json_t *cheapest, bool s
     const int decimals = decimals_of(total);
 
     if (!saves) {
-        return json_sprintf("This node costs %.*f a month, with its process, index, log and "
-                            "history. Its sizes are already about the cheapest for its read time.",
+        return json_sprintf(COST_SENTENCE
+                            "Its sizes are already about the cheapest for its read time.",
                             decimals, total);
     }
     const bool shrinks = figure(cheapest, "memory_bytes") < figure(now, "memory_bytes");
     return json_sprintf(
-        "This node costs %.*f a month, with its process, index, log and history. The settings "
-        "below would cost %.*f and save %.0f %%, with a mean read of %.0f us (now %.0f us).%s",
+        COST_SENTENCE
+        "The settings below would cost %.*f and save %.0f %%. In the long run, a read "
+        "would take %.0f us on average, and %.0f us with today's settings.%s",
         decimals, total, decimals_of(least), least, 100 * (1 - least / total),
         figure(cheapest, "latency_us"), figure(now, "latency_us"),
         shrinks ? " Less memory also leaves less room for requests and watches." : "");

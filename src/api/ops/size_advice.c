@@ -68,7 +68,8 @@ static json_t *winner_sentence(const struct option *winner, const struct option 
 
 json_t *size_advice_sentence(const json_t *sizes)
 {
-    const struct option memory = {"More memory", "the memory", json_object_get(sizes, "hot")};
+    const struct option memory = {"More memory", "the memory for values",
+                                  json_object_get(sizes, "hot")};
     const struct option ssd = {"A larger SSD", "the SSD", json_object_get(sizes, "warm")};
 
     if (json_array_size(memory.splits) < STEPS || json_array_size(ssd.splits) < STEPS) {
@@ -83,6 +84,6 @@ json_t *size_advice_sentence(const json_t *sizes)
     }
     return json_sprintf(
         "Neither more memory nor a larger SSD would help, even at four times the size; "
-        "%.1f %% of the reads reach the hard disk.",
+        "in the long run, %.1f %% of the reads reach the hard disk.",
         percent(&ssd, STEP_NOW, "share_cold"));
 }

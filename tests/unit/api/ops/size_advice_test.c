@@ -61,13 +61,15 @@ TEST(memory_that_relieves_only_the_ssd_is_advised_by_its_own_share)
 
 TEST(the_tier_that_saves_more_waiting_is_named)
 {
-    assert_string_equal(advice_for(splits(900, 100), splits(620, 500)),
-                        "A larger SSD would help more: with twice the SSD, reads would wait 38 % "
-                        "less (10 % with twice the memory), and 6.2 % of them would reach the hard "
-                        "disk instead of 10.0 %.");
-    assert_non_null(strstr(advice_for(splits(500, 400), splits(1010, 300)),
-                           "More memory would help more: with twice the memory, reads would wait "
-                           "50 % less (0 % with twice the SSD)"));
+    assert_string_equal(
+        advice_for(splits(900, 100), splits(620, 500)),
+        "A larger SSD would help more: with twice the SSD, reads would wait 38 % "
+        "less (10 % with twice the memory for values), and 6.2 % of them would reach the hard "
+        "disk instead of 10.0 %.");
+    assert_non_null(
+        strstr(advice_for(splits(500, 400), splits(1010, 300)),
+               "More memory would help more: with twice the memory for values, reads would wait "
+               "50 % less (0 % with twice the SSD)"));
 }
 
 TEST(four_times_the_size_decides_if_twice_gains_little)
