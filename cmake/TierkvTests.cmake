@@ -33,7 +33,7 @@ endif()
 
 # A cross build has the unit tests alone, and runs them under QEMU. Those of code that maps memory or files run twice.
 set(emulator ${PROJECT_SOURCE_DIR}/tests/system/arm64/emulated)
-set(large_page_tests "^unit/(cluster/log/|tiers/(cold|heat|hot|recover|uring|warm)/|tiers/engine_test)")
+set(large_page_tests "^unit/(log/|tiers/(cold|heat|hot|recover|uring|warm)/|tiers/engine/engine_test)")
 if(CMAKE_CROSSCOMPILING)
   set(file ${PROJECT_SOURCE_DIR}/tests/system/arm64/left_out)
   file(STRINGS ${file} left_out_tests REGEX "^[^#]")

@@ -6,13 +6,15 @@ include_directories(${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
 set(name_of_library client)
 set(name_of_loop front)
 set(name_of_machine state)
+set(name_of_flat flat_documents)
+set(name_of_tree document_tree)
 function(tierkv_module folder)
   cmake_path(GET folder FILENAME name)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${folder}/*.c)
   if(DEFINED name_of_${name})
     set(name ${name_of_${name}})
   endif()
-  list(FILTER sources EXCLUDE REGEX "^${folder}/(access_trace|console|findings|form|format|json|syntax)/")
+  list(FILTER sources EXCLUDE REGEX "^${folder}/(access_trace|console)/")
   add_library(tierkv_${name} STATIC ${sources})
   target_link_libraries(tierkv_${name} PUBLIC ${ARGN})
 endfunction()
@@ -25,29 +27,29 @@ if(NOT TIERKV_PROGRAMS)
   return()
 endif()
 
-tierkv_module(base/json tierkv_base PkgConfig::TIERKV_JANSSON)
-tierkv_module(base/findings tierkv_base PkgConfig::TIERKV_JANSSON)
-tierkv_module(base/syntax tierkv_base PkgConfig::TIERKV_YAML)
-tierkv_module(base/form tierkv_json tierkv_syntax PkgConfig::TIERKV_PCRE2)
-tierkv_module(base/format tierkv_form)
+tierkv_module(document/json tierkv_base PkgConfig::TIERKV_JANSSON)
+tierkv_module(document/flat tierkv_base PkgConfig::TIERKV_YAML)
+tierkv_module(document/schema tierkv_json tierkv_flat_documents PkgConfig::TIERKV_PCRE2)
+tierkv_module(document/tree tierkv_schema)
 
-tierkv_module(runtime tierkv_base PRIVATE tierkv_syntax)
+tierkv_module(runtime tierkv_base PRIVATE tierkv_flat_documents)
 tierkv_module(runtime/access_trace tierkv_runtime PkgConfig::TIERKV_OPENSSL)
 
 tierkv_module(state/command tierkv_tiers PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_ZSTD PkgConfig::TIERKV_LZ4)
-tierkv_module(state/naming tierkv_base PkgConfig::TIERKV_XXHASH)
+tierkv_module(state/catalog tierkv_base PkgConfig::TIERKV_XXHASH)
 tierkv_module(state/grants tierkv_base PkgConfig::TIERKV_JANSSON)
-tierkv_module(state/rules tierkv_form)
-tierkv_module(state/machine tierkv_grants tierkv_rules tierkv_naming tierkv_command tierkv_tiers)
+tierkv_module(state/rules tierkv_schema)
+tierkv_module(state/machine tierkv_grants tierkv_rules tierkv_catalog tierkv_command tierkv_tiers)
 tierkv_module(state/damage tierkv_state)
 tierkv_module(state/backup tierkv_base PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
 
-tierkv_module(security tierkv_runtime tierkv_grants tierkv_rules tierkv_naming tierkv_command
+tierkv_module(security tierkv_runtime tierkv_grants tierkv_rules tierkv_catalog tierkv_command
               PkgConfig::TIERKV_OPENSSL PkgConfig::TIERKV_ARGON2 PkgConfig::TIERKV_CJOSE PkgConfig::TIERKV_CURL
               PkgConfig::TIERKV_XXHASH)
 
-tierkv_module(cluster/log tierkv_runtime PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_URING)
-tierkv_module(cluster/history tierkv_log tierkv_state PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_LZ4)
+tierkv_module(log tierkv_runtime PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_URING)
+tierkv_module(history tierkv_log tierkv_state PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_LZ4)
+
 tierkv_module(cluster/peer tierkv_security PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_RAFT PkgConfig::TIERKV_UV)
 tierkv_module(cluster/raft tierkv_peer tierkv_log tierkv_state PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_RAFT)
 tierkv_module(cluster/replica tierkv_raft tierkv_peer tierkv_access_trace tierkv_history tierkv_state
@@ -60,7 +62,10 @@ tierkv_module(core/monitor tierkv_replica PkgConfig::TIERKV_XXHASH)
 tierkv_module(core/storage tierkv_backup tierkv_damage tierkv_replica)
 
 tierkv_module(front/dns tierkv_runtime resolv)
-tierkv_module(front/loop tierkv_format tierkv_kv tierkv_damage tierkv_replica tierkv_watch PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL)
+tierkv_module(front/loop tierkv_document_tree tierkv_kv tierkv_damage tierkv_replica tierkv_watch PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL)
+# The loop, its checks of rules and its watches call each other, and so form one library.
+file(GLOB loop_parts CONFIGURE_DEPENDS front/rules/*.c front/watch/*.c)
+target_sources(tierkv_front PRIVATE ${loop_parts})
 tierkv_module(front/http tierkv_front tierkv_json PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL
               ${TIERKV_WSLAY_LIBRARY} PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZLIB)
 tierkv_module(front/grpc tierkv_front PkgConfig::TIERKV_NGHTTP2 PkgConfig::TIERKV_ZLIB)
@@ -90,7 +95,7 @@ add_custom_command(OUTPUT console_files.c DEPENDS ${own_files} ${library_files} 
                            -DOUTPUT=console_files.c -P ${embed})
 target_sources(tierkv_console PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/console_files.c)
 
-tierkv_module(api tierkv_console tierkv_findings tierkv_monitor tierkv_checks tierkv_http tierkv_grpc tierkv_storage)
+tierkv_module(api tierkv_console tierkv_json tierkv_monitor tierkv_checks tierkv_http tierkv_grpc tierkv_storage)
 set(description ${PROJECT_SOURCE_DIR}/docs/openapi.json)
 add_custom_command(OUTPUT openapi_json.c DEPENDS ${description} ${PROJECT_SOURCE_DIR}/cmake/embed.cmake VERBATIM
                    COMMAND ${CMAKE_COMMAND} -DINPUT=${description} -DNAME=openapi_json -DOUTPUT=openapi_json.c
@@ -110,11 +115,11 @@ target_link_libraries(tierkvd PRIVATE tierkv_node tierkv_storage tierkv_api tier
 target_link_options(tierkvd PRIVATE "LINKER:--export-dynamic-symbol=tiers_policy_*"
                     "LINKER:--export-dynamic-symbol=tiers_rule_find")
 
-tierkv_module(client/cli/formats tierkv_format)
+tierkv_module(client/cli/overlays tierkv_document_tree)
 file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS client/cli/*.c)
-list(FILTER cli_sources EXCLUDE REGEX "/client/cli/formats/")
+list(FILTER cli_sources EXCLUDE REGEX "/client/cli/overlays/")
 add_executable(tierkv ${cli_sources})
-target_link_libraries(tierkv PRIVATE tierkv_client tierkv_findings tierkv_form tierkv_formats tierkv_backup tierkv_tiers
+target_link_libraries(tierkv PRIVATE tierkv_client tierkv_json tierkv_schema tierkv_overlays tierkv_backup tierkv_tiers
                       ${client_packages} PkgConfig::TIERKV_XXHASH)
 
 if(TIERKV_INSTALL)

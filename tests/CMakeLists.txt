@@ -38,10 +38,13 @@ add_library(faultlib STATIC ${fault_sources})
 # The libraries that the tests of each folder link.
 set(libs_tiers tierkv_tiers m PkgConfig::TIERKV_LMDB PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD
                PkgConfig::TIERKV_URING)
-set(libs_base tierkv_findings tierkv_form)
+set(libs_base tierkv_base)
+set(libs_document tierkv_schema)
 set(libs_runtime tierkv_access_trace tierkv_tiers)
 set(libs_state tierkv_state tierkv_backup tierkv_damage)
 set(libs_security tierkv_security)
+set(libs_log tierkv_log)
+set(libs_history tierkv_replica)
 set(libs_cluster tierkv_replica)
 set(libs_core tierkv_checks tierkv_monitor tierkv_storage)
 # A fake stands in for the replica: its symbols are found before the library's.
@@ -50,7 +53,7 @@ set(libs_api ${libs_front})
 # State transfer's end is seen with the engine.
 set(libs_node tierkv_node tierkv_replica ${libs_tiers})
 # Its tests talk to small servers on libh2o.
-set(libs_client tierkv_client tierkv_formats PkgConfig::TIERKV_H2O PkgConfig::TIERKV_JANSSON)
+set(libs_client tierkv_client tierkv_overlays PkgConfig::TIERKV_H2O PkgConfig::TIERKV_JANSSON)
 set(libs_bench benchlib PkgConfig::TIERKV_ZSTD PkgConfig::TIERKV_ZLIB PkgConfig::TIERKV_LZMA)
 set(libs_faults faultlib PkgConfig::TIERKV_LMDB)
 
@@ -66,7 +69,7 @@ target_link_libraries(server_fixture PUBLIC testlib ${libs_front})
 # What the tests of one module share.
 add_library(client_stub OBJECT unit/client/library/stub.c)
 target_link_libraries(client_stub PUBLIC testlib ${libs_client})
-add_library(history_stories OBJECT unit/cluster/history/story.c unit/cluster/history/keeper.c)
+add_library(history_stories OBJECT unit/history/story.c unit/history/keeper.c)
 target_link_libraries(history_stories PUBLIC testlib ${libs_cluster})
 add_library(old_formats OBJECT unit/tiers/old_formats.c)
 target_link_libraries(old_formats PUBLIC ${libs_tiers})
@@ -81,17 +84,17 @@ if(traces_folder)
 endif()
 
 # Modules whose code several threads run.
-set(concurrent_folders "^(api|base|cluster/(log|peer|raft|replica)|front|runtime|security|state/naming|tiers)(/|$)")
+set(concurrent_folders "^(api|base|cluster/(peer|raft|replica)|front|log|runtime|security|state/catalog|tiers)(/|$)")
 # Tests among theirs that run one thread, at length.
-set(single_threaded_tests cluster_log_log_test tiers_cold_scan_test tiers_hot_table_test
+set(single_threaded_tests log_log_test tiers_cold_scan_test tiers_hot_table_test
                           tiers_mover_cold_copies_test tiers_mover_mover_test
-                          tiers_profiler_cache_model_test tiers_profiler_profiler_test tiers_scan_test
-                          tiers_warm_scrub_test)
+                          tiers_profiler_cache_model_test tiers_profiler_profiler_test tiers_engine_scan_test
+                          tiers_warm_lmdb_scrub_test)
 
 # These run a second time as in a container, where the kernel refuses io_uring.
 set(tests_without_io_uring
     uring_uring_model uring_uring cold_cold cold_delay cold_reader_damage cold_reader_race cold_reader cold_scan
-    cold_write crash_points delay engine faults cluster_log_disk mover_cold mover_compact mover_demote reader_reader)
+    cold_write crash_points delay engine_engine faults log_disk mover_cold mover_compact mover_demote reader_reader)
 add_executable(without_io_uring lib/launch/without_io_uring.c)
 target_link_libraries(without_io_uring PRIVATE testlib)
 
@@ -114,12 +117,12 @@ foreach(source ${unit_sources})
   if(stubs)
     target_link_libraries(${program} PRIVATE client_stub)
   endif()
-  if(folder MATCHES "^client/cli" AND NOT folder MATCHES "/formats$") # The command line is no library
+  if(folder MATCHES "^client/cli" AND NOT folder MATCHES "/overlays$") # The command line is no library
     string(REGEX REPLACE "_test$" ".c" tested ${name})
     target_sources(${program} PRIVATE ${PROJECT_SOURCE_DIR}/src/${folder}/${tested}
                                       ${PROJECT_SOURCE_DIR}/src/client/cli/output_filter.c)
   endif()
-  if(folder STREQUAL "cluster/history")
+  if(layer STREQUAL "history")
     target_link_libraries(${program} PRIVATE history_stories)
   endif()
   if(layer MATCHES "^(api|front)$" AND NOT folder STREQUAL "front/dns")
@@ -165,7 +168,7 @@ foreach(source ${unit_sources})
   endif()
   # Those on faults and simulations run on one thread.
   if(folder MATCHES "${concurrent_folders}" AND NOT faults AND NOT simulated AND NOT program IN_LIST single_threaded_tests
-     AND NOT folder MATCHES "^(tiers/policy|base/(form|json)|runtime/settings)$"
+     AND NOT folder MATCHES "^(tiers/policy|runtime/settings)$"
      AND NOT program MATCHES "^(base_(base64|duration|utf8|nearest)|runtime_memory)")
     list(APPEND labels concurrent)
   endif()
@@ -179,37 +182,37 @@ foreach(source ${unit_sources})
   string(REGEX REPLACE "^tiers_|_test$" "" subject ${program})
   if(subject IN_LIST tests_without_io_uring)
     # A sanitizer sees those that use the fallback directly. The others reach it through them.
-    if(NOT subject MATCHES "^(uring_uring|cold_reader|cold_write|cluster_log_disk)$")
+    if(NOT subject MATCHES "^(uring_uring|cold_reader|cold_write|log_disk)$")
       list(APPEND labels unsanitized)
     endif()
     tierkv_test(${test}_without_io_uring "${labels}" 2 $<TARGET_FILE:without_io_uring> ${command})
   endif()
 endforeach()
 
-target_link_options(cluster_replica_forward_client_test PRIVATE LINKER:--wrap=deduplication_check,--wrap=forward_response_encode)
+target_link_options(cluster_replica_messages_forward_client_test PRIVATE LINKER:--wrap=deduplication_check,--wrap=forward_response_encode)
 target_link_options(cluster_replica_health_agreement_test PRIVATE
                     LINKER:--wrap=replica_loop_wake,--wrap=tiers_position_applied)
-target_link_options(client_cli_formats_layers_test PRIVATE LINKER:--wrap=settings_find)
-foreach(name api_etcd_range_cost core_kv_call core_kv_fetch core_kv_lease_permit core_kv_rebase core_kv_scan
+target_link_options(client_cli_overlays_layers_test PRIVATE LINKER:--wrap=settings_find)
+foreach(name api_etcd_range_cost core_kv_call core_kv_fetch_fetch core_kv_lease_lease_permit core_kv_rebase core_kv_scan
              core_kv_secret core_kv_view core_kv_write)
     target_link_options(${name}_test PRIVATE LINKER:--wrap=replica_status)
 endforeach()
 target_link_options(tiers_mover_look_ups_test PRIVATE LINKER:--wrap=warm_find_entry)
-target_link_options(node_dns_index_test PRIVATE LINKER:--wrap=strcasecmp)
+target_link_options(node_catalog_index_test PRIVATE LINKER:--wrap=strcasecmp)
 target_link_options(state_grants_token_table_test PRIVATE LINKER:--wrap=memcmp,--wrap=strcmp)
 # A compiler may put its own code in place of a short memcmp, which the test could not count.
 target_sources(state_grants_token_table_test PRIVATE ${PROJECT_SOURCE_DIR}/src/state/grants/token_table.c)
 target_compile_options(state_grants_token_table_test PRIVATE -fno-builtin)
 target_link_options(tiers_warm_moves_test PRIVATE LINKER:--wrap=mdb_txn_id)
 target_link_options(cluster_replica_preload_test PRIVATE LINKER:--wrap=LZ4_decompress_safe)
-target_link_options(cluster_history_page_test PRIVATE LINKER:--wrap=tiers_kept_read)
-target_link_options(cluster_history_previous_test PRIVATE LINKER:--wrap=block_read)
-target_link_options(cluster_history_split_entry_test PRIVATE LINKER:--wrap=file_read)
-target_link_options(cluster_history_scheduler_test PRIVATE LINKER:--wrap=kept_fetch_step)
+target_link_options(history_query_page_test PRIVATE LINKER:--wrap=tiers_kept_read)
+target_link_options(history_query_previous_test PRIVATE LINKER:--wrap=block_read)
+target_link_options(history_journal_split_entry_test PRIVATE LINKER:--wrap=file_read)
+target_link_options(history_scheduler_test PRIVATE LINKER:--wrap=kept_fetch_step)
 target_link_options(cluster_replica_limit_test PRIVATE LINKER:--wrap=quota_counter_turn)
 target_link_options(cluster_replica_history_sharing_test PRIVATE LINKER:--wrap=forward_batch_send,--wrap=replica_loop_wake
                     LINKER:--wrap=tiers_position_applied,--wrap=history_status,--wrap=history_submit)
-target_link_options(front_loop_write_gate_test PRIVATE LINKER:--wrap=form_rule_check,--wrap=form_schema_new
+target_link_options(front_rules_write_gate_test PRIVATE LINKER:--wrap=form_rule_check,--wrap=form_schema_new
                     LINKER:--wrap=form_schema_bytes,--wrap=form_schema_free,--wrap=write_gate_submit)
 target_link_options(core_kv_call_test PRIVATE LINKER:--wrap=budget_account_reserve
                     LINKER:--wrap=arena_take,--wrap=arena_take_zeros,--wrap=arena_copy,--wrap=arena_reserve)
@@ -345,7 +348,7 @@ target_link_options(simulation_of_nodes INTERFACE
 # Records are charged by the size of their blocks. With glibc that depends on earlier stories of the process.
 if(TIERKV_JEMALLOC AND TIERKV_JEMALLOC_FOUND)
   target_link_libraries(simulation_of_nodes PUBLIC PkgConfig::TIERKV_JEMALLOC)
-  target_link_libraries(node_allocator_test PRIVATE PkgConfig::TIERKV_JEMALLOC)
+  target_link_libraries(node_memory_allocator_test PRIVATE PkgConfig::TIERKV_JEMALLOC)
 endif()
 add_executable(sim sim/sim_main.c)
 target_link_libraries(sim PRIVATE simulation_of_nodes)
@@ -387,8 +390,8 @@ if(TIERKV_FUZZ)
   add_custom_target(fuzzers)
   # These need only a few modules, and the others most of the server.
   set(libs_dns_fuzz tierkv_dns)
-  set(libs_form_fuzz tierkv_form)
-  set(libs_formats_fuzz tierkv_formats)
+  set(libs_form_fuzz tierkv_schema)
+  set(libs_formats_fuzz tierkv_overlays)
   set(libs_packed_entry_fuzz tierkv_history)
   set(libs_split_entry_fuzz tierkv_history PkgConfig::TIERKV_LZ4 PkgConfig::TIERKV_XXHASH)
   set(libs_warm_block_fuzz tierkv_tiers)

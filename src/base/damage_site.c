@@ -13,7 +13,7 @@ void damage_site_note(const char *file, int line)
     noted_line = line;
 }
 
-/* Returns the last folder and the file name of a source path, such as "warm/block.c". The part
+/* Returns the last folder and the file name of a source path, such as "warm/block/block.c". The part
  * before them depends on where the program was built. */
 static const char *path_end(const char *path)
 {

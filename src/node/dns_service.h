@@ -4,9 +4,9 @@
 
 #include "cluster/replica/replica.h"
 #include "front/dns/names.h"
-#include "node/dns_index.h"
+#include "node/catalog_index.h"
+#include "state/catalog/registry.h"
 #include "state/grants/grants.h"
-#include "state/naming/registry.h"
 
 #include <stddef.h>
 

@@ -4,13 +4,13 @@
 #ifndef TIERKV_NODE_NODE_H
 #define TIERKV_NODE_NODE_H
 
-#include "cluster/log/bad_blocks.h"
 #include "core/storage/storage.h"
+#include "log/bad_blocks.h"
 #include "node/addresses.h"
-#include "node/capacity.h"
-#include "node/damage_note.h"
-#include "node/joining.h"
-#include "node/memory.h"
+#include "node/directory/damage_note.h"
+#include "node/joining/joining.h"
+#include "node/memory/capacity.h"
+#include "node/memory/memory.h"
 #include "node/protection.h"
 #include "node/warm_size.h"
 

@@ -3,7 +3,7 @@
 #ifndef TIERKV_NODE_TRACING_H
 #define TIERKV_NODE_TRACING_H
 
-#include "node/datadir.h"
+#include "node/directory/datadir.h"
 #include "runtime/settings/config.h"
 
 struct access_trace;

@@ -17,11 +17,11 @@
 
 #include "base/clock.h"
 #include "base/number.h"
-#include "cluster/replica/rebuild.h"
+#include "cluster/replica/transfer/rebuild.h"
 #include "core/storage/salvage.h"
-#include "node/rejoin.h"
+#include "node/directory/set_aside.h"
+#include "node/joining/rejoin.h"
 #include "node/replay.h"
-#include "node/set_aside.h"
 #include "runtime/log.h"
 
 #include <assert.h>

@@ -9,7 +9,7 @@
 #ifndef TIERKV_NODE_TRIAGE_H
 #define TIERKV_NODE_TRIAGE_H
 
-#include "node/membership_probe.h"
+#include "node/joining/membership_probe.h"
 #include "node/node.h"
 
 /* The progress of handling damage. Zero the struct and set `node` before use. It lives as long as

@@ -3,7 +3,7 @@
 #include "node/warm_size.h"
 
 #include "base/number.h"
-#include "node/disk_space.h"
+#include "node/directory/disk_space.h"
 #include "runtime/log.h"
 #include "tiers/fit.h"
 

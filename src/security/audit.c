@@ -7,8 +7,8 @@
 #include "security/audit_file.h"
 #include "security/grant_json.h"
 #include "security/rule_json.h"
+#include "state/catalog/catalog_txn.h"
 #include "state/command/signature.h"
-#include "state/naming/catalog_txn.h"
 #include "state/rules/change.h"
 
 #include <errno.h>

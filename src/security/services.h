@@ -6,8 +6,8 @@
 #ifndef TIERKV_SECURITY_SERVICES_H
 #define TIERKV_SECURITY_SERVICES_H
 
+#include "state/catalog/query.h"
 #include "state/grants/authorize.h"
-#include "state/naming/query.h"
 
 #define SERVICES_ALL  ((struct grants_scope){.shape = GRANTS_SCOPE_RANGE, .space = GRANT_SERVICES})
 #define SERVICES_SOME ((struct grants_scope){.shape = GRANTS_SCOPE_SOME, .space = GRANT_SERVICES})

@@ -5,10 +5,10 @@
 #include "chaos/nodes.h"
 #include "chaos/report.h"
 #include "chaos/workloads.h"
-#include "cluster/log/format.h"
 #include "lib/healing.h"
 #include "lib/temp_folder.h"
 #include "lib/whole_file.h"
+#include "log/format.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

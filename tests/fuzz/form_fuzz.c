@@ -1,8 +1,8 @@
 /* The first line is a schema, and the rest a value in each of the four formats. jansson must agree on what is JSON.
  * No JSON value fits both a schema and its negation. */
-#include "base/form/rule.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "document/schema/rule.h"
 
 #include <assert.h>
 #include <jansson.h>

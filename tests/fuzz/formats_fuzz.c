@@ -1,8 +1,8 @@
 /* Any bytes go to all four readers, and are also cut at each | into names and values. Every writer either refuses
  * the resulting settings, or writes a file that reads back as the same settings. */
-#include "base/format/parse_tree.h"
-#include "client/cli/formats/formats.h"
-#include "client/cli/formats/shape.h"
+#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/shape.h"
+#include "document/tree/parse_tree.h"
 
 #include <assert.h>
 #include <stdlib.h>

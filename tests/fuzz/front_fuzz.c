@@ -15,8 +15,8 @@
 #include "front/loop/buffers.h"
 #include "front/loop/caller.h"
 #include "front/loop/loop.h"
-#include "front/loop/watching_private.h"
 #include "front/server/connection_monitor.h"
+#include "front/watch/watching_private.h"
 
 #include "runtime/log.h"
 

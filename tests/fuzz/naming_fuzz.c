@@ -1,9 +1,9 @@
 /* Any bytes are refused as an item, or encode to an equal one. Each of their lines is also the body of a
  * registration, whose kind its first byte chooses. Whatever is registered, all answers are JSON.
  * A line that begins with ? is a filter: it is refused, or it and its negation share the matches. */
-#include "api/consul/naming/filter.h"
-#include "api/consul/naming/registration.h"
-#include "api/consul/naming/render.h"
+#include "api/consul/catalog/filter.h"
+#include "api/consul/catalog/registration.h"
+#include "api/consul/catalog/render.h"
 #include "front/loop/options.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
 /* Any bytes are refused as a packed entry of the history, or are read within their bounds. */
-#include "cluster/history/packed_entry.h"
+#include "history/versions/packed_entry.h"
 #include "state/command/packed_put.h"
 
 #include <assert.h>

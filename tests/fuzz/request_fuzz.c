@@ -2,8 +2,8 @@
  * that can be told, or give what its contract promises; and what we write, jansson reads back.
  *
  * The first byte chooses which of them the rest is. */
-#include "base/json/text.h"
 #include "base/utf8.h"
+#include "document/json/text.h"
 #include "front/http/body.h"
 #include "front/http/uri.h"
 

@@ -8,7 +8,7 @@
  *   3  the operations of a command, which must survive splitting and joining
  *
  * Pieces get a valid checksum, so that the decoder's other checks are reached. */
-#include "cluster/history/split_entry.h"
+#include "history/journal/split_entry.h"
 
 #include <assert.h>
 #include <lz4.h>

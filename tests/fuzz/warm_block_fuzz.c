@@ -2,9 +2,9 @@
  *
  * The bytes get a valid checksum, so that the decoder's other checks are reached. With an odd first
  * byte, the rest is a list of changes to a valid column block instead. */
-#include "warm/block.h"
-#include "warm/frame.h"
-#include "warm/item.h"
+#include "warm/block/block.h"
+#include "warm/block/frame.h"
+#include "warm/block/item.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -434,7 +434,7 @@ static size_t directory_bytes(const struct image *image, size_t block)
     return of_items > 0 ? of_items : number_at(image, block + COLUMN_BLOCK_DIRECTORY_BYTES_AT, 2);
 }
 
-/* Computes the check of tiers/warm/block_layout.h without the engine, which may be at fault. */
+/* Computes the check of tiers/warm/block/block_layout.h without the engine, which may be at fault. */
 static bool block_is_intact(const struct image *image, size_t row)
 {
     const size_t name = row + ROW_HEADER_BYTES,

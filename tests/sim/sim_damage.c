@@ -4,15 +4,15 @@
 #include "base/cluster_version_table.h"
 #include "cluster/replica/transfer/last_copies.h"
 #include "cold/internal.h"
-#include "engine.h"
+#include "engine/engine.h"
 #include "lib/damage.h"
 #include "mover/cold_copies.h"
 #include "reader/private.h"
 #include "sim/sim_checks_private.h"
 #include "sim/sim_members.h"
 #include "state/command/command.h"
-#include "tiers/damage.h"
 #include "tiers/repair.h"
+#include "tiers/repair/damage.h"
 
 #include <assert.h>
 #include <stdio.h>

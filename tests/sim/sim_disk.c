@@ -1,8 +1,8 @@
 /* See sim_disk.h. */
 #include "sim/sim_disk.h"
 
-#include "cluster/log/format.h"
 #include "cluster/raft/backend.h"
+#include "log/format.h"
 #include "sim/sim_counts.h"
 #include "sim/sim_node.h"
 

@@ -1,4 +1,4 @@
-/* The disk for the Raft log of a simulated node: the real log of src/cluster/log and src/cluster/raft/backend.c,
+/* The disk for the Raft log of a simulated node: the real log of src/log and src/cluster/raft/backend.c,
  * over a disk in memory (lib/log_disk/log_disk.h).
  *
  * This part gives the disk its latency and its failures, and knows which entries are durable. Term
@@ -7,9 +7,9 @@
 #ifndef TIERKV_TESTS_SIM_DISK_H
 #define TIERKV_TESTS_SIM_DISK_H
 
-#include "cluster/log/log.h"
 #include "lib/log_disk/log_disk.h"
 #include "lib/random.h"
+#include "log/log.h"
 
 #include <raft.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* The members of the simulated cluster, and the operator who changes them.
  *
- * Nodes ask to join until they are members, like node/joiner.c. The operator has one goal at a
+ * Nodes ask to join until they are members, like node/joining/joiner.c. The operator has one goal at a
  * time: remove a member, add one, replace one by another node, replace a disk by an empty one,
  * change an address, take or give a vote, or transfer leadership. Some nodes join as observers. Requests go to the current leader. They are repeated
  * if an operator would do so.

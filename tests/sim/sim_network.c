@@ -2,7 +2,7 @@
 #include "sim/sim_network.h"
 
 #include "base/cluster_version_table.h"
-#include "cluster/replica/forward/transport.h"
+#include "cluster/replica/messages/transport.h"
 
 #include "cluster/peer/messages.h"
 #include "cluster/raft/driver/driver.h"

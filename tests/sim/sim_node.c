@@ -3,9 +3,9 @@
 
 #include "base/cluster_version_table.h"
 #include "cluster/peer/identity.h"
-#include "cluster/replica/rebuild.h"
 #include "cluster/replica/replica_private.h"
-#include "engine.h"
+#include "cluster/replica/transfer/rebuild.h"
+#include "engine/engine.h"
 #include "lib/faults/libc_faults.h"
 #include "mover/mover.h"
 #include "sim/sim_call.h"

@@ -12,7 +12,7 @@
 #include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "node/damage_policy.h"
-#include "node/datadir.h"
+#include "node/directory/datadir.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_loop.h"
 #include "sim/sim_network.h"
@@ -64,7 +64,7 @@ struct sim_node {
     bool fetches;  /* It is receiving a state */
     bool reopens;  /* It has received a state, and starts again with it */
     bool founded;  /* It should run: true from its first start until its final removal */
-    bool joins;    /* Asks to join until it is a member, like node/joiner.c */
+    bool joins;    /* Asks to join until it is a member, like node/joining/joiner.c */
     unsigned lives;
     bool old; /* It runs the previous release, and gets this one at upgrade_ms or later */
     uint64_t upgrade_ms;

@@ -1,5 +1,5 @@
 /* The index of a simulated node (sim_node.h): some pages are not in memory, and preloads take a while. */
-#include "engine.h"
+#include "engine/engine.h"
 #include "reader/pool.h"
 #include "sim/sim_fiber.h"
 #include "sim/sim_world.h"

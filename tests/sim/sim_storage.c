@@ -3,7 +3,7 @@
 
 #include "base/cluster_version_table.h"
 #include "base/file.h"
-#include "engine.h"
+#include "engine/engine.h"
 #include "lib/damage.h"
 #include "sim/sim_members.h"
 #include "state/command/command.h"

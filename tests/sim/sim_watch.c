@@ -1,4 +1,4 @@
-/* See sim_watch.h. What connects feed, hub and replica here is in front/loop/watching.c in the server. */
+/* See sim_watch.h. What connects feed, hub and replica here is in front/watch/watching.c in the server. */
 #include "sim/sim_watch.h"
 
 #include "core/watch/hub.h"

@@ -11,8 +11,8 @@
 #include "base/bytes.h"
 #include "base/number.h"
 #include "checkpoint/private.h"
-#include "damage.h"
-#include "warm/item.h"
+#include "repair/damage.h"
+#include "warm/block/item.h"
 #include "warm/row.h"
 
 #include <stdlib.h>

@@ -11,12 +11,12 @@
 #include "base/number.h"
 #include "checkpoint/progress.h"
 #include "cold/header.h"
-#include "cold_owner.h"
+#include "engine/cold_owner.h"
 #include "heat/heat_file.h"
 #include "tiers/lmdb_version.h"
 #include "uring/uring.h"
+#include "warm/block/item.h"
 #include "warm/copy.h"
-#include "warm/item.h"
 
 #include <dirent.h>
 #include <errno.h>

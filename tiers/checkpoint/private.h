@@ -11,9 +11,9 @@
 #include "checkpoint/places.h"
 #include "checkpoint/tight.h"
 #include "cold/piece.h"
-#include "engine.h"
-#include "mover/damaged_segments.h"
+#include "engine/engine.h"
 #include "recover/readable.h"
+#include "repair/damaged_segments.h"
 
 /* The state for replacing the rows of values that cannot stay in place: see repairs.c. */
 struct checkpoint_repairs {

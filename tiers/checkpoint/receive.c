@@ -13,7 +13,7 @@
 #include "base/array.h"
 #include "base/bytes.h"
 #include "record/record.h"
-#include "warm/item.h"
+#include "warm/block/item.h"
 
 #include <stdarg.h>
 #include <stdio.h>

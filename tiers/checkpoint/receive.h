@@ -10,7 +10,7 @@
 
 #include "checkpoint/audit.h"
 #include "checkpoint/frame.h"
-#include "warm/codec.h"
+#include "warm/block/codec.h"
 #include "warm/copy.h"
 
 struct checkpoint_receiver;

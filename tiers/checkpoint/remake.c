@@ -11,7 +11,7 @@
 #include "base/file.h"
 #include "cold/header.h"
 #include "record/record.h"
-#include "warm/codec.h"
+#include "warm/block/codec.h"
 
 #include <stdlib.h>
 #include <string.h>

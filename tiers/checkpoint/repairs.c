@@ -15,10 +15,10 @@
 #include "base/array.h"
 #include "checkpoint/audit.h"
 #include "checkpoint/private.h"
-#include "damage.h"
 #include "mover/mover.h"
 #include "record/record.h"
-#include "warm/item.h"
+#include "repair/damage.h"
+#include "warm/block/item.h"
 #include "warm/row.h"
 
 #include <stdlib.h>

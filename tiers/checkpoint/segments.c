@@ -18,8 +18,8 @@
 #include "checkpoint/audit.h"
 #include "checkpoint/private.h"
 #include "checkpoint/remake.h"
-#include "damage.h"
 #include "mover/mover.h"
+#include "repair/damage.h"
 #include "warm/row.h"
 
 #include <stdlib.h>

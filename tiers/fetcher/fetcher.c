@@ -29,7 +29,7 @@
 #include "mover/passing.h"
 #include "reader/private.h"
 #include "tiers/room.h"
-#include "warm/extents.h"
+#include "warm/lmdb/extents.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -11,7 +11,7 @@
 #include "fetcher/hints.h"
 
 #include "base/bytes.h"
-#include "engine.h"
+#include "engine/engine.h"
 #include "fetcher/fetcher.h"
 #include "mover/passing.h"
 

@@ -11,8 +11,8 @@
  * cold disk (tiers/cold_disk.h).
  */
 #include "base/damage_site.h"
-#include "damage.h"
 #include "mover/private.h"
+#include "repair/damage.h"
 
 #include <string.h>
 

@@ -24,7 +24,7 @@
  * the index points to their copies. The first scan does not verify dead records. If it meets
  * damage, or live records are left after it, a second scan verifies every record. That scan saves
  * all intact records of a damaged segment. If live records are still left, the segment stays: see
- * mover/damaged_segments.h.
+ * repair/damaged_segments.h.
  */
 #include "fetcher/fill.h"
 #include "mover/compact_batch.h"

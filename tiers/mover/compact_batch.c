@@ -14,8 +14,8 @@
 #include "base/number.h"
 #include "cold/gather.h"
 #include "cold/header.h"
-#include "damage.h"
 #include "mover/private.h"
+#include "repair/damage.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -13,7 +13,7 @@
  * still have some live records.
  *
  * Failures: a segment that cannot be read leaves its group, and is noted as damaged
- * (mover/damaged_segments.h). Any other failure, or a disk that is short of space, ends the work. A
+ * (repair/damaged_segments.h). Any other failure, or a disk that is short of space, ends the work. A
  * later pass finds the remaining work, also after a crash.
  */
 #include "base/number.h"

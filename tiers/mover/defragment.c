@@ -15,7 +15,7 @@
 #include "tiers/defragment.h"
 
 #include "mover/private.h"
-#include "warm/holes.h"
+#include "warm/lmdb/holes.h"
 
 /* A phase fails with TIERS_BUSY after it was blocked for this long, by an open checkpoint (a
  * snapshot of the store that is being copied) or by flushes that make no progress. */

@@ -13,10 +13,10 @@
 #include "base/key.h"
 #include "base/number.h"
 #include "base/prefetch.h"
-#include "damage.h"
 #include "fetcher/keep_warm.h"
 #include "mover/private.h"
-#include "warm/frame.h"
+#include "repair/damage.h"
+#include "warm/block/frame.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -36,7 +36,7 @@
 #define APPENDED_AT_ONCE  (11 * RANKED_AT_ONCE)
 
 /* Values from this size on are prefetched from the SSD explicitly. The scan's read-ahead covers
- * smaller values: see warm/read_ahead.h. */
+ * smaller values: see warm/lmdb/read_ahead.h. */
 #define LARGE_VALUE_MIN (64u << 10)
 
 #define KEYS_BYTES (1u << 20)

@@ -2,7 +2,7 @@
  *
  * The unit of flushing is a *generation*: the records of consecutive log entries. A flush takes the
  * oldest generation. One transaction writes its records in key order, the replaced versions that
- * the history needs (mover/kept.h), and its log position. After the commit, the flush marks the
+ * the history needs (kept/mover_kept.h), and its log position. After the commit, the flush marks the
  * records clean in the hot tier, and releases the generation.
  *
  * Failures: without space or memory the transaction is aborted, and everything stays dirty. Writes
@@ -10,9 +10,9 @@
  * index) stops the engine.
  */
 #include "base/prefetch.h"
-#include "damage.h"
 #include "hot/entry.h"
 #include "mover/private.h"
+#include "repair/damage.h"
 
 #define RETRY_MS 250
 /* How many records ahead the flush prefetches into the CPU cache. */

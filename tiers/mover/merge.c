@@ -25,10 +25,10 @@
 #include "warm/merge.h"
 #include "base/damage_site.h"
 #include "base/number.h"
-#include "damage.h"
 #include "mover/private.h"
+#include "repair/damage.h"
 #include "warm/duplicates.h"
-#include "warm/holes.h"
+#include "warm/lmdb/holes.h"
 
 #include <string.h>
 

@@ -1,12 +1,12 @@
 /* Decides when the warm tier merges its sorted runs (warm/merge.h), and when it punches holes to
- * return free pages to the file system (warm/holes.h). A minor merge joins the newest runs. A major
+ * return free pages to the file system (warm/lmdb/holes.h). A minor merge joins the newest runs. A major
  * merge joins all runs for a key range, and removes *garbage*: replaced and deleted entries. Mover
  * thread only. */
 #ifndef TIERS_MOVER_MERGE_H
 #define TIERS_MOVER_MERGE_H
 
 #include "tiers/tiers.h"
-#include "warm/extents.h"
+#include "warm/lmdb/extents.h"
 
 #include <stdint.h>
 

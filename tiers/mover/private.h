@@ -8,29 +8,29 @@
 #define TIERS_MOVER_PRIVATE_H
 
 #include "base/thread.h"
+#include "kept/mover_kept.h"
 #include "mover/cold_copies.h"
 #include "mover/compact.h"
 #include "mover/compress.h"
 #include "mover/control.h"
-#include "mover/damaged_segments.h"
 #include "mover/defragment.h"
 #include "mover/demote.h"
 #include "mover/demote_batch.h"
 #include "mover/flush.h"
 #include "mover/flush_hold.h"
-#include "mover/kept.h"
 #include "mover/merge.h"
 #include "mover/mover.h"
 #include "mover/passing.h"
 #include "mover/placer.h"
 #include "mover/promote.h"
 #include "mover/purge.h"
-#include "mover/repair.h"
 #include "mover/requests.h"
 #include "mover/scrub.h"
 #include "mover/scrub_warm.h"
 #include "mover/standby_flusher.h"
-#include "warm/written.h"
+#include "repair/damaged_segments.h"
+#include "repair/mover_repair.h"
+#include "warm/lmdb/written.h"
 
 struct mover {
     struct tiers *tiers;

@@ -24,14 +24,14 @@
 
 #include "base/damage_site.h"
 #include "base/number.h"
-#include "damage.h"
-#include "kept_versions.h"
+#include "kept/kept_versions.h"
 #include "mover/private.h"
-#include "warm/holes.h"
+#include "repair/damage.h"
+#include "warm/lmdb/holes.h"
+#include "warm/lmdb/scrub.h"
+#include "warm/lmdb/slack.h"
 #include "warm/merge.h"
 #include "warm/purge.h"
-#include "warm/scrub.h"
-#include "warm/slack.h"
 #include "warm/sweep.h"
 
 #include <stdlib.h>

@@ -8,7 +8,7 @@
  * dead too, since it still has its key. The reads count against the rate limit of compaction.
  *
  * Failures: a full or suspended disk makes the purge wait. Damaged records do not prevent the
- * deletion of a segment: their keys are marked as having lost their value (warm/item.h). Compaction
+ * deletion of a segment: their keys are marked as having lost their value (warm/block/item.h). Compaction
  * first reads the segment again, to confirm the damage. A segment that is missing, or cannot be
  * read or rewritten, is "kept": the purge goes on with the other segments, and is repeated later.
  */

@@ -1,4 +1,4 @@
-/* Schedules the scrubber that verifies the warm tier's file (warm/scrub.h), a few pages per step.
+/* Schedules the scrubber that verifies the warm tier's file (warm/lmdb/scrub.h), a few pages per step.
  * Runs on the mover thread.
  *
  * A pass begins scrub_interval_ms after the start of the previous pass. The first pass begins at
@@ -16,9 +16,9 @@
  */
 #include "base/damage_site.h"
 #include "base/number.h"
-#include "damage.h"
 #include "mover/private.h"
-#include "warm/scrub.h"
+#include "repair/damage.h"
+#include "warm/lmdb/scrub.h"
 
 /* Bytes read in one step, page by page. */
 #define STEP_BYTES (256u << 10)

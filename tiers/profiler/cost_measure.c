@@ -9,7 +9,7 @@
 #include "profiler/advice.h"
 #include "profiler/outlook.h"
 #include "profiler/profiler.h"
-#include "warm/codec.h"
+#include "warm/block/codec.h"
 
 #include <math.h>
 #include <string.h>

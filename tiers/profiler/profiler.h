@@ -15,7 +15,7 @@
 #ifndef TIERS_PROFILER_PROFILER_H
 #define TIERS_PROFILER_PROFILER_H
 
-#include "engine.h"
+#include "engine/engine.h"
 
 struct outlook_view;
 struct profiler;

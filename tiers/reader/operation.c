@@ -18,8 +18,8 @@
  */
 #include "reader/private.h"
 
-#include "damage.h"
 #include "fetcher/read_ahead.h"
+#include "repair/damage.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -12,12 +12,12 @@
 
 #include "base/array.h"
 #include "base/prefetch.h"
-#include "damage.h"
 #include "hot/dirty_view.h"
 #include "mover/mover.h"
 #include "reader/last_keys.h"
 #include "reader/letter_case.h"
 #include "reader/rows.h"
+#include "repair/damage.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -7,7 +7,7 @@
 #ifndef TIERS_READER_PAGE_H
 #define TIERS_READER_PAGE_H
 
-#include "engine.h"
+#include "engine/engine.h"
 
 /* The request for a page. It has its own copies of the caller's keys and options. */
 struct page_query {

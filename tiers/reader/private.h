@@ -14,7 +14,7 @@
 #ifndef TIERS_READER_PRIVATE_H
 #define TIERS_READER_PRIVATE_H
 
-#include "engine.h"
+#include "engine/engine.h"
 #include "reader/pool.h"
 #include "reader/range.h"
 #include "tiers/observer.h"

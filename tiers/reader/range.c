@@ -20,8 +20,8 @@
 
 #include "cold/header.h"
 #include "cold/read_queue.h"
-#include "damage.h"
 #include "reader/page.h"
+#include "repair/damage.h"
 #include "tiers/lists.h"
 
 #include <assert.h>

@@ -3,7 +3,7 @@
 #ifndef TIERS_READER_ROWS_H
 #define TIERS_READER_ROWS_H
 
-#include "engine.h"
+#include "engine/engine.h"
 
 struct dirty_view;
 

@@ -12,7 +12,7 @@
 #include "tiers/description.h"
 #include "tiers/lists.h"
 #include "tiers/repair.h"
-#include "warm/codec.h"
+#include "warm/block/codec.h"
 
 /* Answers a peek with a record of the hot tier, and releases it. A packed record stays packed
  * there, since a peek is no sign of further reads. */

@@ -3,7 +3,7 @@
 #include "recover/draft.h"
 
 #include "base/file.h"
-#include "warm/vital.h"
+#include "warm/lmdb/vital.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -12,7 +12,7 @@
 #include "base/damage_site.h"
 #include "base/error_text.h"
 #include "base/file.h"
-#include "cold_owner.h"
+#include "engine/cold_owner.h"
 #include "tiers/lmdb_version.h"
 #include "warm/private.h"
 

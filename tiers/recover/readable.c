@@ -26,9 +26,9 @@
 #include "base/damage_site.h"
 #include "base/key.h"
 #include "record/record.h"
+#include "warm/block/item.h"
 #include "warm/find.h"
-#include "warm/gaps.h"
-#include "warm/item.h"
+#include "warm/lmdb/gaps.h"
 #include "warm/private.h"
 #include "warm/source.h"
 

@@ -14,7 +14,7 @@
 #include "base/file.h"
 #include "base/number.h"
 #include "cold/header.h"
-#include "cold_owner.h"
+#include "engine/cold_owner.h"
 
 #include <dirent.h>
 #include <errno.h>

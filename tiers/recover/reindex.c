@@ -31,11 +31,11 @@
 #include "recover/draft.h"
 #include "recover/reindex.h"
 #include "tiers/lmdb_version.h"
+#include "warm/block/item.h"
 #include "warm/duplicates.h"
 #include "warm/filter_file.h"
 #include "warm/find.h"
-#include "warm/item.h"
-#include "warm/layout.h"
+#include "warm/lmdb/layout.h"
 
 #include <assert.h>
 #include <errno.h>

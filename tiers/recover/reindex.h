@@ -16,8 +16,8 @@
 #ifndef TIERS_RECOVER_REINDEX_H
 #define TIERS_RECOVER_REINDEX_H
 
-#include "recover/raw_reader.h"
-#include "warm/block.h"
+#include "warm/block/block.h"
+#include "warm/lmdb/raw_reader.h"
 #include "warm/private.h"
 
 /* The limit on stopgaps, and on each list of damaged places. A salvage (tiers/salvage.h), which

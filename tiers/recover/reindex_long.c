@@ -14,8 +14,8 @@
  */
 #include "base/damage_site.h"
 #include "recover/reindex.h"
-#include "warm/item.h"
-#include "warm/layout.h"
+#include "warm/block/item.h"
+#include "warm/lmdb/layout.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -42,7 +42,7 @@
 #include "recover/reindex.h"
 #include "warm/duplicates.h"
 #include "warm/find.h"
-#include "warm/layout.h"
+#include "warm/lmdb/layout.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -242,7 +242,7 @@ void reindex_previous_name(struct warm_name *name)
  * - If the gap reaches beyond the user keys, the name is the empty system key. It sorts after all
  *   user keys, and hides no system key.
  * - Among short names, the name is `after` plus a zero byte. Such a stopgap also hides all keys up
- *   to the next short name (warm/gaps.h).
+ *   to the next short name (warm/lmdb/gaps.h).
  * - Among long names (above LMDB's key limit), such a stopgap would hide too many keys. So the name
  *   is the highest one below `before`.
  */

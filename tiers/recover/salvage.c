@@ -16,7 +16,7 @@
 #include "recover/draft.h"
 #include "recover/readable.h"
 #include "tiers/lmdb_version.h"
-#include "warm/item.h"
+#include "warm/block/item.h"
 #include "warm/private.h"
 
 #include <assert.h>

@@ -7,8 +7,8 @@
 #include "base/number.h"
 #include "warm/duplicates.h"
 #include "warm/find.h"
+#include "warm/lmdb/scrub.h"
 #include "warm/private.h"
-#include "warm/scrub.h"
 
 #include <assert.h>
 

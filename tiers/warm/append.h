@@ -9,7 +9,7 @@
 #ifndef TIERS_WARM_APPEND_H
 #define TIERS_WARM_APPEND_H
 
-#include "warm/block.h"
+#include "warm/block/block.h"
 #include "warm/runs.h"
 #include "warm/table.h"
 #include "warm/warm.h"

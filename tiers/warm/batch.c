@@ -17,10 +17,10 @@
 
 #include "base/key.h"
 #include "base/prefetch.h"
-#include "warm/direct_read.h"
 #include "warm/filter.h"
 #include "warm/find.h"
-#include "warm/lookup.h"
+#include "warm/lmdb/direct_read.h"
+#include "warm/lmdb/lookup.h"
 #include "warm/private.h"
 
 #include <assert.h>

@@ -4,9 +4,9 @@
 
 #include "base/damage_site.h"
 #include "base/error_text.h"
-#include "warm/cursor.h"
 #include "warm/filter_file.h"
-#include "warm/layout.h"
+#include "warm/lmdb/cursor.h"
+#include "warm/lmdb/layout.h"
 #include "warm/private.h"
 
 #include <string.h>

@@ -17,9 +17,9 @@
 #include "base/damage_site.h"
 #include "base/file.h"
 #include "base/number.h"
-#include "warm/cursor.h"
+#include "warm/block/item.h"
 #include "warm/find.h"
-#include "warm/item.h"
+#include "warm/lmdb/cursor.h"
 #include "warm/private.h"
 #include "warm/purge.h"
 

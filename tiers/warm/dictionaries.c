@@ -5,7 +5,7 @@
 #include "base/array.h"
 #include "base/bytes.h"
 #include "base/damage_site.h"
-#include "warm/codec.h"
+#include "warm/block/codec.h"
 #include "warm/row.h"
 
 #include <assert.h>

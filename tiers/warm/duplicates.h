@@ -15,7 +15,7 @@
 #ifndef TIERS_WARM_DUPLICATES_H
 #define TIERS_WARM_DUPLICATES_H
 
-#include "warm/block.h"
+#include "warm/block/block.h"
 #include "warm/table.h"
 #include "warm/warm.h"
 

@@ -4,7 +4,7 @@
  *    already has the result.
  * 2. In each of these runs, newest first, find the first block that ends at or after the key, and
  *    search it. The first entry found decides.
- * 3. If the key falls between two blocks, verify that damage hides no block there (warm/gaps.h).
+ * 3. If the key falls between two blocks, verify that damage hides no block there (warm/lmdb/gaps.h).
  * 4. If no run has the key, try the rows of an earlier format.
  *
  * A damaged block ends the look-up with TIERS_CORRUPT, because an older run could have an outdated
@@ -17,10 +17,10 @@
 #include "base/bytes.h"
 #include "base/damage_site.h"
 #include "warm/batch.h"
-#include "warm/direct_read.h"
+#include "warm/block/item.h"
 #include "warm/duplicates.h"
-#include "warm/gaps.h"
-#include "warm/item.h"
+#include "warm/lmdb/direct_read.h"
+#include "warm/lmdb/gaps.h"
 #include "warm/private.h"
 
 int warm_find_block(struct warm_view *view, bool strictly_after, MDB_val *name, MDB_val *ret_data)

@@ -11,7 +11,7 @@
 #ifndef TIERS_WARM_FIND_H
 #define TIERS_WARM_FIND_H
 
-#include "warm/block.h"
+#include "warm/block/block.h"
 #include "warm/table.h"
 #include "warm/warm.h"
 
@@ -28,7 +28,7 @@ struct warm_finger {
  * is set. Sets *name to the block's name. Does not read the block. */
 int warm_find_block(struct warm_view *view, bool strictly_after, MDB_val *name, MDB_val *ret_data);
 /* Finds the key of `name` in the given block. Sets *ret_is_in_gap if the key lies outside the
- * block's range. The block then does not prove that its run lacks the key (warm/gaps.h). */
+ * block's range. The block then does not prove that its run lacks the key (warm/lmdb/gaps.h). */
 int warm_find_in_block(const struct warm_name *name, const MDB_val *block_name, const MDB_val *data,
                        struct warm_entry *ret_entry, bool *ret_is_in_gap);
 /* Returns the page of the first block that a look-up of the key would read, or NULL. Overwrites the

@@ -3,7 +3,7 @@
  */
 #include "base/bytes.h"
 #include "base/damage_site.h"
-#include "warm/layout.h"
+#include "warm/lmdb/layout.h"
 #include "warm/private.h"
 
 #include <string.h>

@@ -13,7 +13,7 @@
 #include "base/number.h"
 #include "warm/duplicates.h"
 #include "warm/find.h"
-#include "warm/gaps.h"
+#include "warm/lmdb/gaps.h"
 #include "warm/private.h"
 
 /* Reports the range of keys above `after`, up to `last`. If `after` is NULL, reports only the key

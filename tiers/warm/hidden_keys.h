@@ -8,7 +8,7 @@
 #define TIERS_WARM_HIDDEN_KEYS_H
 
 #include "tiers/repair.h"
-#include "warm/block.h"
+#include "warm/block/block.h"
 #include "warm/warm.h"
 
 /* The state of one pass over the blocks. The caller sets `warm`, `report` and `context`, and zeroes

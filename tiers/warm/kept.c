@@ -2,7 +2,7 @@
  * tree "meta" stores the fields of struct warm_kept, as a row of numbers (warm/row.h). */
 #include "base/damage_site.h"
 #include "base/number.h"
-#include "warm/item.h"
+#include "warm/block/item.h"
 #include "warm/private.h"
 
 #define META_KEPT "kept"

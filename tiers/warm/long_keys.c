@@ -12,7 +12,7 @@
  */
 #include "warm/long_keys.h"
 
-#include "warm/cursor.h"
+#include "warm/lmdb/cursor.h"
 
 #include <assert.h>
 #include <string.h>

@@ -25,12 +25,12 @@
 
 #include "base/number.h"
 #include "base/prefetch.h"
+#include "warm/block/item.h"
 #include "warm/duplicates.h"
 #include "warm/filter.h"
-#include "warm/item.h"
+#include "warm/lmdb/spill.h"
 #include "warm/private.h"
 #include "warm/source.h"
-#include "warm/spill.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #ifndef TIERS_WARM_MERGE_RANGE_H
 #define TIERS_WARM_MERGE_RANGE_H
 
-#include "warm/block.h"
+#include "warm/block/block.h"
 #include "warm/warm.h"
 
 struct warm_range {

@@ -7,12 +7,12 @@
 #define TIERS_WARM_PRIVATE_H
 
 #include "warm/append.h"
-#include "warm/codec.h"
+#include "warm/block/codec.h"
+#include "warm/lmdb/written.h"
 #include "warm/long_keys.h"
 #include "warm/row.h"
 #include "warm/sweep_state.h"
 #include "warm/warm.h"
-#include "warm/written.h"
 
 #include <lmdb.h>
 #include <pthread.h>
@@ -27,8 +27,8 @@
  *   LONG_KEYS  long keys (warm/long_keys.h)
  *   RUNS       runs, in place of one row for each key
  *   KEPT       kept versions (tiers/kept.h), and duplicate rows (warm/duplicates.h)
- *   WIDE       wide blocks (warm/block.h)
- *   DENSE      column blocks, frames without heads (warm/frame.h), and pointers to packs
+ *   WIDE       wide blocks (warm/block/block.h)
+ *   DENSE      column blocks, frames without heads (warm/block/frame.h), and pointers to packs
  *
  * All are read. Each commit gives the index the format DENSE.
  */
@@ -58,7 +58,7 @@ struct warm {
     MDB_dbi meta;
     int lock_fd;
     _Atomic int
-        direct_fd; /* The O_DIRECT descriptor of warm/direct_read.c; WARM_NOT_OPENED at first */
+        direct_fd; /* The O_DIRECT descriptor of warm/lmdb/direct_read.c; WARM_NOT_OPENED at first */
     bool moves_extents; /* The result of warm_extents_move for the file */
     /* The whole file was checked when the index was opened, or the file was new. */
     bool is_checked;
@@ -66,9 +66,9 @@ struct warm {
      * stored sum, which means that keys are lost. */
     bool adds_up;
     /* Some headers of LMDB's overflow pages are damaged. The file has passed only the lenient form
-     * of its check (warm/check.h), which ignores these headers. */
+     * of its check (warm/lmdb/check.h), which ignores these headers. */
     bool has_damaged_pages;
-    /* The background check of the file (warm/scrub.h), or NULL. Only the writing thread uses it. */
+    /* The background check of the file (warm/lmdb/scrub.h), or NULL. Only the writing thread uses it. */
     struct warm_scrub *scrub;
     uint64_t page_bytes;
     uint64_t map_bytes;
@@ -90,7 +90,7 @@ struct warm {
     struct warm_dictionaries dictionaries;
     /* Only the thread of the write transaction uses the fields from here to the mutex. */
     bool dictionaries_due; /* The next commit must store the compression dictionaries */
-    /* The file with backup copies of LMDB's most important pages (warm/vital.h) may exist. */
+    /* The file with backup copies of LMDB's most important pages (warm/lmdb/vital.h) may exist. */
     bool has_vital;
     struct warm_encoder encoder;
     struct warm_sweep_state sweep_state;
@@ -159,11 +159,11 @@ struct warm_write {
     struct warm_kept kept;
     uint64_t next_segment;
     struct warm_sweep_state sweep_state;
-    /* The background check (warm/scrub.h) recomputes the checksum over all rows, warm_totals.sum.
+    /* The background check (warm/lmdb/scrub.h) recomputes the checksum over all rows, warm_totals.sum.
      * This is how much the transaction has changed that checksum in rows which the check has
      * already visited. The commit adds it to the check's running sum. */
     uint64_t passed_sum;
-    /* Estimated bytes changed since the last spill, an early write of changed pages (warm/spill.h).
+    /* Estimated bytes changed since the last spill, an early write of changed pages (warm/lmdb/spill.h).
      */
     uint64_t changed_bytes;
     /* Estimated bytes of this transaction's changes that were already written to the file, ahead of

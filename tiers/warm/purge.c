@@ -4,7 +4,7 @@
 #include "warm/purge.h"
 
 #include "base/bytes.h"
-#include "warm/cursor.h"
+#include "warm/lmdb/cursor.h"
 #include "warm/private.h"
 
 #include <xxhash.h>

@@ -17,15 +17,15 @@
 #include "base/array.h"
 #include "record/record.h"
 #include "tiers/repair.h"
+#include "warm/block/frame.h"
+#include "warm/block/item.h"
 #include "warm/duplicates.h"
 #include "warm/filter.h"
 #include "warm/find.h"
-#include "warm/frame.h"
-#include "warm/item.h"
+#include "warm/lmdb/page_cache.h"
+#include "warm/lmdb/spill.h"
 #include "warm/moves.h"
-#include "warm/page_cache.h"
 #include "warm/private.h"
-#include "warm/spill.h"
 
 #include <assert.h>
 #include <stdlib.h>

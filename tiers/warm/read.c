@@ -10,11 +10,11 @@
 
 #include "base/damage_site.h"
 #include "record/record.h"
-#include "warm/cursor.h"
-#include "warm/direct_read.h"
-#include "warm/frame.h"
-#include "warm/page_cache.h"
-#include "warm/read_ahead.h"
+#include "warm/block/frame.h"
+#include "warm/lmdb/cursor.h"
+#include "warm/lmdb/direct_read.h"
+#include "warm/lmdb/page_cache.h"
+#include "warm/lmdb/read_ahead.h"
 #include "warm/walk.h"
 
 #include <assert.h>

@@ -1,6 +1,6 @@
 /* The list of the runs, as of one transaction, and its row in the tree "meta".
  *
- * A run is a sorted sequence of entries, in blocks (warm/block.h). Each transaction that changes
+ * A run is a sorted sequence of entries, in blocks (warm/block/block.h). Each transaction that changes
  * items adds one. The newest run that has a key decides; the entries in older ones are *garbage*.
  * The oldest run is the *base*, which has no deleted keys. Keys of an earlier format, with one LMDB
  * row each, count as older than the base until merges have moved them into it. An index of such a
@@ -15,7 +15,7 @@
 #ifndef TIERS_WARM_RUNS_H
 #define TIERS_WARM_RUNS_H
 
-#include "warm/block.h"
+#include "warm/block/block.h"
 #include "warm/row.h"
 
 #include <stdatomic.h>

@@ -3,7 +3,7 @@
  *
  * 1. Find the next block of the run, and prefetch later ones.
  * 2. If the block is damaged and has a duplicate (warm/duplicates.h), take the duplicate.
- * 3. Verify the block's checksum, and that damage hides no block before it (warm/gaps.h).
+ * 3. Verify the block's checksum, and that damage hides no block before it (warm/lmdb/gaps.h).
  *
  * Damage ends the iteration with TIERS_CORRUPT. Only a view with `skips_damage` goes on with the
  * next block.
@@ -19,8 +19,8 @@
 #include "base/damage_site.h"
 #include "base/prefetch.h"
 #include "warm/duplicates.h"
-#include "warm/gaps.h"
-#include "warm/page_cache.h"
+#include "warm/lmdb/gaps.h"
+#include "warm/lmdb/page_cache.h"
 #include "warm/private.h"
 
 #include <assert.h>

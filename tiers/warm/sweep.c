@@ -14,8 +14,8 @@
  */
 #include "warm/sweep.h"
 
-#include "warm/frame.h"
-#include "warm/item.h"
+#include "warm/block/frame.h"
+#include "warm/block/item.h"
 #include "warm/private.h"
 #include "warm/purge.h"
 

@@ -2,7 +2,7 @@
  * cursor, and long keys through warm/long_keys.h. See warm/table.h. */
 #include "warm/table.h"
 
-#include "warm/cursor.h"
+#include "warm/lmdb/cursor.h"
 #include "warm/private.h"
 
 struct warm_long_keys warm_table_long_keys(const struct warm_view *view, enum warm_tree tree)

@@ -28,7 +28,7 @@ struct warm_view {
     /* For each cursor: true if it was opened or renewed in the current transaction. */
     bool is_fresh[WARM_TREES];
     struct warm_direct_pages
-        *direct; /* Blocks read without the page cache (warm/direct_read.h), or NULL */
+        *direct; /* Blocks read without the page cache (warm/lmdb/direct_read.h), or NULL */
     /* Where the last look-up ended, to speed up the next one (warm/find.h), or NULL. */
     struct warm_finger *finger;
     /* The results of looking several keys up in advance (warm/batch.h), or NULL. They end with
@@ -37,17 +37,17 @@ struct warm_view {
     /* The memory of `batch`. It outlasts the snapshot, because new memory would cost page faults. */
     struct warm_batch *batch_memory;
     /* If true, reads skip damaged blocks, and do not check whether damage hides a block
-     * (warm/gaps.h). So they may return outdated items. A salvage, which rebuilds a damaged index,
+     * (warm/lmdb/gaps.h). So they may return outdated items. A salvage, which rebuilds a damaged index,
      * sets this flag and detects the losses itself (recover/readable.h). */
     bool skips_damage;
     /* True if a read has found that a row which all keys depend on differs from its second copy
      * (warm/duplicates.h). */
     bool duplicates_differ;
-    /* warm/gaps.c checks that damage hides no rows between two neighbouring LMDB leaf pages. This
+    /* warm/lmdb/gaps.c checks that damage hides no rows between two neighbouring LMDB leaf pages. This
      * cache remembers the pairs that have passed, each as a hash of both pages and the transaction
      * id. */
     uint64_t leaves_checked[WARM_LEAVES_CHECKED];
-    /* Copies of the LMDB pages that warm/gaps.c has read from the file and checked, so that it need
+    /* Copies of the LMDB pages that warm/lmdb/gaps.c has read from the file and checked, so that it need
      * not read and check them again. NULL if there is no such cache. The buffer has room for
      * WARM_CHECKED_PAGES pages, starts zeroed, and is valid for one transaction only. */
     unsigned char *checked_pages;

@@ -3,8 +3,8 @@
  *
  * Opening takes these steps:
  * 1. Lock the directory, or fail with TIERS_LOCKED.
- * 2. Check the file's pages before LMDB reads them (warm/check.h).
- * 3. Open the environment (warm/environment.h). Extend a truncated file, because reading the map
+ * 2. Check the file's pages before LMDB reads them (warm/lmdb/check.h).
+ * 3. Open the environment (warm/lmdb/environment.h). Extend a truncated file, because reading the map
  *    beyond its end would crash the process. The zero pages then count as damaged.
  * 4. Open or create the trees. Load the format, the runs, the position, the counts and the
  *    dictionaries (warm/contents.h). An unknown format fails with TIERS_VERSION.
@@ -18,15 +18,15 @@
  */
 #include "base/damage_site.h"
 #include "base/error_text.h"
-#include "warm/check.h"
 #include "warm/contents.h"
-#include "warm/environment.h"
-#include "warm/gaps.h"
+#include "warm/lmdb/check.h"
+#include "warm/lmdb/environment.h"
+#include "warm/lmdb/gaps.h"
+#include "warm/lmdb/scrub.h"
+#include "warm/lmdb/vital.h"
 #include "warm/merge.h"
 #include "warm/moves.h"
 #include "warm/private.h"
-#include "warm/scrub.h"
-#include "warm/vital.h"
 
 #include <assert.h>
 #include <errno.h>

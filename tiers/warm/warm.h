@@ -47,7 +47,7 @@ struct warm_item {
     bool cold;
     /* Number of the zstd dictionary that `frame` was compressed with, or 0 for none. */
     uint8_t dictionary;
-    bool is_headless;   /* `frame` lacks its head: see warm/frame.h */
+    bool is_headless;   /* `frame` lacks its head: see warm/block/frame.h */
     bool is_substitute; /* A salvage has made the item up, in place of an unreadable one */
     /* `digest` is not set. The value is plain, and the checksum of its block has verified it.
      * Outside warm/, this occurs only after warm_next_spare_digests. */
@@ -121,7 +121,7 @@ struct warm_segment {
 };
 
 /* Opens the index, or creates it. The directory must exist. `map_bytes` 0 means the default, or
- * less if the system grants less. The whole file is checked (warm/check.h) if at most
+ * less if the system grants less. The whole file is checked (warm/lmdb/check.h) if at most
  * `check_bytes_max` of it are used; 0 means 256 MiB.
  *
  * After TIERS_CORRUPT, error_text describes the damage. TIERS_LOCKED means that another process, or
@@ -164,7 +164,7 @@ void warm_position(struct warm *warm, struct tiers_position *ret_position);
 void warm_usage(struct warm *warm, struct warm_usage *ret_usage);
 struct warm_kept warm_kept_totals(struct warm *warm);
 /* Returns the allocated bytes of the file beyond its used pages. LMDB uses them before the file
- * grows, which saves no space on btrfs (warm/extents.h). Any thread may call it. */
+ * grows, which saves no space on btrfs (warm/lmdb/extents.h). Any thread may call it. */
 uint64_t warm_usage_free_bytes(struct warm *warm);
 /* Returns the space that this process may still use on the index's disk, or UINT64_MAX if that is
  * unknown. Any thread may call it. */
@@ -222,7 +222,7 @@ struct warm_residency {
     bool without_values;
     /* The page that the last warm_resident found absent. NULL if no single page was the cause. */
     void *missing;
-    bool is_block_missing; /* The page `missing` holds a block of entries (warm/block.h) */
+    bool is_block_missing; /* The page `missing` holds a block of entries (warm/block/block.h) */
     uint64_t pages[WARM_RESIDENCY_PAGES];
     uint64_t blocks[WARM_RESIDENCY_BLOCKS];
     /* For each element of `blocks`, a bit for each page that is in memory. */
@@ -261,7 +261,7 @@ int warm_value_checked(struct warm_read *read, enum tiers_space space, const voi
                        size_t key_len, const struct warm_item *item, const void **ret_value);
 struct warm_frame_room;
 /* Returns the item's whole frame, as a cold record stores it, or none if the value is plain. The frame must have been decoded
- * successfully. The result may point into `room` (warm/frame.h). Any thread may call it. */
+ * successfully. The result may point into `room` (warm/block/frame.h). Any thread may call it. */
 struct cold_frame warm_cold_frame(const struct warm *warm, const struct warm_item *item,
                                   struct warm_frame_room *room);
 

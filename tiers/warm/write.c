@@ -18,11 +18,11 @@
 
 #include "base/file.h"
 #include "warm/filter_file.h"
+#include "warm/lmdb/scrub.h"
+#include "warm/lmdb/spill.h"
+#include "warm/lmdb/vital.h"
 #include "warm/merge.h"
 #include "warm/moves.h"
-#include "warm/scrub.h"
-#include "warm/spill.h"
-#include "warm/vital.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -7,7 +7,7 @@
  *
  * Usage: history_bench FOLDER [CHANGES]
  */
-#include "cluster/history/volume_series.h"
+#include "history/journal/volume_series.h"
 #include "state/command/command.h"
 #include "tierbench/base/clock.h"
 

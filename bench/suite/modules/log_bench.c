@@ -8,7 +8,7 @@
  *
  * Usage: log_bench FOLDER [MIB] [GROUP_BYTES]
  */
-#include "cluster/log/log.h"
+#include "log/log.h"
 #include "tierbench/base/clock.h"
 
 #include <dirent.h>

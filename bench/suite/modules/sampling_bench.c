@@ -10,7 +10,7 @@
  *
  * Usage: sampling_bench [KEYS] [THREADS] [TURNS]
  */
-#include "engine.h"
+#include "engine/engine.h"
 #include "tierbench/base/clock.h"
 #include "tierbench/load/workload.h"
 

@@ -2,9 +2,9 @@
  * messages never quote a value of the body, because the value may be a password. */
 #include "api/access/form.h"
 
-#include "base/json/body_fault.h"
-#include "base/json/tree.h"
 #include "base/utf8.h"
+#include "document/json/body_fault.h"
+#include "document/json/tree.h"
 #include "security/password.h"
 
 #include <stdarg.h>

@@ -2,8 +2,8 @@
 #include "api/access/rule_body.h"
 
 #include "api/access/form.h"
-#include "base/form/schema_source.h"
-#include "base/json/exact.h"
+#include "document/json/exact.h"
+#include "document/schema/schema_source.h"
 #include "state/rules/change.h"
 
 #include <stdlib.h>

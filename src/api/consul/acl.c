@@ -5,7 +5,7 @@
 #include "api/consul/answer.h"
 #include "front/http/caller.h"
 #include "front/loop/caller.h"
-#include "state/naming/item.h"
+#include "state/catalog/item.h"
 
 #include <stdio.h>
 #include <string.h>

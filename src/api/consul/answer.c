@@ -2,7 +2,7 @@
 #include "api/consul/answer.h"
 
 #include "api/consul/query.h"
-#include "base/json/text.h"
+#include "document/json/text.h"
 #include "front/http/respond.h"
 #include "front/loop/buffers.h"
 #include "front/loop/damage.h"

@@ -12,7 +12,7 @@
 #include "front/http/gzip.h"
 #include "front/http/respond.h"
 #include "front/http/watcher_listing.h"
-#include "front/loop/watching.h"
+#include "front/watch/watching.h"
 
 #include <string.h>
 

@@ -4,15 +4,15 @@
 
 #include "api/consul/acl.h"
 #include "api/consul/answer.h"
+#include "api/consul/catalog/endpoints.h"
 #include "api/consul/kv.h"
-#include "api/consul/naming/endpoints.h"
 #include "api/consul/query.h"
 #include "api/consul/scope.h"
 #include "api/consul/session.h"
 #include "api/consul/status.h"
 #include "api/consul/txn.h"
 #include "base/text.h"
-#include "core/kv/lease_rule.h"
+#include "core/kv/lease/lease_rule.h"
 #include "front/http/query.h"
 
 #include <string.h>

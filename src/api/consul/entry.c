@@ -2,9 +2,9 @@
 #include "api/consul/entry.h"
 
 #include "api/consul/session_id.h"
-#include "base/json/text.h"
-#include "base/json/writer.h"
 #include "base/utf8.h"
+#include "document/json/text.h"
+#include "document/json/writer.h"
 
 void entry_write_key(struct text *json, const char *key, size_t key_len)
 {

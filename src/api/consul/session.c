@@ -12,13 +12,13 @@
 
 #include "api/consul/answer.h"
 #include "api/consul/call.h"
+#include "api/consul/catalog/writes.h"
 #include "api/consul/entry.h"
-#include "api/consul/naming/writes.h"
 #include "api/consul/poll.h"
 #include "api/consul/session_body.h"
 #include "api/consul/session_id.h"
 #include "base/clock.h"
-#include "base/json/writer.h"
+#include "document/json/writer.h"
 #include "front/http/topics.h"
 
 #include <inttypes.h>

@@ -4,8 +4,8 @@
 
 #include "api/consul/json_body.h"
 #include "base/duration.h"
-#include "base/json/tree.h"
 #include "cluster/replica/replica.h"
+#include "document/json/tree.h"
 
 #include <jansson.h>
 #include <stdio.h>

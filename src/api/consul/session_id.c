@@ -3,7 +3,7 @@
  * no lease. The leases that serve as timers of health checks are never accepted as sessions. */
 #include "api/consul/session_id.h"
 
-#include "state/naming/item.h"
+#include "state/catalog/item.h"
 
 #include <inttypes.h>
 #include <stdio.h>

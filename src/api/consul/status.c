@@ -8,8 +8,8 @@
 #include "front/loop/caller.h"
 #include "front/loop/newcomer.h"
 #include "runtime/address.h"
-#include "state/naming/catalog_txn.h"
-#include "state/naming/registry.h"
+#include "state/catalog/catalog_txn.h"
+#include "state/catalog/registry.h"
 
 #include <inttypes.h>
 #include <sys/utsname.h>

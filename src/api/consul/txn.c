@@ -10,7 +10,7 @@
 #include "api/consul/call.h"
 #include "api/consul/entry.h"
 #include "api/consul/txn_plan.h"
-#include "base/json/writer.h"
+#include "document/json/writer.h"
 
 #include <stdio.h>
 #include <string.h>

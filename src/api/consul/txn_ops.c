@@ -5,7 +5,7 @@
 #include "api/consul/scope.h"
 #include "api/consul/session_id.h"
 #include "base/base64.h"
-#include "base/json/body_list.h"
+#include "document/json/body_list.h"
 #include "tiers/tiers.h"
 
 #include <assert.h>

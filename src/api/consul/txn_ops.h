@@ -3,8 +3,8 @@
 #ifndef TIERKV_API_CONSUL_TXN_OPS_H
 #define TIERKV_API_CONSUL_TXN_OPS_H
 
-#include "base/json/body_object.h"
 #include "core/kv/span.h"
+#include "document/json/body_object.h"
 
 #include <stdint.h>
 

@@ -9,8 +9,8 @@
 
 #include "api/etcd/message.h"
 #include "front/loop/caller.h"
-#include "front/loop/refusal.h"
 #include "front/loop/runner.h"
+#include "front/rules/refusal.h"
 
 /* Sets the options that all etcd calls share. Call it after runner_open() has initialized the call,
  * and before one of the functions below prepares an operation. */

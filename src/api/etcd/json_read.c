@@ -3,9 +3,9 @@
 #include "api/etcd/json_read.h"
 
 #include "base/base64.h"
-#include "base/json/tree.h"
 #include "base/utf8.h"
 #include "cluster/replica/replica.h"
+#include "document/json/tree.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -2,8 +2,8 @@
  * schema.h. */
 #include "api/etcd/json_write.h"
 
-#include "base/json/text.h"
 #include "base/utf8.h"
+#include "document/json/text.h"
 #include "front/http/respond.h"
 
 #include <string.h>

@@ -4,7 +4,7 @@
 #define TIERKV_API_ETCD_JSON_WRITE_H
 
 #include "api/etcd/schema.h"
-#include "base/json/writer.h"
+#include "document/json/writer.h"
 
 /* Opens a response's object, and writes its field "header". `name` is the object's own field name,
  * or NULL if it has none. */

@@ -4,7 +4,7 @@
 #define TIERKV_API_ETCD_WATCH_EVENTS_H
 
 #include "api/etcd/message.h"
-#include "front/loop/page_text.h"
+#include "front/watch/page_text.h"
 
 struct etcd_event {
     bool deleted; /* If true, `kv` has only the key and the mod_revision */

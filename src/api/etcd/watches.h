@@ -19,8 +19,8 @@
 #define TIERKV_API_ETCD_WATCHES_H
 
 #include "api/etcd/watch_events.h"
-#include "front/loop/subscriber.h"
 #include "front/loop/waiting_client.h"
+#include "front/watch/subscriber.h"
 #include "security/login_term.h"
 
 struct etcd_watch_create {

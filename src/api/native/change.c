@@ -11,10 +11,10 @@
 #include "api/native/keys.h"
 #include "api/native/short_path.h"
 #include "base/clock.h"
-#include "base/json/text.h"
 #include "core/kv/saved_result.h"
+#include "document/json/text.h"
 #include "front/http/respond.h"
-#include "front/loop/write_gate.h"
+#include "front/rules/write_gate.h"
 #include "runtime/expiry_time.h"
 
 #include <string.h>

@@ -12,9 +12,9 @@
 #include "api/native/history_text.h"
 #include "api/native/keys.h"
 #include "api/native/value_answer.h"
-#include "base/json/stream.h"
-#include "base/json/writer.h"
 #include "core/kv/versions.h"
+#include "document/json/stream.h"
+#include "document/json/writer.h"
 #include "front/http/query.h"
 #include "front/http/respond.h"
 

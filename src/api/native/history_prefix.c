@@ -7,8 +7,8 @@
 #include "api/native/keys.h"
 #include "api/native/list_query.h"
 #include "api/native/row.h"
-#include "base/json/writer.h"
 #include "core/kv/revisions.h"
+#include "document/json/writer.h"
 #include "front/http/respond.h"
 
 #include <string.h>

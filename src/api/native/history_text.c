@@ -1,9 +1,9 @@
 /* Writes the JSON fields that the responses of /history/K and /history?prefix=P have in common. */
 #include "api/native/history_text.h"
 
-#include "base/json/writer.h"
 #include "base/utf8.h"
 #include "base/when.h"
+#include "document/json/writer.h"
 
 #include <string.h>
 

@@ -8,8 +8,8 @@
 
 #include "api/native/call.h"
 #include "base/base64.h"
-#include "base/json/tree.h"
 #include "core/kv/import.h"
+#include "document/json/tree.h"
 #include "front/http/body.h"
 #include "front/http/respond.h"
 

@@ -4,11 +4,11 @@
 
 #include "api/native/call.h"
 #include "api/native/change.h"
-#include "api/native/key_wait.h"
 #include "api/native/patch.h"
 #include "api/native/pointer.h"
 #include "api/native/short_path.h"
 #include "api/native/txn.h"
+#include "api/native/watch/key_wait.h"
 #include "front/http/body.h"
 #include "front/http/h2o/guard_body.h"
 #include "front/http/query.h"

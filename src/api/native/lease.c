@@ -1,7 +1,7 @@
 /* Serves /lease: grants, renews, shows and revokes leases. Runs on the loop's thread.
  *
  * Only the leader tracks how long a lease still lasts. So another node forwards the request to the
- * leader, or redirects the client. A lease that has ended gets 404. kv/lease_rule.h says who may
+ * leader, or redirects the client. A lease that has ended gets 404. core/kv/lease/lease_rule.h says who may
  * use a lease.
  *
  * A call (struct kv_call) is one operation of the key-value core. A runner executes a call for a
@@ -11,8 +11,8 @@
 
 #include "api/native/call.h"
 #include "api/native/keys.h"
-#include "base/json/body_fault.h"
-#include "base/json/writer.h"
+#include "document/json/body_fault.h"
+#include "document/json/writer.h"
 #include "front/http/body.h"
 #include "front/http/respond.h"
 

@@ -4,8 +4,8 @@
 #ifndef TIERKV_API_NATIVE_LEASE_H
 #define TIERKV_API_NATIVE_LEASE_H
 
-#include "base/json/body_object.h"
 #include "base/text.h"
+#include "document/json/body_object.h"
 #include "front/http/write.h"
 
 void lease_grant_endpoint(const struct write_request *write);

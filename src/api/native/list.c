@@ -10,10 +10,10 @@
 #include "api/native/keys.h"
 #include "api/native/list_search.h"
 #include "api/native/value_answer.h"
-#include "base/json/text.h"
-#include "base/json/writer.h"
 #include "base/utf8.h"
 #include "core/watch/ranges.h"
+#include "document/json/text.h"
+#include "document/json/writer.h"
 #include "front/http/respond.h"
 
 #include <inttypes.h>

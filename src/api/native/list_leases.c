@@ -1,12 +1,12 @@
-/* Serves GET /lease and GET /lock: gets a page of leases or held locks from kv/lease_list.h, and
+/* Serves GET /lease and GET /lock: gets a page of leases or held locks from core/kv/lease/lease_list.h, and
  * sends it as JSON. Runs on the loop's thread. */
 #include "api/native/list_leases.h"
 
 #include "api/native/call.h"
 #include "api/native/lease.h"
 #include "api/native/list_query.h"
-#include "base/json/writer.h"
-#include "core/kv/lease_list.h"
+#include "core/kv/lease/lease_list.h"
+#include "document/json/writer.h"
 #include "front/http/respond.h"
 
 /* The state of one request. It is allocated in the request's memory pool. */

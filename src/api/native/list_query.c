@@ -7,7 +7,7 @@
 #include "api/native/list_query.h"
 
 #include "base/base64.h"
-#include "base/json/writer.h"
+#include "document/json/writer.h"
 #include "front/http/respond.h"
 
 static bool has_max_stale(const struct parameter_list *parameters, uint64_t given)

@@ -4,7 +4,7 @@
 
 #include "api/native/call.h"
 #include "api/native/row.h"
-#include "base/json/writer.h"
+#include "document/json/writer.h"
 #include "front/http/respond.h"
 #include "front/loop/caller.h"
 

@@ -4,7 +4,7 @@
 
 #include "api/native/list_query.h"
 #include "api/native/row.h"
-#include "base/json/writer.h"
+#include "document/json/writer.h"
 
 /* The state of one request, allocated in report->pool. `report` holds the request's query, and is
  * used to send the response. */

@@ -14,7 +14,7 @@
 #include "base/clock.h"
 #include "base/duration.h"
 #include "base/number.h"
-#include "core/kv/lock.h"
+#include "core/kv/lease/lock.h"
 #include "front/http/forward.h"
 #include "front/http/respond.h"
 #include "front/http/waiter.h"

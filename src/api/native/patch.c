@@ -4,11 +4,11 @@
 
 #include "api/native/call.h"
 #include "api/native/value_answer.h"
-#include "base/json/merge.h"
 #include "core/kv/update.h"
+#include "document/json/merge.h"
 #include "front/http/respond.h"
 #include "front/loop/key_turn.h"
-#include "front/loop/write_gate.h"
+#include "front/rules/write_gate.h"
 
 #include <stdlib.h>
 

@@ -6,7 +6,7 @@
 #include "api/native/call.h"
 #include "api/native/keys.h"
 #include "api/native/value_answer.h"
-#include "base/json/pointer.h"
+#include "document/json/pointer.h"
 #include "front/http/preferences.h"
 #include "front/http/respond.h"
 

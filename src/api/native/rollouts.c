@@ -7,8 +7,8 @@
 #include "api/native/lease.h"
 #include "api/native/list_query.h"
 #include "base/base64.h"
-#include "base/form/marker.h"
-#include "base/json/writer.h"
+#include "document/json/writer.h"
+#include "document/schema/marker.h"
 #include "front/http/respond.h"
 
 #include <ctype.h>

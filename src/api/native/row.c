@@ -1,8 +1,8 @@
 /* Writes a key with its value and metadata as JSON fields. See row.h. */
 #include "api/native/row.h"
 
-#include "base/json/text.h"
-#include "base/json/writer.h"
+#include "document/json/text.h"
+#include "document/json/writer.h"
 #include "runtime/expiry_time.h"
 
 /* Room for the names and quotes of "key" and "value", and for the whole field "revision". */

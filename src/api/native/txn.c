@@ -8,11 +8,11 @@
 #include "api/native/row.h"
 #include "api/native/txn_body.h"
 #include "api/native/when.h"
-#include "base/json/text.h"
-#include "base/json/writer.h"
+#include "document/json/text.h"
+#include "document/json/writer.h"
 #include "front/http/forward.h"
 #include "front/http/respond.h"
-#include "front/loop/write_gate.h"
+#include "front/rules/write_gate.h"
 
 #include <string.h>
 

@@ -4,9 +4,9 @@
 
 #include "api/native/change.h"
 #include "base/base64.h"
-#include "base/json/body_fault.h"
-#include "base/json/body_list.h"
 #include "base/number.h"
+#include "document/json/body_fault.h"
+#include "document/json/body_list.h"
 #include "front/http/body.h"
 #include "tiers/tiers.h"
 

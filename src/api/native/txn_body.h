@@ -4,9 +4,9 @@
 #ifndef TIERKV_API_NATIVE_TXN_BODY_H
 #define TIERKV_API_NATIVE_TXN_BODY_H
 
-#include "base/json/body_object.h"
 #include "base/when.h"
 #include "core/kv/request.h"
+#include "document/json/body_object.h"
 
 /* The one time that a transaction's conditions may have in `unchanged_since`. */
 struct txn_time {

@@ -1,4 +1,4 @@
-/* Serves POST /undo: runs one step of an undo (core/kv/undo.h), and encodes what it has found. */
+/* Serves POST /undo: runs one step of an undo (core/kv/undo/undo.h), and encodes what it has found. */
 #include "api/native/undo.h"
 
 #include "api/native/call.h"
@@ -6,8 +6,8 @@
 #include "api/native/row.h"
 #include "api/native/undo_query.h"
 #include "api/native/value_answer.h"
-#include "base/json/writer.h"
 #include "base/utf8.h"
+#include "document/json/writer.h"
 #include "front/http/respond.h"
 #include "state/rules/rules.h"
 

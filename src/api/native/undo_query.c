@@ -5,10 +5,10 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
-#include "base/json/body_value.h"
-#include "base/json/writer.h"
 #include "base/utf8.h"
 #include "base/when.h"
+#include "document/json/body_value.h"
+#include "document/json/writer.h"
 #include "front/http/parameters.h"
 
 #include <inttypes.h>

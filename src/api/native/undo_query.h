@@ -2,8 +2,8 @@
 #ifndef TIERKV_API_NATIVE_UNDO_QUERY_H
 #define TIERKV_API_NATIVE_UNDO_QUERY_H
 
-#include "base/json/body_object.h"
-#include "core/kv/undo.h"
+#include "core/kv/undo/undo.h"
+#include "document/json/body_object.h"
 
 /* Fills in the input of `undo`, except `bytes_max`. If undo->origin has no note, adds one. All bytes
  * are allocated in the arena. Returns false and fills `ret_error` if the request is invalid. */

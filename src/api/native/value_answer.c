@@ -17,7 +17,7 @@
 
 #include "api/native/keys.h"
 #include "api/native/short_path.h"
-#include "base/json/stream.h"
+#include "document/json/stream.h"
 #include "front/http/preferences.h"
 #include "front/http/respond.h"
 #include "front/loop/buffers.h"

@@ -13,7 +13,7 @@
 #include "api/ops/members.h"
 #include "api/ops/status.h"
 #include "base/clock.h"
-#include "base/findings/health_report.h"
+#include "document/json/health_report.h"
 #include "front/http/respond.h"
 
 #include <stdlib.h>

@@ -3,14 +3,14 @@
  * text was stored in the cluster, or is unchanged. */
 #include "base/file.h"
 #include "base/utf8.h"
-#include "client/cli/descriptors.h"
 #include "client/cli/input_file.h"
 #include "client/cli/key.h"
 #include "client/cli/output_filter.h"
-#include "client/cli/plain_command.h"
+#include "client/cli/process/descriptors.h"
+#include "client/cli/process/plain_command.h"
 #include "client/cli/rows.h"
 
-#include "client/cli/formats/formats.h"
+#include "client/cli/overlays/formats.h"
 #include "client/cli/rules/rulebook.h"
 
 #include <ctype.h>

@@ -2,9 +2,9 @@
 #include "client/cli/input_file.h"
 
 #include "base/file.h"
-#include "base/syntax/syntax.h"
-#include "base/syntax/unicode.h"
 #include "client/cli/rows.h"
+#include "document/flat/syntax.h"
+#include "document/flat/unicode.h"
 
 #include <errno.h>
 #include <inttypes.h>

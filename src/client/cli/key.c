@@ -2,7 +2,7 @@
  * part of a JSON value or of an earlier value. */
 #include "client/cli/key.h"
 
-#include "client/cli/formats/shape.h"
+#include "client/cli/overlays/shape.h"
 #include "client/cli/own_rights.h"
 #include "client/library/call.h"
 #include "client/library/row.h"

@@ -4,7 +4,7 @@
  * common prefix up to the delimiter instead, like a folder. The code calls that a beginning.
  */
 #include "client/cli/files/export.h"
-#include "client/cli/import/import.h"
+#include "client/cli/migrate/import.h"
 #include "client/cli/options.h"
 #include "client/cli/own_rights.h"
 #include "client/cli/prefix.h"

@@ -3,14 +3,14 @@
 #include "client/cli/cli.h"
 
 #include "base/progress.h"
-#include "client/cli/descriptors.h"
+#include "client/cli/history/when.h"
 #include "client/cli/identity.h"
 #include "client/cli/option_modes.h"
 #include "client/cli/options.h"
 #include "client/cli/output_filter.h"
+#include "client/cli/process/descriptors.h"
 #include "client/cli/rules/rule_index.h"
 #include "client/cli/unknown_verb.h"
-#include "client/cli/when.h"
 #include "client/library/call.h"
 
 #include <fcntl.h>

@@ -7,9 +7,9 @@
 #include "client/cli/options.h"
 
 #include "base/duration.h"
-#include "base/form/form.h"
-#include "client/cli/formats/formats.h"
+#include "client/cli/overlays/formats.h"
 #include "client/library/call.h"
+#include "document/schema/document.h"
 
 #include <errno.h>
 #include <getopt.h>

@@ -1,9 +1,9 @@
 /* Prints the results of commands: as raw bytes, JSON, aligned lines or tables. */
 #include "base/file.h"
-#include "base/json/exact.h"
 #include "client/cli/cli.h"
 #include "client/cli/output_filter.h"
 #include "client/library/row.h"
+#include "document/json/exact.h"
 
 #include <errno.h>
 #include <inttypes.h>

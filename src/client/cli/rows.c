@@ -7,14 +7,14 @@
 #include "client/cli/rows.h"
 
 #include "base/array.h"
-#include "base/format/fields.h"
 #include "base/key.h"
+#include "document/tree/fields.h"
 
-#include "client/cli/formats/shape.h"
-#include "client/cli/line_diff.h"
+#include "client/cli/changes/patience.h"
+#include "client/cli/history/line_diff.h"
 #include "client/cli/options.h"
+#include "client/cli/overlays/shape.h"
 #include "client/cli/own_rights.h"
-#include "client/cli/patience.h"
 #include "client/cli/rules/field_types.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/call.h"

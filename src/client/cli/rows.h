@@ -3,9 +3,9 @@
 #ifndef TIERKV_CLIENT_CLI_ROWS_H
 #define TIERKV_CLIENT_CLI_ROWS_H
 
-#include "base/syntax/settings.h"
+#include "client/cli/changes/transient.h"
 #include "client/cli/cli.h"
-#include "client/cli/transient.h"
+#include "document/flat/settings.h"
 
 #include <jansson.h>
 

@@ -3,12 +3,12 @@
  * The command is run by the shell as it was given. Key, event and revision are in its environment,
  * and the value is its standard input. So no byte of them is ever part of a command line. */
 #include "base/file.h"
-#include "client/cli/descriptors.h"
+#include "client/cli/history/when.h"
 #include "client/cli/options.h"
 #include "client/cli/output_filter.h"
-#include "client/cli/plain_command.h"
+#include "client/cli/process/descriptors.h"
+#include "client/cli/process/plain_command.h"
 #include "client/cli/rows.h"
-#include "client/cli/when.h"
 #include "client/library/call.h"
 
 #include "base/base64.h"

@@ -1,4 +1,4 @@
-/* Implements libraft's storage interface, struct raft_io, on the log in src/cluster/log. See
+/* Implements libraft's storage interface, struct raft_io, on the log in src/log. See
  * backend.h.
  *
  * Appends are asynchronous: when the log's eventfd becomes readable, log_reap completes them.

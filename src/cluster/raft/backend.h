@@ -1,4 +1,4 @@
-/* The storage backend of Raft: implements libraft's struct raft_io on the log in src/cluster/log,
+/* The storage backend of Raft: implements libraft's struct raft_io on the log in src/log,
  * for the driver (driver/driver.h). Use it on the Raft loop, or on the main thread before that loop
  * runs.
  *
@@ -15,9 +15,9 @@
 #ifndef TIERKV_CLUSTER_RAFT_BACKEND_H
 #define TIERKV_CLUSTER_RAFT_BACKEND_H
 
-#include "cluster/log/log.h"
 #include "cluster/raft/after_gap.h"
 #include "cluster/raft/segment_bases.h"
+#include "log/log.h"
 
 #include <raft.h>
 #include <stddef.h>

@@ -11,8 +11,8 @@
  */
 #include "cluster/raft/backend_private.h"
 
-#include "cluster/log/files.h"
 #include "cluster/raft/driver/driver.h"
+#include "log/files.h"
 #include "runtime/log.h"
 
 #include <errno.h>

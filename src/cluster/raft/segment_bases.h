@@ -4,7 +4,7 @@
 #ifndef TIERKV_CLUSTER_RAFT_SEGMENT_BASES_H
 #define TIERKV_CLUSTER_RAFT_SEGMENT_BASES_H
 
-#include "cluster/log/log.h"
+#include "log/log.h"
 
 #include <raft.h>
 #include <stddef.h>

@@ -2,13 +2,13 @@
  * serves its type. Requests for a read index go straight to the Raft driver. */
 #include "cluster/replica/dispatch.h"
 
-#include "cluster/replica/forward/mail.h"
 #include "cluster/replica/health/agreement.h"
 #include "cluster/replica/history/memory.h"
 #include "cluster/replica/history/sharing.h"
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/lease/leases.h"
 #include "cluster/replica/members/change.h"
+#include "cluster/replica/messages/mail.h"
 #include "cluster/replica/operation_return.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/write/write.h"

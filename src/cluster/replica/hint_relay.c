@@ -7,7 +7,7 @@
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/replica_private.h"
 
-#include "cluster/replica/forward/transport.h"
+#include "cluster/replica/messages/transport.h"
 #include "tiers/hints.h"
 
 #include <stdlib.h>

@@ -12,7 +12,7 @@
 #ifndef TIERKV_CLUSTER_REPLICA_HINT_RELAY_H
 #define TIERKV_CLUSTER_REPLICA_HINT_RELAY_H
 
-#include "cluster/replica/forward/transport.h"
+#include "cluster/replica/messages/transport.h"
 #include "cluster/replica/status.h"
 
 #include <raft.h>

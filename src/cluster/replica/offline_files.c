@@ -3,8 +3,8 @@
 #include "cluster/replica/replica.h"
 
 #include "base/file.h"
-#include "cluster/history/volume_series.h"
 #include "cluster/peer/identity.h"
+#include "history/journal/volume_series.h"
 
 #include <raft.h>
 #include <string.h>

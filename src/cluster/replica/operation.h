@@ -5,9 +5,9 @@
 #ifndef TIERKV_CLUSTER_REPLICA_OPERATION_H
 #define TIERKV_CLUSTER_REPLICA_OPERATION_H
 
-#include "cluster/history/changes.h"
-#include "cluster/history/copy.h"
-#include "cluster/history/versions.h"
+#include "history/copy/copy.h"
+#include "history/query/changes.h"
+#include "history/query/versions.h"
 #include "runtime/inbox.h"
 #include "state/command/command.h"
 #include "tiers/tiers.h"
@@ -75,7 +75,7 @@ enum replica_operation_type {
     REPLICA_DEMOTE,     /* Take a member's vote: it goes on as an observer */
     REPLICA_HISTORY,    /* Find earlier versions of a key, up to what this node has applied */
     REPLICA_CHANGES,    /* Find the applied changes of a key range after a revision */
-    /* Copy one part of this node's history of key changes: see history/copy.h. */
+    /* Copy one part of this node's history of key changes: see history/copy/copy.h. */
     REPLICA_HISTORY_COPY,
     REPLICA_LEASE_RENEW, /* Give a lease its full time again */
     REPLICA_LEASE_GET,   /* Get the remaining time of a lease, and its keys */

@@ -2,9 +2,9 @@
  * returns it to its requester. */
 #include "cluster/replica/operation_return.h"
 
-#include "cluster/replica/forward/client.h"
-#include "cluster/replica/forward/codec.h"
-#include "cluster/replica/forward/confirm.h"
+#include "cluster/replica/messages/confirm.h"
+#include "cluster/replica/messages/forward/client.h"
+#include "cluster/replica/messages/forward/codec.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/write/pacer.h"
 

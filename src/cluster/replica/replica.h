@@ -8,10 +8,10 @@
 #ifndef TIERKV_CLUSTER_REPLICA_REPLICA_H
 #define TIERKV_CLUSTER_REPLICA_REPLICA_H
 
-#include "cluster/history/restore.h"
 #include "cluster/replica/operation.h"
 #include "cluster/replica/options.h"
 #include "cluster/replica/status.h"
+#include "history/copy/restore.h"
 
 #include <stddef.h>
 #include <stdint.h>
@@ -119,7 +119,7 @@ int replica_stored_arm(const char *identity_path);
 /* Restores a history from a backup. This wraps history_restore for the higher layers. */
 int replica_history_restore(const struct history_restore *restore);
 
-/* Returns the services and their health, as this node has applied them: see naming/registry.h.
+/* Returns the services and their health, as this node has applied them: see state/catalog/registry.h.
  * Valid until replica_stop. */
 struct naming_registry *replica_naming(const struct replica *replica);
 

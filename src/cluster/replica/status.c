@@ -1,16 +1,15 @@
 /* The status of the replica for other threads: a copy that the Raft loop publishes. */
 #include "cluster/replica/status_private.h"
 
-#include "cluster/history/history.h"
 #include "cluster/raft/backend.h"
 #include "cluster/raft/driver/leader_trust.h"
-#include "cluster/replica/eraser.h"
 #include "cluster/replica/health/agreement.h"
 #include "cluster/replica/health/catch_up.h"
 #include "cluster/replica/health/health.h"
 #include "cluster/replica/health/pulse.h"
 #include "cluster/replica/health/rival.h"
-#include "cluster/replica/history_feed.h"
+#include "cluster/replica/history/eraser.h"
+#include "cluster/replica/history/history_feed.h"
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/members/address_claims.h"
 #include "cluster/replica/members/forming.h"
@@ -19,6 +18,7 @@
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/transfer/transfer.h"
 #include "cluster/replica/write/batch.h"
+#include "history/history.h"
 
 #include "base/clock.h"
 

@@ -12,8 +12,8 @@
 #include "cluster/replica/truncate.h"
 
 #include "cluster/raft/backend.h"
-#include "cluster/replica/forward/confirm.h"
-#include "cluster/replica/history_feed.h"
+#include "cluster/replica/history/history_feed.h"
+#include "cluster/replica/messages/confirm.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/transfer/transfer.h"
 

@@ -19,7 +19,7 @@
 #include "core/checks/report.h"
 #include "core/checks/task.h"
 #include "runtime/metrics.h"
-#include "state/naming/registry.h"
+#include "state/catalog/registry.h"
 
 #include <poll.h>
 #include <stdlib.h>

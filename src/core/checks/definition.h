@@ -6,7 +6,7 @@
 #ifndef TIERKV_CORE_CHECKS_DEFINITION_H
 #define TIERKV_CORE_CHECKS_DEFINITION_H
 
-#include "state/naming/item.h"
+#include "state/catalog/item.h"
 
 #include <jansson.h>
 

@@ -9,7 +9,7 @@
 #ifndef TIERKV_CORE_CHECKS_NOTES_H
 #define TIERKV_CORE_CHECKS_NOTES_H
 
-#include "state/naming/catalog.h"
+#include "state/catalog/catalog.h"
 
 #define NOTES_PAUSE_MS 30000
 

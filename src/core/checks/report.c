@@ -4,8 +4,8 @@
 
 #include "core/checks/notes.h"
 #include "core/kv/write.h"
-#include "state/naming/catalog_txn.h"
-#include "state/naming/registry.h"
+#include "state/catalog/catalog_txn.h"
+#include "state/catalog/registry.h"
 
 #include <stdlib.h>
 #include <strings.h>

@@ -4,7 +4,7 @@
 #define TIERKV_CORE_CHECKS_REPORT_H
 
 #include "cluster/replica/replica.h"
-#include "state/naming/catalog.h"
+#include "state/catalog/catalog.h"
 
 /* Builds a write that sets the check's status and output. The write has no effect if the check has
  * been modified in the meantime. */

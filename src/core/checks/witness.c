@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "base/utf8.h"
 #include "runtime/metrics.h"
-#include "state/naming/registry.h"
+#include "state/catalog/registry.h"
 
 #include <stdio.h>
 #include <stdlib.h>

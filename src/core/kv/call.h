@@ -11,7 +11,7 @@
 #ifndef TIERKV_CORE_KV_CALL_H
 #define TIERKV_CORE_KV_CALL_H
 
-#include "core/kv/fetch.h"
+#include "core/kv/fetch/fetch.h"
 #include "core/kv/txn.h"
 
 struct access_lane;

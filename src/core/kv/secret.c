@@ -2,7 +2,7 @@
  * from callers who lack GRANTS_RIGHT_ADMIN. */
 #include "core/kv/secret.h"
 
-#include "base/form/secrecy.h"
+#include "document/schema/secrecy.h"
 #include "state/rules/change.h"
 
 #include <string.h>

@@ -3,7 +3,7 @@
  *
  * Without that right, a read at an earlier revision returns a value only if it is still the current
  * one. Empty values are never secret, so locks and elections work as usual. For watches, see
- * front/loop/secret_replay.h.
+ * front/watch/secret_replay.h.
  */
 #ifndef TIERKV_CORE_KV_SECRET_H
 #define TIERKV_CORE_KV_SECRET_H

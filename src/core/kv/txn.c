@@ -33,7 +33,7 @@
 
 #include "core/kv/cached_rows.h"
 #include "core/kv/kv.h"
-#include "core/kv/lease.h"
+#include "core/kv/lease/lease.h"
 #include "core/kv/list_accesses.h"
 
 #include <assert.h>

@@ -9,7 +9,7 @@
 #ifndef TIERKV_CORE_KV_TXN_H
 #define TIERKV_CORE_KV_TXN_H
 
-#include "core/kv/lease_rule.h"
+#include "core/kv/lease/lease_rule.h"
 #include "core/kv/view.h"
 #include "core/kv/write.h"
 

@@ -1,4 +1,4 @@
-/* Asks the history for the revision at a time, and judges its answer (cluster/history/instant.h). */
+/* Asks the history for the revision at a time, and judges its answer (history/query/instant.h). */
 #include "core/kv/when.h"
 
 static enum kv_step replied(struct kv_call *call)

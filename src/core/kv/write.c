@@ -1,7 +1,7 @@
 /* Encodes conditions ("guards") and changes of keys as commands for the Raft log. */
 #include "core/kv/write.h"
 
-#include "base/syntax/format_flags.h"
+#include "document/flat/format_flags.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* Finds the old data that recoveries have kept: see leftovers.h. node/datadir.h shows the layout. */
+/* Finds the old data that recoveries have kept: see leftovers.h. node/directory/datadir.h shows the layout. */
 #include "core/storage/leftovers.h"
 
 #include <dirent.h>

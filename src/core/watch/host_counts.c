@@ -3,7 +3,7 @@
 #include "core/watch/host_counts.h"
 
 #include "base/array.h"
-#include "base/form/marker.h"
+#include "document/schema/marker.h"
 
 #include <stdlib.h>
 #include <string.h>

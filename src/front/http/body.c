@@ -3,8 +3,8 @@
 #include "front/http/body.h"
 
 #include "base/duration.h"
-#include "base/json/body_fault.h"
 #include "base/utf8.h"
+#include "document/json/body_fault.h"
 #include "front/http/parameters.h"
 #include "runtime/address.h"
 

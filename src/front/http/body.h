@@ -3,8 +3,8 @@
 #ifndef TIERKV_FRONT_HTTP_BODY_H
 #define TIERKV_FRONT_HTTP_BODY_H
 
-#include "base/json/body_object.h"
 #include "cluster/replica/replica.h"
+#include "document/json/body_object.h"
 
 #include <stddef.h>
 #include <stdint.h>

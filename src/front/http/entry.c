@@ -4,7 +4,7 @@
  */
 #include "front/http/entry.h"
 
-#include "base/json/tree.h"
+#include "document/json/tree.h"
 #include "front/http/authenticate.h"
 #include "front/http/h2o/early_redirect.h"
 #include "front/http/h2o/framing.h"

@@ -11,7 +11,7 @@
 #ifndef TIERKV_FRONT_HTTP_INTAKE_H
 #define TIERKV_FRONT_HTTP_INTAKE_H
 
-#include "front/loop/room.h"
+#include "front/loop/reservation.h"
 
 /* An HTTP/1 request up to this size needs no reservation in the memory budget. */
 #define INTAKE_FREE_BYTES (16u << 10)

@@ -7,7 +7,7 @@
 #include "front/http/forward.h"
 #include "front/http/respond.h"
 #include "front/loop/runner.h"
-#include "front/loop/write_gate.h"
+#include "front/rules/write_gate.h"
 #include "runtime/metrics.h"
 
 #include <netinet/tcp.h>

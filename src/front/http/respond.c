@@ -2,14 +2,14 @@
  * leader. Also maps the replica's error codes to HTTP statuses. */
 #include "front/http/respond.h"
 
-#include "base/json/text.h"
-#include "base/json/writer.h"
 #include "base/utf8.h"
+#include "document/json/text.h"
+#include "document/json/writer.h"
 #include "front/http/api.h"
 #include "front/http/connection.h"
 #include "front/http/h2o/hpack_encoder.h"
 #include "front/http/preferences.h"
-#include "front/loop/refusal.h"
+#include "front/rules/refusal.h"
 #include "runtime/metrics.h"
 
 #include <stdio.h>

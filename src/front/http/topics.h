@@ -1,13 +1,13 @@
 /* Lets requests wait for a change in the service catalog. A "topic" is a number that stands for a
- * set of catalog queries, and "changes" when their results may have changed (naming/registry.h).
+ * set of catalog queries, and "changes" when their results may have changed (state/catalog/registry.h).
  * These requests have the same limits, and end for the same reasons, as all long polls (waiter.h).
  * Runs on the event loop's thread. */
 #ifndef TIERKV_FRONT_HTTP_TOPICS_H
 #define TIERKV_FRONT_HTTP_TOPICS_H
 
 #include "front/loop/loop.h"
+#include "state/catalog/registry.h"
 #include "state/grants/grants.h"
-#include "state/naming/registry.h"
 
 enum topic_end {
     TOPIC_CHANGED,

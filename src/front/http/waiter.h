@@ -13,7 +13,7 @@
 #define TIERKV_FRONT_HTTP_WAITER_H
 
 #include "front/http/request.h"
-#include "front/loop/watching.h"
+#include "front/watch/watching.h"
 
 struct waiter;
 

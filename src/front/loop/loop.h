@@ -15,7 +15,7 @@
 #include "base/thread.h"
 #include "cluster/replica/replica.h"
 #include "front/loop/options.h"
-#include "front/loop/room.h"
+#include "front/loop/reservation.h"
 #include "runtime/budget.h"
 #include "runtime/inbox.h"
 #include "runtime/listeners.h"

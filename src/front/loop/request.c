@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "front/loop/caller.h"
 #include "front/loop/waiting_client.h"
-#include "front/loop/write_gate.h"
+#include "front/rules/write_gate.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/metrics.h"
 #include "tiers/description.h"

@@ -4,7 +4,7 @@
 #include "front/loop/runner_private.h"
 
 #include "base/clock.h"
-#include "front/loop/watching.h"
+#include "front/watch/watching.h"
 #include "runtime/metrics.h"
 
 #include <stdlib.h>

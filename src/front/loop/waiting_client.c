@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "front/loop/buffers.h"
-#include "front/loop/watching_private.h"
+#include "front/watch/watching_private.h"
 #include "runtime/metrics.h"
 
 #define LOOK_MS         1000

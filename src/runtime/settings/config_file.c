@@ -4,7 +4,7 @@
 
 #include "base/file.h"
 #include "base/nearest.h"
-#include "base/syntax/syntax.h"
+#include "document/flat/syntax.h"
 #include "runtime/settings/config_name.h"
 #include "runtime/settings/config_prefixes.h"
 #include "runtime/settings/config_value.h"

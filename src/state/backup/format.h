@@ -20,7 +20,7 @@
  *   revision, as they were at that revision. Each is u32 key size, u32 value size (BACKUP_NO_VALUE
  *   if the key did not exist), the u64 fields of struct backup_former in order, key, value.
  * - A backup with the history has format 2. It appends the pieces of the history
- *   (cluster/history/copy.h), each preceded by its size as u32.
+ *   (history/copy/copy.h), each preceded by its size as u32.
  */
 #ifndef TIERKV_STATE_BACKUP_FORMAT_H
 #define TIERKV_STATE_BACKUP_FORMAT_H

@@ -73,7 +73,7 @@
  *   unlock        key              as put; its lease must be the holder
  *
  * NAMING changes the catalog of services, and may begin with a request. Its other operations are
- * steps: the key is one byte, an enum naming_verb, and the value is an item (naming/item.h). Steps
+ * steps: the key is one byte, an enum naming_verb, and the value is an item (state/catalog/item.h). Steps
  * that may need more space are puts, the others deletes.
  *
  * GRANT may begin with a request. Then it has one put, whose key is "G" and whose value is a change
@@ -209,7 +209,7 @@ enum command_option {
     COMMAND_HOLDER_CHECKED = 16,
     COMMAND_KEEP_EXPIRY = 32, /* The key keeps its expires_ms */
     /* From cluster version 7 on, a put with the flags 0 keeps the key's format flags
-     * (base/syntax/format_flags.h), unless it has this option. */
+     * (document/flat/format_flags.h), unless it has this option. */
     COMMAND_CLEAR_FLAGS = 64,
     COMMAND_PACKED = 128, /* Set by the encoder for a packed put, which a WRITE may have too */
 };

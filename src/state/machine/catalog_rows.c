@@ -1,7 +1,7 @@
 /* Applies changes to the catalog of nodes, services and health checks, and stores them. Each of
  * these *items* is stored as one row in the engine.
  *
- * 1. Run the command's operations (*steps*) on a copy of the catalog (naming/catalog_txn.h). If a
+ * 1. Run the command's operations (*steps*) on a copy of the catalog (state/catalog/catalog_txn.h). If a
  *    step is refused, discard the copy.
  * 2. For each changed item, write its row, and start or end its lease. The *timer* of a check is a
  *    lease.
@@ -12,8 +12,8 @@
  */
 #include "state/machine/catalog_rows.h"
 
+#include "state/catalog/catalog_txn.h"
 #include "state/machine/lease.h"
-#include "state/naming/catalog_txn.h"
 
 #include <assert.h>
 #include <ctype.h>

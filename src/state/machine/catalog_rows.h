@@ -1,4 +1,4 @@
-/* The catalog of services as a part of the replicated state. src/state/naming decides what a
+/* The catalog of services as a part of the replicated state. src/state/catalog decides what a
  * command changes. This module stores those changes, keeps the timers of health checks as leases,
  * and ends the sessions that depend on a failed check.
  *
@@ -11,10 +11,10 @@
 #ifndef TIERKV_STATE_MACHINE_CATALOG_ROWS_H
 #define TIERKV_STATE_MACHINE_CATALOG_ROWS_H
 
+#include "state/catalog/registry.h"
 #include "state/command/codec.h"
 #include "state/machine/member_table.h"
 #include "state/machine/store.h"
-#include "state/naming/registry.h"
 
 struct catalog_rows {
     struct store *store;

@@ -2,8 +2,8 @@
  * choose alike, so changing a rule or a number here needs a new cluster version. */
 #include "state/machine/outdated_leases.h"
 
+#include "state/catalog/item.h"
 #include "state/machine/lease.h"
-#include "state/naming/item.h"
 
 #include <inttypes.h>
 #include <stdio.h>

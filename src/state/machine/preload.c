@@ -12,12 +12,12 @@
 #include "state/machine/preload.h"
 #include "state/rules/change.h"
 
+#include "state/catalog/catalog_txn.h"
 #include "state/machine/access.h"
 #include "state/machine/erasure_rows.h"
 #include "state/machine/finished_copies.h"
 #include "state/machine/import.h"
 #include "state/machine/ranges.h"
-#include "state/naming/catalog_txn.h"
 
 #include <string.h>
 

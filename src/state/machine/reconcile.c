@@ -11,10 +11,10 @@
  */
 #include "state/machine/reconcile.h"
 
+#include "state/catalog/catalog_txn.h"
 #include "state/machine/catalog_rows.h"
 #include "state/machine/lease.h"
 #include "state/machine/session.h"
-#include "state/naming/catalog_txn.h"
 #include "tiers/repair.h"
 
 #include <string.h>
@@ -24,7 +24,7 @@
 #define LEASE_TTL_MS (24 * 3600 * 1000)
 #define BATCH_KEYS   128
 
-/* The description of a recreated session, in the format of core/kv/lease_rule.h. Its holder can
+/* The description of a recreated session, in the format of core/kv/lease/lease_rule.h. Its holder can
  * renew the session, and an operator can find it by the name "salvaged". */
 static const char session_text[] =
     ",\"Name\":\"salvaged\",\"Node\":\"\",\"LockDelay\":0,\"Behavior\":\"release\","

@@ -3,7 +3,7 @@
  * rollouts, which are changes of a value that reach its readers in stages. */
 #include "state/machine/restore.h"
 
-#include "base/form/marker.h"
+#include "document/schema/marker.h"
 
 #include <stdio.h>
 #include <time.h>

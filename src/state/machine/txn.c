@@ -13,7 +13,7 @@
  */
 #include "state/machine/txn.h"
 
-#include "base/syntax/format_flags.h"
+#include "document/flat/format_flags.h"
 #include "state/machine/ranges.h"
 #include "state/machine/session.h"
 

@@ -1,9 +1,9 @@
 /* Builds immutable sets of rules, and finds the rules that match a key. */
 #include "state/rules/rules.h"
 
-#include "base/form/secrecy.h"
 #include "base/key.h"
 #include "base/text.h"
+#include "document/schema/secrecy.h"
 
 #include <assert.h>
 #include <stdlib.h>

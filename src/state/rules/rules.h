@@ -8,10 +8,10 @@
 #ifndef TIERKV_STATE_RULES_RULES_H
 #define TIERKV_STATE_RULES_RULES_H
 
-#include "base/form/form.h"
-#include "base/form/marker.h"
 #include "base/prefix_tree.h"
 #include "base/published.h"
+#include "document/schema/document.h"
+#include "document/schema/marker.h"
 
 #include <stdatomic.h>
 #include <stddef.h>
@@ -132,7 +132,7 @@ const struct rule *rules_find(const struct rules *rules, const char *name);
  */
 size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
                    const struct rule *ret_matches[static RULES_MAX]);
-/* Whether a secret rule reaches the key; see base/form/secrecy.h. */
+/* Whether a secret rule reaches the key; see document/schema/secrecy.h. */
 bool rules_is_secret(const struct rules *rules, const void *key, size_t key_len);
 
 /* Asks which changes of an undo add a violation of a rule. One allocation holds the struct, its arrays,

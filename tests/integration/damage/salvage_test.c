@@ -1,7 +1,7 @@
 /* A node without other members serves beside damage in its index, and a salvage gives up only what is damaged. */
 #include "integration/damage/salvage_fixture.h"
 
-#include "tiers/warm/layout.h"
+#include "tiers/warm/lmdb/layout.h"
 
 /* Returns the number of flushes so far. */
 static uint64_t neighbours_write(const struct cluster *cluster)

@@ -6,8 +6,8 @@
 #include "lib/process.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
-#include "node/datadir.h"
-#include "node/set_aside.h"
+#include "node/directory/datadir.h"
+#include "node/directory/set_aside.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -1,7 +1,7 @@
 /* Nodes that were removed: while they were away, or while they run. */
 #include "lib/expect.h"
 #include "lib/temp_folder.h"
-#include "node/joiner.h"
+#include "node/joining/joiner.h"
 #include "unit/front/dns/ask.h"
 
 #include <netinet/in.h>

@@ -1,8 +1,8 @@
 /* See log_disk.h. */
 #include "lib/log_disk/log_disk.h"
 
-#include "cluster/log/disk.h"
-#include "cluster/log/format.h"
+#include "log/disk.h"
+#include "log/format.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -324,7 +324,7 @@ bool log_disk_files_damage_last(struct log_disk_files *files)
     return true;
 }
 
-/* ---- src/cluster/log/disk.h ---- */
+/* ---- src/log/disk.h ---- */
 
 int log_disk_open(const char *directory, int event_fd, struct log_disk **ret_disk)
 {

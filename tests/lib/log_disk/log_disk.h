@@ -1,6 +1,6 @@
-/* The log's disk in memory: a program links this instead of src/cluster/log/disk.c.
+/* The log's disk in memory: a program links this instead of src/log/disk.c.
  *
- * A crash loses what src/cluster/log/disk.h does not promise: any sectors of the write under way, the
+ * A crash loses what src/log/disk.h does not promise: any sectors of the write under way, the
  * segment being prepared, and the removal of segments. One thread. */
 #ifndef TIERKV_TESTS_LOG_DISK_H
 #define TIERKV_TESTS_LOG_DISK_H

@@ -11,7 +11,7 @@ from urllib.parse import urlencode
 from description import FILE, OPERATIONS, ROOT, TEXT, check, operation_of, query_of, resolve, validate
 from harness import PATIENT, ROOT_TOKEN, WAIT_S_MAX, Cluster, Stage, send, wait
 
-FOLDERS = "api/native api/ops api/access front base/json".split()
+FOLDERS = "api/native api/ops api/access front document/json".split()
 SOURCES = "".join(file.read_text() for folder in FOLDERS for file in (ROOT / "src" / folder).rglob("*.c"))
 METHODS = {"GET", "PUT", "PATCH", "POST", "DELETE"}
 CONSOLE = {"/", "/ui", "/ui/"}
@@ -39,7 +39,7 @@ def outline(value: Any) -> Any:
 
 def routes() -> list[tuple[str, set[str], set[str]]]:
     """Returns the server's table: a regular expression for the path, methods and rights."""
-    text = (ROOT / "src/api/routes.c").read_text() + (ROOT / "src/core/kv/lease_rule.h").read_text()
+    text = (ROOT / "src/api/routes.c").read_text() + (ROOT / "src/core/kv/lease/lease_rule.h").read_text()
     for name, value in re.findall(r"#define (READS|\w+_RIGHTS) +(.*)", text):
         text = re.sub(rf"\b{name}\b", value, text)
     rows = re.findall(r'ROUTE_(AT|BELOW|LIKE)\("(.*?)"(?:, "(.*?)")?\)(.*)', text)

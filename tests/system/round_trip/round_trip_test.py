@@ -23,7 +23,7 @@ NAMES = ["off", "443", "k8s.io/name", "^/api/", "/v/2/x", "b", "a", "a-b", "Ã© ð
 TEXTS = [*BARE, *NAMES, "", " ", "[1]", "[1, 2]", "{}", '{"a":1}', "a: b", "x\n", '"', "\\", '["no" ]',
          "\x7f\x85\u2028", "\t\0", "<<", "- x", "${HOME}"]
 CONDITIONS = ("spring.config.activate.", "spring.profiles")
-# Format flags, as src/base/syntax/format_flags.h and settings.h define them.
+# Format flags, as src/document/flat/format_flags.h and settings.h define them.
 FORMER, COMMON = 0x544B << 32, 0x544B << 32 | 1 << 31
 LOOSE_WORDS = 1 << 23
 

@@ -10,7 +10,7 @@
 #include "lib/faults/crash_points.h"
 #include "lib/folder_copy.h"
 #include "lib/random.h"
-#include "node/datadir.h"
+#include "node/directory/datadir.h"
 
 #include "mover/private.h"
 #include "tiers/checkpoint.h"

@@ -30,9 +30,9 @@
 #include "unit/tiers/warm/census.h"
 #include "unit/tiers/warm/rows_index.h"
 #include "uring/uring.h"
+#include "warm/lmdb/scrub.h"
 #include "warm/merge.h"
 #include "warm/private.h"
-#include "warm/scrub.h"
 #include "warm/sweep.h"
 
 #include <dirent.h>

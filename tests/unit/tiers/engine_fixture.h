@@ -4,7 +4,7 @@
 
 #include "model.h"
 
-#include "engine.h"
+#include "engine/engine.h"
 #include "lib/temp_folder.h"
 #include "mover/mover.h"
 #include "tiers/room.h"

@@ -4,9 +4,9 @@
 #include "base/bytes.h"
 #include "base/number.h"
 #include "cold/cold.h"
-#include "warm/block.h"
-#include "warm/frame.h"
-#include "warm/item.h"
+#include "warm/block/block.h"
+#include "warm/block/frame.h"
+#include "warm/block/item.h"
 #include "warm/merge.h"
 #include "warm/private.h"
 
@@ -17,7 +17,7 @@ bool writes_old_formats;
     (writes_old_formats ? warm_item_size(item) : warm_column_item_size(item))
 #include "warm/put.c" /* NOLINT(bugprone-suspicious-include) */
 
-/* ---- Item blocks (warm/item_block.h), built in the memory of a column builder ---- */
+/* ---- Item blocks (warm/block/item_block.h), built in the memory of a column builder ---- */
 
 #define VARINTS_BYTES_MAX 6
 

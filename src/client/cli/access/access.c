@@ -2,10 +2,10 @@
  * JSON request, and prints the response. */
 #include "client/cli/access/access.h"
 
-#include "base/json/exact.h"
 #include "client/cli/options.h"
 #include "client/cli/secret.h"
 #include "client/library/call.h"
+#include "document/json/exact.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -23,7 +23,7 @@ struct access_request {
 
 struct call;
 /* Sends a request, and parses the JSON response. Unlike call_write(), it keeps numbers exact
- * (base/json/exact.h), because the JSON Schema of a rule may contain numbers of any size. Returns 0
+ * (document/json/exact.h), because the JSON Schema of a rule may contain numbers of any size. Returns 0
  * or a TIERKV_ code, and reports no failure. */
 int access_call(struct cli *cli, const struct call *call, json_t **ret_answer);
 /* Sends the request, and parses the response. Call json_decref() on *ret_answer. */

@@ -1,10 +1,10 @@
 /* tierkv health: collects the state of all members (survey.h), evaluates it (health_report.h), and
  * prints the report. */
-#include "base/findings/health_report.h"
 #include "base/when.h"
 #include "client/cli/cluster/survey.h"
 #include "client/cli/options.h"
 #include "client/library/row.h"
+#include "document/json/health_report.h"
 
 #include <inttypes.h>
 #include <poll.h>

@@ -15,12 +15,12 @@
  */
 #include "client/cli/cluster/survey.h"
 
-#include "base/findings/health_report.h"
 #include "base/number.h"
 #include "base/thread.h"
 #include "client/cli/identity.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
+#include "document/json/health_report.h"
 
 #include <string.h>
 

@@ -33,8 +33,8 @@
 #include "client/cli/delivery/stale.h"
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/delivery/watch_thread.h"
-#include "client/cli/formats/warning.h"
 #include "client/cli/options.h"
+#include "client/cli/overlays/warning.h"
 #include "client/cli/own_rights.h"
 #include "client/library/call.h"
 

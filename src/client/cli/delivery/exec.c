@@ -4,9 +4,9 @@
 #include "client/cli/delivery/delivery.h"
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/delivery/variables.h"
-#include "client/cli/formats/formats.h"
 #include "client/cli/options.h"
 #include "client/cli/output_filter.h"
+#include "client/cli/overlays/formats.h"
 
 #include <signal.h>
 #include <stdlib.h>

@@ -5,10 +5,10 @@
 
 #include "base/number.h"
 #include "base/utf8.h"
-#include "client/cli/import/fetch.h"
+#include "client/cli/migrate/fetch.h"
 #include "client/cli/options.h"
 #include "client/cli/output_filter.h"
-#include "client/cli/plain_command.h"
+#include "client/cli/process/plain_command.h"
 
 #include <curl/curl.h>
 #include <stdlib.h>

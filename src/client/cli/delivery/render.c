@@ -8,11 +8,11 @@
 #include "client/cli/delivery/mirror.h"
 #include "client/cli/delivery/template.h"
 #include "client/cli/delivery/variables.h"
-#include "client/cli/formats/formats.h"
-#include "client/cli/formats/layers.h"
-#include "client/cli/formats/warning.h"
 #include "client/cli/input_file.h"
 #include "client/cli/options.h"
+#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/layers.h"
+#include "client/cli/overlays/warning.h"
 #include "client/cli/rows.h"
 
 #include <errno.h>

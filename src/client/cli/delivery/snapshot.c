@@ -8,15 +8,15 @@
 #include "client/cli/delivery/snapshot.h"
 
 #include "base/file.h"
-#include "base/form/secrecy.h"
 #include "client/cli/delivery/disk.h"
-#include "client/cli/formats/shape.h"
+#include "client/cli/overlays/shape.h"
 #include "client/cli/own_rights.h"
 #include "client/cli/rollout/stage.h"
 #include "client/cli/rows.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
+#include "document/schema/secrecy.h"
 
 #include <errno.h>
 #include <fnmatch.h>

@@ -3,8 +3,8 @@
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_SNAPSHOT_H
 #define TIERKV_CLIENT_CLI_DELIVERY_SNAPSHOT_H
 
-#include "base/syntax/settings.h"
 #include "client/cli/cli.h"
+#include "document/flat/settings.h"
 
 #include <jansson.h>
 

@@ -10,9 +10,9 @@
 
 #include "base/file.h"
 #include "base/text.h"
-#include "client/cli/descendants.h"
-#include "client/cli/descriptors.h"
-#include "client/cli/plain_command.h"
+#include "client/cli/process/descendants.h"
+#include "client/cli/process/descriptors.h"
+#include "client/cli/process/plain_command.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -8,8 +8,8 @@
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_SUPERVISOR_H
 #define TIERKV_CLIENT_CLI_DELIVERY_SUPERVISOR_H
 
-#include "base/syntax/settings.h"
 #include "client/cli/cli.h"
+#include "document/flat/settings.h"
 
 #include <stdatomic.h>
 

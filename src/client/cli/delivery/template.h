@@ -4,7 +4,7 @@
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_TEMPLATE_H
 #define TIERKV_CLIENT_CLI_DELIVERY_TEMPLATE_H
 
-#include "base/syntax/settings.h"
+#include "document/flat/settings.h"
 
 /* Reads a template file into a string that the caller frees. On failure, prints the reason and
  * returns NULL. */

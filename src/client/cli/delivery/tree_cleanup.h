@@ -13,7 +13,7 @@
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_TREE_CLEANUP_H
 #define TIERKV_CLIENT_CLI_DELIVERY_TREE_CLEANUP_H
 
-#include "base/syntax/settings.h"
+#include "document/flat/settings.h"
 
 /* The name of a temporary symbolic link to a new tree, created beside the trees. `tierkv sync`
  * renames the link to the destination path that the user has given. That switches readers to the

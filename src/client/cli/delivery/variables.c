@@ -4,14 +4,14 @@
  * the same name. */
 #include "client/cli/delivery/variables.h"
 
-#include "base/syntax/syntax.h"
 #include "client/cli/delivery/unsafe_variables.h"
-#include "client/cli/formats/formats.h"
-#include "client/cli/formats/layers.h"
-#include "client/cli/formats/overlay.h"
-#include "client/cli/formats/references.h"
-#include "client/cli/formats/shape.h"
 #include "client/cli/options.h"
+#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/layers.h"
+#include "client/cli/overlays/overlay.h"
+#include "client/cli/overlays/references.h"
+#include "client/cli/overlays/shape.h"
+#include "document/flat/syntax.h"
 
 #include <ctype.h>
 #include <stdlib.h>

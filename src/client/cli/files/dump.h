@@ -8,7 +8,7 @@
 
 #include "client/cli/files/dump_entry.h"
 #include "client/cli/files/spool.h"
-#include "client/cli/import/splitter.h"
+#include "client/cli/migrate/splitter.h"
 
 /* What a pass has learnt about the keys. */
 struct dump_keys {

@@ -2,8 +2,8 @@
 #ifndef TIERKV_CLIENT_CLI_FILES_DUMP_ENTRY_H
 #define TIERKV_CLIENT_CLI_FILES_DUMP_ENTRY_H
 
-#include "base/json/body_value.h"
 #include "client/cli/files/dump_kind.h"
+#include "document/json/body_value.h"
 #include "tierkv/client.h"
 
 enum dump_entry_result {

@@ -5,9 +5,9 @@
 
 #include "base/file.h"
 #include "client/cli/files/tree.h"
-#include "client/cli/formats/formats.h"
-#include "client/cli/formats/layers.h"
 #include "client/cli/options.h"
+#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/layers.h"
 #include "client/cli/rows.h"
 
 #include <dirent.h>

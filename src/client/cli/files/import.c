@@ -8,15 +8,15 @@
  * A dump or folder may be larger than memory. So its changes go into a "schedule", and into the change set
  * only as long as one transaction may take them.
  */
-#include "client/cli/import/import.h"
+#include "client/cli/migrate/import.h"
 #include "base/key.h"
 #include "base/progress.h"
-#include "client/cli/change_set.h"
+#include "client/cli/changes/change_set.h"
 #include "client/cli/files/input.h"
 #include "client/cli/files/leftovers.h"
 #include "client/cli/files/pace.h"
 #include "client/cli/files/pipeline.h"
-#include "client/cli/import/revisions.h"
+#include "client/cli/migrate/revisions.h"
 #include "client/cli/options.h"
 #include "client/cli/prefix.h"
 #include "client/cli/rollout/rollout.h"

@@ -1,12 +1,12 @@
 /* Chooses the format flags of the keys that are imported from a configuration file. These flags
  * record a key's type and quoting (its "shape"), and its position in the file (its "place").
  *
- * New flags have the wide layout. Stored flags may have any layout of base/syntax/format_flags.h.
+ * New flags have the wide layout. Stored flags may have any layout of document/flat/format_flags.h.
  */
 #include "client/cli/files/import_flags.h"
 
 #include "client/cli/files/key_order.h"
-#include "client/cli/formats/shape.h"
+#include "client/cli/overlays/shape.h"
 
 #include <stdlib.h>
 

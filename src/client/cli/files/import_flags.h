@@ -1,5 +1,5 @@
 /* Chooses the format flags that an import gives the keys of a file. They record each key's type and
- * position in the file: see base/syntax/format_flags.h. A key whose flags are right keeps them,
+ * position in the file: see document/flat/format_flags.h. A key whose flags are right keeps them,
  * whatever their layout, so importing an unchanged file changes no key. */
 #ifndef TIERKV_CLIENT_CLI_FILES_IMPORT_FLAGS_H
 #define TIERKV_CLIENT_CLI_FILES_IMPORT_FLAGS_H

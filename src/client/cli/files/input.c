@@ -9,18 +9,18 @@
 
 #include "base/key.h"
 #include "base/number.h"
-#include "base/syntax/syntax.h"
 #include "client/cli/files/dump_sort.h"
 #include "client/cli/files/import_flags.h"
 #include "client/cli/files/pace.h"
 #include "client/cli/files/part_list.h"
 #include "client/cli/files/tree.h"
-#include "client/cli/formats/formats.h"
-#include "client/cli/formats/shape.h"
 #include "client/cli/input_file.h"
 #include "client/cli/options.h"
+#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/shape.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/row.h"
+#include "document/flat/syntax.h"
 #include "state/backup/format.h"
 
 #include <malloc.h>

@@ -2,15 +2,15 @@
  * or etcd. Each of its keys, with value and flags, is a "row".
  *
  * The keys of a configuration file get "format flags", which record each key's type and quoting
- * (its "shape") and its order in the file: see base/syntax/format_flags.h.
+ * (its "shape") and its order in the file: see document/flat/format_flags.h.
  */
 #ifndef TIERKV_CLIENT_CLI_FILES_INPUT_H
 #define TIERKV_CLIENT_CLI_FILES_INPUT_H
 
-#include "base/syntax/settings.h"
 #include "client/cli/files/dump.h"
 #include "client/cli/rollout/rivals.h"
 #include "client/cli/rows.h"
+#include "document/flat/settings.h"
 
 /* Where a row stood in its configuration file, and what the cluster stores under its key. */
 struct input_origin {

@@ -9,7 +9,7 @@
 #include "client/cli/files/key_order.h"
 
 #include "base/number.h"
-#include "client/cli/formats/shape.h"
+#include "client/cli/overlays/shape.h"
 
 #include <stdlib.h>
 
@@ -17,7 +17,7 @@
 #define STEP_MAX    1024
 
 /* Rounds a step, the distance between neighbouring places, down to a power of two. The low bits of
- * places then stay 0. One encoding of the flags (the common layout in base/syntax/format_flags.h)
+ * places then stay 0. One encoding of the flags (the common layout in document/flat/format_flags.h)
  * needs that for deeply nested names. */
 static size_t step_round(size_t step)
 {

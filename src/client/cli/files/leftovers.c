@@ -3,7 +3,7 @@
 #include "client/cli/files/leftovers.h"
 
 #include "base/number.h"
-#include "base/syntax/syntax.h"
+#include "document/flat/syntax.h"
 
 #include <string.h>
 

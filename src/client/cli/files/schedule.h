@@ -7,7 +7,7 @@
 #ifndef TIERKV_CLIENT_CLI_FILES_SCHEDULE_H
 #define TIERKV_CLIENT_CLI_FILES_SCHEDULE_H
 
-#include "client/cli/change_set.h"
+#include "client/cli/changes/change_set.h"
 #include "client/cli/files/input.h"
 
 struct schedule_record {

@@ -5,11 +5,11 @@
  */
 #include "client/cli/files/sender.h"
 
-#include "base/json/body_object.h"
-#include "base/json/writer.h"
+#include "client/cli/changes/patience.h"
 #include "client/cli/identity.h"
-#include "client/cli/patience.h"
 #include "client/library/call.h"
+#include "document/json/body_object.h"
+#include "document/json/writer.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "base/thread.h"
-#include "client/cli/change_set.h"
+#include "client/cli/changes/change_set.h"
 
 /* Initialise it with zeros. */
 struct sender {

@@ -4,7 +4,7 @@
 #ifndef TIERKV_CLIENT_CLI_FILES_TREE_H
 #define TIERKV_CLIENT_CLI_FILES_TREE_H
 
-#include "base/syntax/settings.h"
+#include "document/flat/settings.h"
 
 #include <sys/types.h>
 

@@ -4,13 +4,13 @@
  */
 #include "client/cli/files/worst_case.h"
 
-#include "base/json/text.h"
-#include "base/json/writer.h"
 #include "base/key.h"
 #include "base/number.h"
 #include "client/cli/own_rights.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/call.h"
+#include "document/json/text.h"
+#include "document/json/writer.h"
 
 #include <stdlib.h>
 

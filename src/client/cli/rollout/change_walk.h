@@ -2,7 +2,7 @@
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_CHANGE_WALK_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_CHANGE_WALK_H
 
-#include "client/cli/change_set.h"
+#include "client/cli/changes/change_set.h"
 
 /* A visitor returns this to end the walk because it has found what it seeks. */
 #define CHANGE_WALK_FOUND 1

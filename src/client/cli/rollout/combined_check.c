@@ -8,7 +8,7 @@
 #include "client/cli/rollout/combined_check.h"
 
 #include "base/number.h"
-#include "client/cli/formats/formats.h"
+#include "client/cli/overlays/formats.h"
 #include "client/cli/rollout/change_walk.h"
 #include "client/cli/rows.h"
 #include "client/cli/rules/field_types.h"

@@ -4,7 +4,7 @@
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_COMBINED_CHECK_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_COMBINED_CHECK_H
 
-#include "client/cli/change_set.h"
+#include "client/cli/changes/change_set.h"
 
 /* Tells whether the same schema may apply both to a key of `changes` and to a key under `prefix`.
  * Returns 0 or a TIERKV_ code. */

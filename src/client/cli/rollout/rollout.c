@@ -4,7 +4,7 @@
 
 #include "base/key.h"
 #include "client/cli/options.h"
-#include "client/cli/plain_command.h"
+#include "client/cli/process/plain_command.h"
 #include "client/library/call.h"
 
 #include <stdlib.h>

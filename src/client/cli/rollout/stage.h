@@ -24,7 +24,7 @@
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_STAGE_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_STAGE_H
 
-#include "client/cli/change_set.h"
+#include "client/cli/changes/change_set.h"
 
 #include <jansson.h>
 

@@ -9,12 +9,12 @@
  */
 #include "client/cli/rules/bundle.h"
 
-#include "base/form/schema_source.h"
-#include "base/form/uri.h"
-#include "base/json/exact.h"
 #include "client/cli/input_file.h"
 #include "client/cli/rows.h"
 #include "client/library/row.h"
+#include "document/json/exact.h"
+#include "document/schema/schema_source.h"
+#include "document/schema/uri.h"
 
 #include <stdlib.h>
 #include <string.h>

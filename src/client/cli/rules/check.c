@@ -1,7 +1,7 @@
 /* Implements `tierkv check`, which uses a dry run to test whether the cluster would accept a file
  * as the value of a key. The cluster's *rules* may demand a format, such as JSON, and a schema for
  * the keys under a prefix. */
-#include "client/cli/changes.h"
+#include "client/cli/changes/changes.h"
 #include "client/cli/input_file.h"
 #include "client/cli/key.h"
 #include "client/cli/rows.h"

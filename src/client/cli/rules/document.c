@@ -14,8 +14,8 @@
 #include "client/cli/rules/document.h"
 
 #include "base/text.h"
-#include "client/cli/formats/formats.h"
-#include "client/cli/formats/shape.h"
+#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/shape.h"
 #include "client/cli/rows.h"
 #include "client/cli/rules/field_types.h"
 #include "client/cli/rules/rulebook.h"

@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "client/cli/access/access.h"
-#include "client/cli/formats/formats.h"
+#include "client/cli/overlays/formats.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/call.h"
 

@@ -5,9 +5,9 @@
 #ifndef TIERKV_CLIENT_CLI_RULES_FIELD_TYPES_H
 #define TIERKV_CLIENT_CLI_RULES_FIELD_TYPES_H
 
-#include "base/form/rule.h"
-#include "base/syntax/settings.h"
 #include "client/cli/cli.h"
+#include "document/flat/settings.h"
+#include "document/schema/rule.h"
 
 #include <jansson.h>
 

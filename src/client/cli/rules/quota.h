@@ -4,7 +4,7 @@
 #ifndef TIERKV_CLIENT_CLI_RULES_QUOTA_H
 #define TIERKV_CLIENT_CLI_RULES_QUOTA_H
 
-#include "client/cli/change_set.h"
+#include "client/cli/changes/change_set.h"
 
 /* Checks that no step of the change set would exceed a quota. If writing the changes in key order
  * would exceed one, sets `change_set->changes->deletes_first`, so that deletes come before puts,

@@ -1,16 +1,16 @@
 /* Fetches and caches the cluster's rules, matches keys against them, and converts them for the
- * format checks of base/form/rule.h. A *rule* sets a format, schema, quota or secrecy for the keys
+ * format checks of document/schema/rule.h. A *rule* sets a format, schema, quota or secrecy for the keys
  * with a given prefix and suffix. A key's *kind* says whether its value is a whole *file*, or one
  * *field* of a file that was split into keys. */
 #include "client/cli/rules/rulebook.h"
 
-#include "base/form/secrecy.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "client/cli/access/access.h"
 #include "client/cli/own_rights.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
+#include "document/schema/secrecy.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -8,9 +8,9 @@
 #ifndef TIERKV_CLIENT_CLI_RULES_RULEBOOK_H
 #define TIERKV_CLIENT_CLI_RULES_RULEBOOK_H
 
-#include "base/form/rule.h"
 #include "client/cli/cli.h"
 #include "client/cli/rules/rule_index.h"
+#include "document/schema/rule.h"
 
 #include <jansson.h>
 
@@ -41,7 +41,7 @@ size_t rulebook_mark_drop(struct cli *cli, const char *key, size_t key_len, cons
 /* Returns a shallow copy of `row` whose value omits a byte-order mark that a rule would refuse. */
 struct tierkv_row rulebook_unmarked(struct cli *cli, const struct tierkv_row *row);
 /* These two functions convert a JSON rule and a stored key into the structs that the validator
- * (base/form/rule.h) takes. The results borrow the strings of the argument. rulebook_form() leaves
+ * (document/schema/rule.h) takes. The results borrow the strings of the argument. rulebook_form() leaves
  * out the schema. */
 struct form_rule rulebook_form(const json_t *rule);
 struct form_key rulebook_key(const struct tierkv_row *row);

@@ -2,10 +2,10 @@
  * values against the rule's format and schema, before `tierkv rule set` stores the rule. */
 #include "client/cli/rules/stored_keys.h"
 
-#include "base/form/time_limit.h"
 #include "client/cli/rows.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/row.h"
+#include "document/schema/time_limit.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -7,8 +7,8 @@
  */
 #include "cluster/raft/driver/driver.h"
 
-#include "cluster/log/log.h"
 #include "cluster/peer/messages.h"
+#include "log/log.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -13,10 +13,10 @@
 
 #include "base/file.h"
 #include "base/named_files.h"
-#include "cluster/log/files.h"
 #include "cluster/raft/backend.h"
 #include "cluster/raft/driver/driver.h"
 #include "cluster/raft/takeover/segments.h"
+#include "log/files.h"
 #include "runtime/log.h"
 #include "state/machine/state.h"
 

@@ -19,10 +19,10 @@
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/members/change.h"
 #include "cluster/replica/replica_private.h"
-#include "cluster/replica/throttle.h"
 #include "cluster/replica/transfer/transfer.h"
 #include "cluster/replica/truncate.h"
 #include "cluster/replica/write/batch.h"
+#include "cluster/replica/write/throttle.h"
 #include "state/command/compression.h"
 
 #include "base/disk.h"

@@ -2,7 +2,7 @@
  * with an "echo". So a member learns whether the leader hears it, whether its wall clock is wrong,
  * and whether its state differs. If states differ, all members vote in a "ballot" (census.h).
  *
- * Each message is one frame (forward/transport.h) of little-endian u64. The frame's number is the
+ * Each message is one frame (cluster/replica/messages/transport.h) of little-endian u64. The frame's number is the
  * member's monotonic time.
  *
  *   pulse                                        echo
@@ -26,9 +26,9 @@
 #ifndef TIERKV_CLUSTER_REPLICA_HEALTH_PULSE_H
 #define TIERKV_CLUSTER_REPLICA_HEALTH_PULSE_H
 
-#include "cluster/replica/forward/transport.h"
 #include "cluster/replica/health/agreement.h"
 #include "cluster/replica/health/census.h"
+#include "cluster/replica/messages/transport.h"
 #include "tiers/tiers.h"
 
 #define PULSE_MARK_ENTRIES 128

@@ -8,7 +8,7 @@
 
 /* A rival counts as gone if it was not seen for GONE_TIMEOUTS election timeouts plus GONE_MS_MORE.
  * A running rival is seen more often: a voter of it that has no leader connects within two election
- * timeouts, and node/rival_search.h polls about once a second. */
+ * timeouts, and node/joining/rival_search.h polls about once a second. */
 #define GONE_TIMEOUTS 4
 #define GONE_MS_MORE  4000
 #define LOG_AGAIN_MS  60000

@@ -3,7 +3,7 @@
  *
  * One of the two was recovered or restored from the other, or members lost their data and founded
  * the cluster anew. A node learns of a rival when one of its nodes connects, or from
- * node/rival_search.h. Anybody could claim to be a rival, so this module only reports it. The
+ * node/joining/rival_search.h. Anybody could claim to be a rival, so this module only reports it. The
  * search decides whether a rival has proved to be this cluster's successor.
  *
  * All functions run on the Raft loop.

@@ -1,5 +1,5 @@
 /* Copies the part of the history that this node lacks from the other members, in the background.
- * sharing.h describes the messages, and history/copy.h the pieces of a copy.
+ * sharing.h describes the messages, and history/copy/copy.h the pieces of a copy.
  *
  * 1. Choose as the source the member whose history reaches furthest back.
  * 2. Fetch one piece from the source and store it. Repeat until the last piece is stored.
@@ -12,10 +12,10 @@
  */
 #include "cluster/replica/replica_private.h"
 
-#include "cluster/replica/eraser.h"
 #include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/history/eraser.h"
+#include "cluster/replica/history/history_feed.h"
 #include "cluster/replica/history/sharing.h"
-#include "cluster/replica/history_feed.h"
 #include "runtime/log.h"
 
 #include <stdlib.h>

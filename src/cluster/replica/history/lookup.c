@@ -3,8 +3,8 @@
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/health/health.h"
+#include "cluster/replica/history/history_feed.h"
 #include "cluster/replica/history/sharing.h"
-#include "cluster/replica/history_feed.h"
 
 #include <errno.h>
 

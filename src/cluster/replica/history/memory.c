@@ -2,8 +2,8 @@
  * disk. A "former" is the previous value of a key, which a change has replaced. */
 #include "cluster/replica/history/memory.h"
 
+#include "cluster/replica/history/recent_changes.h"
 #include "cluster/replica/history/sharing.h"
-#include "cluster/replica/recent_changes.h"
 #include "cluster/replica/replica_private.h"
 #include "tiers/replaced.h"
 

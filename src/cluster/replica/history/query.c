@@ -10,8 +10,8 @@
  */
 #include "base/number.h"
 #include "cluster/replica/history/answers.h"
+#include "cluster/replica/history/history_feed.h"
 #include "cluster/replica/history/sharing.h"
-#include "cluster/replica/history_feed.h"
 #include "cluster/replica/lease/timekeeper.h"
 #include "cluster/replica/replica_private.h"
 

@@ -8,8 +8,8 @@
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/history/history_feed.h"
 #include "cluster/replica/history/sharing.h"
-#include "cluster/replica/history_feed.h"
 
 #define FRESH_MS  1000
 #define REPEAT_MS 500

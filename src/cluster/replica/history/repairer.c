@@ -1,6 +1,6 @@
 /* Repairs damage in this node's history with data from other members. A "hole" is a range of
  * revisions whose changes are damaged, and "patches" are another member's copies of them. See
- * sharing.h and history/patches.h.
+ * sharing.h and history/upkeep/patches.h.
  *
  * For each hole, the repairer asks one member after another, until one has sent the whole range.
  * One piece is in flight at a time, with the same rate limit as in copier.c.
@@ -9,8 +9,8 @@
  */
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/replica/history/history_feed.h"
 #include "cluster/replica/history/sharing.h"
-#include "cluster/replica/history_feed.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
  * copy the parts that they lack.
  *
  * Nothing is sent while this node's own history answers completely. Each message is one frame
- * (forward/transport.h) of little-endian u64 fields:
+ * (cluster/replica/messages/transport.h) of little-endian u64 fields:
  *
  *   FORWARD_REACH_WANTED   zero
  *   FORWARD_REACH          oldest, wanted, is_in_trouble (see struct history_reach)
@@ -23,11 +23,11 @@
 
 #include "base/bytes.h"
 #include "base/rate.h"
-#include "cluster/history/history.h"
 #include "cluster/peer/window.h"
-#include "cluster/replica/forward/transport.h"
 #include "cluster/replica/history/codec.h"
+#include "cluster/replica/messages/transport.h"
 #include "cluster/replica/status.h"
+#include "history/history.h"
 
 /* ---- Querying this node's own history: lookup.c ---- */
 

@@ -33,7 +33,7 @@
  * wall clocks that are behind, the cluster continues from the last written time. */
 #define NOTE_EVERY_MS 60000
 /* How often it is written otherwise. These notes prove to the history that an idle store had no
- * change, after the entry of its last change was dropped (cluster/history/instant.h). */
+ * change, after the entry of its last change was dropped (history/query/instant.h). */
 #define NOTE_IDLE_EVERY_MS 3600000
 /* A history with a short age limit needs this many notes within it. */
 #define NOTES_PER_HISTORY_AGE 4

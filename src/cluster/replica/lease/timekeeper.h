@@ -18,8 +18,8 @@
 #ifndef TIERKV_CLUSTER_REPLICA_LEASE_TIMEKEEPER_H
 #define TIERKV_CLUSTER_REPLICA_LEASE_TIMEKEEPER_H
 
-#include "cluster/replica/forward/transport.h"
 #include "cluster/replica/lease/expiry_clock.h"
+#include "cluster/replica/messages/transport.h"
 
 struct driver_witness;
 struct replica;

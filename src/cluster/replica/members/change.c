@@ -13,10 +13,10 @@
  */
 #include "cluster/replica/members/change.h"
 
-#include "cluster/replica/forward/mail.h"
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/members/address_claims.h"
 #include "cluster/replica/members/moved_members.h"
+#include "cluster/replica/messages/mail.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/write/stage.h"
 

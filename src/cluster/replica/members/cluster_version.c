@@ -3,11 +3,11 @@
  * cluster_version.h. */
 #include "cluster/replica/members/cluster_version.h"
 
-#include "cluster/replica/forward/confirm.h"
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/members/change.h"
 #include "cluster/replica/members/forming.h"
 #include "cluster/replica/members/releases.h"
+#include "cluster/replica/messages/confirm.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/transfer/transfer.h"
 #include "cluster/replica/write/stage.h"

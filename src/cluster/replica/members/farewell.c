@@ -3,9 +3,9 @@
 #include "cluster/replica/members/farewell.h"
 
 #include "base/cluster_version_table.h"
-#include "cluster/replica/forward/client.h"
 #include "cluster/replica/health/catch_up.h"
 #include "cluster/replica/members/change.h"
+#include "cluster/replica/messages/forward/client.h"
 #include "cluster/replica/replica_private.h"
 
 #include <stdlib.h>

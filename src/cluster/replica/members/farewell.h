@@ -13,7 +13,7 @@
 #ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_FAREWELL_H
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_FAREWELL_H
 
-#include "cluster/replica/forward/transport.h"
+#include "cluster/replica/messages/transport.h"
 
 #include <stdatomic.h>
 

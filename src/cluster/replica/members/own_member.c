@@ -3,7 +3,7 @@
  *
  * Once a term, a leader sets its own row, and the cluster's id if there is none. If the update of
  * its addresses is refused, the leader retries until it succeeds. Other nodes repeat their join
- * (node/joiner.c) until their row is up to date.
+ * (node/joining/joiner.c) until their row is up to date.
  */
 #include "cluster/replica/members/own_member.h"
 
@@ -228,7 +228,7 @@ static bool cluster_recover(struct replica *replica)
 
 /* Retries the update of the leader's own addresses in the member table, once per election timeout.
  * The update is refused while another member still has one of them. Other nodes retry by repeating
- * their join request (node/joiner.c). The leader cannot, because that request would go to its
+ * their join request (node/joining/joiner.c). The leader cannot, because that request would go to its
  * former address. */
 static void row_set_again(struct replica *replica)
 {

@@ -13,7 +13,7 @@
  * A leader that an operator's transfer has made is "chosen". It stays until a better voter has been
  * away and is steady again: one that has restarted, or was out of touch for some election timeouts.
  *
- * A bid is one frame (forward/transport.h) of four little-endian u64: the priority, for how many
+ * A bid is one frame (cluster/replica/messages/transport.h) of four little-endian u64: the priority, for how many
  * milliseconds the member has been steady, for how many it has not been away, and whether it has
  * transferred the leadership to the receiver on request. A lost bid does no harm.
  *
@@ -22,7 +22,7 @@
 #ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_PRIORITY_H
 #define TIERKV_CLUSTER_REPLICA_MEMBERS_PRIORITY_H
 
-#include "cluster/replica/forward/transport.h"
+#include "cluster/replica/messages/transport.h"
 
 #include <stdatomic.h>
 

@@ -11,7 +11,7 @@
 
 #include "state/machine/state.h"
 
-#include "cluster/replica/forward/transport.h"
+#include "cluster/replica/messages/transport.h"
 
 #include <raft.h>
 

@@ -10,7 +10,7 @@
 #ifndef TIERKV_CLUSTER_REPLICA_REPAIR_REPAIR_H
 #define TIERKV_CLUSTER_REPLICA_REPAIR_REPAIR_H
 
-#include "cluster/replica/forward/transport.h"
+#include "cluster/replica/messages/transport.h"
 
 struct repair;
 struct replica;

@@ -3,8 +3,8 @@
 #ifndef TIERKV_CLUSTER_REPLICA_WRITE_BATCH_H
 #define TIERKV_CLUSTER_REPLICA_WRITE_BATCH_H
 
-#include "cluster/replica/linger.h"
 #include "cluster/replica/queue.h"
+#include "cluster/replica/write/linger.h"
 
 #include <raft.h>
 #include <stddef.h>

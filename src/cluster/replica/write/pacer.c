@@ -10,7 +10,7 @@
 
 #include "base/number.h"
 #include "cluster/replica/health/pulse.h"
-#include "cluster/replica/history_feed.h"
+#include "cluster/replica/history/history_feed.h"
 #include "cluster/replica/lease/leases.h"
 #include "cluster/replica/operation_private.h"
 #include "cluster/replica/replica_private.h"

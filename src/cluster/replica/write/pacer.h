@@ -23,8 +23,8 @@
 #ifndef TIERKV_CLUSTER_REPLICA_WRITE_PACER_H
 #define TIERKV_CLUSTER_REPLICA_WRITE_PACER_H
 
-#include "cluster/replica/flush_debt.h"
 #include "cluster/replica/queue.h"
+#include "cluster/replica/write/flush_debt.h"
 
 #include <raft.h>
 #include <uv.h>

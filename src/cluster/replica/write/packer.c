@@ -7,8 +7,8 @@
 #include "cluster/replica/write/packer.h"
 
 #include "base/clock.h"
-#include "cluster/replica/eraser.h"
 #include "cluster/replica/health/health.h"
+#include "cluster/replica/history/eraser.h"
 #include "cluster/replica/lease/timekeeper.h"
 #include "cluster/replica/replica_private.h"
 #include "runtime/log.h"

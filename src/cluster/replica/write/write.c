@@ -2,8 +2,8 @@
  * puts it into the log. */
 #include "cluster/replica/write/write.h"
 
-#include "cluster/replica/eraser.h"
 #include "cluster/replica/health/catch_up.h"
+#include "cluster/replica/history/eraser.h"
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/members/forming.h"
 #include "cluster/replica/members/recovery.h"

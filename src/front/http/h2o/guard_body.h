@@ -30,7 +30,7 @@ struct st_h2o_http2_conn_t;
  * Returns false if the input is not a valid preface.
  *
  * Each stream starts with a small flow-control window. A larger body gets the full window once it
- * has room in the memory budget (front/loop/room.h), or REFUSED_STREAM after request_timeout.
+ * has room in the memory budget (front/loop/reservation.h), or REFUSED_STREAM after request_timeout.
  */
 bool guard_body_greet(struct st_h2o_http2_conn_t *http2);
 

@@ -22,7 +22,7 @@
 #define LINGER_MS_MAX 10000
 /* Limits on the number of lingering connections. Each event loop gets an equal part of
  * LINGERING_SHARED, clamped to LINGERING_MIN..LINGERING_MAX. A loop that exceeds its part closes
- * its oldest lingering connection. node/capacity.c reserves the descriptors. */
+ * its oldest lingering connection. node/memory/capacity.c reserves the descriptors. */
 #define LINGERING_SHARED 128
 #define LINGERING_MIN    8
 #define LINGERING_MAX    64

@@ -2,7 +2,7 @@
 #include "api/consul/session_id.h"
 
 #include "lib/test.h"
-#include "state/naming/item.h"
+#include "state/catalog/item.h"
 
 #include <string.h>
 

@@ -4,12 +4,12 @@
 
 #include "base/file.h"
 #include "base/read_failures.h"
-#include "cluster/log/bad_blocks.h"
-#include "cluster/log/disk.h"
-#include "cluster/log/files.h"
 #include "cluster/raft/backend.h"
 #include "lib/temp_folder.h"
 #include "lib/wait.h"
+#include "log/bad_blocks.h"
+#include "log/disk.h"
+#include "log/files.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* A node whose SSD does not answer reads of the index: its Raft loop goes on. */
 #include "unit/cluster/replica/nodes_fixture.h"
 
-#include "engine.h"
+#include "engine/engine.h"
 #include "reader/pool.h"
 #include "state/command/codec.h"
 #include "unit/tiers/evict.h"

@@ -2,7 +2,7 @@
  * node founds its cluster after a crash. */
 #include "nodes_fixture.h"
 
-#include "cluster/log/log.h"
+#include "log/log.h"
 
 #include <sys/eventfd.h>
 

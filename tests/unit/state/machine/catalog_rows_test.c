@@ -4,10 +4,10 @@
 #include "lib/temp_folder.h"
 #include "lib/test.h"
 
+#include "state/catalog/catalog_txn.h"
+#include "state/catalog/registry.h"
 #include "state/command/codec.h"
 #include "state/machine/state.h"
-#include "state/naming/catalog_txn.h"
-#include "state/naming/registry.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,8 +2,8 @@
 #include "unit/state/machine/node_fixture.h"
 
 #include "lib/wait.h"
+#include "state/catalog/catalog_txn.h"
 #include "state/grants/change.h"
-#include "state/naming/catalog_txn.h"
 #include "unit/tiers/evict.h"
 
 #include <sys/resource.h>

@@ -2,8 +2,8 @@
 #include "node_fixture.h"
 
 #include "lib/random.h"
+#include "state/catalog/catalog_txn.h"
 #include "state/machine/store.h"
-#include "state/naming/catalog_txn.h"
 
 #include <time.h>
 

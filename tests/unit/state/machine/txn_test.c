@@ -2,7 +2,7 @@
 #include "node_fixture.h"
 
 #include "base/cluster_version_table.h"
-#include "base/syntax/format_flags.h"
+#include "document/flat/format_flags.h"
 
 IN_FOLDER(all_changes_happen_with_one_revision_or_none)
 {

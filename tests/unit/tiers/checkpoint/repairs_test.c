@@ -3,8 +3,8 @@
 
 #include "lib/whole_file.h"
 #include "tiers/cold/header.h"
-#include "tiers/damage.h"
-#include "tiers/mover/damaged_segments.h"
+#include "tiers/repair/damage.h"
+#include "tiers/repair/damaged_segments.h"
 #include "tiers/room.h"
 
 #include <fcntl.h>

@@ -8,8 +8,8 @@
 
 #include "checkpoint/frame.h"
 #include "unit/tiers/old_formats.h"
+#include "warm/block/item.h"
 #include "warm/copy.h"
-#include "warm/item.h"
 #include "warm/private.h"
 #include "warm/sweep.h"
 

@@ -8,7 +8,7 @@
 #include "tiers/checkpoint.h"
 #include "tiers/defragment.h"
 #include "warm/filter.h"
-#include "warm/holes.h"
+#include "warm/lmdb/holes.h"
 #include "warm/merge.h"
 #include "warm/private.h"
 

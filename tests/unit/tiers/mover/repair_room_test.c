@@ -2,7 +2,7 @@
 #include "unit/tiers/cold/story.h"
 
 #include "lib/faults/libc_faults.h"
-#include "tiers/damage.h"
+#include "tiers/repair/damage.h"
 #include "tiers/warm/private.h"
 
 #include <errno.h>

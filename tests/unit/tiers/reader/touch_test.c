@@ -2,7 +2,7 @@
 #include "unit/tiers/fetcher/fetcher_fixture.h"
 
 #include "tiers/lists.h"
-#include "warm/codec.h"
+#include "warm/block/codec.h"
 
 #define LISTED       (2 * TIERS_PREFETCH_MAX + 5)
 #define HOT          (TIERS_PREFETCH_MAX + 3)

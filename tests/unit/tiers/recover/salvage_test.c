@@ -7,7 +7,7 @@
 #include "tiers/record/record.h"
 #include "tiers/recover/readable.h"
 #include "tiers/salvage.h"
-#include "tiers/warm/item.h"
+#include "tiers/warm/block/item.h"
 #include "tiers/warm/merge.h"
 #include "tiers/warm/private.h"
 #include "unit/tiers/old_formats.h"

@@ -5,7 +5,7 @@
 #include "unit/tiers/engine_fixture.h"
 #include "unit/tiers/old_formats.h"
 #include "unit/tiers/warm/census.h"
-#include "warm/frame.h"
+#include "warm/block/frame.h"
 #include "warm/merge.h"
 #include "warm/private.h"
 

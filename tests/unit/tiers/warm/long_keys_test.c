@@ -6,9 +6,9 @@
 
 #include "tiers/checkpoint.h"
 #include "tiers/mover/private.h"
+#include "tiers/warm/lmdb/scrub.h"
 #include "tiers/warm/merge.h"
 #include "tiers/warm/private.h"
-#include "tiers/warm/scrub.h"
 #include "unit/tiers/warm/rows_index.h"
 
 #include <fcntl.h>

@@ -6,10 +6,10 @@
 #include "base/bytes.h"
 #include "lib/test.h"
 #include "record/record.h"
-#include "warm/frame.h"
-#include "warm/item.h"
-#include "warm/layout.h"
-#include "warm/page_size.h"
+#include "warm/block/frame.h"
+#include "warm/block/item.h"
+#include "warm/lmdb/layout.h"
+#include "warm/lmdb/page_size.h"
 #include "warm/private.h"
 
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "fixture.h"
 #include "lib/random.h"
 #include "tiers/warm/copy.h"
-#include "tiers/warm/holes.h"
+#include "tiers/warm/lmdb/holes.h"
 #include "tiers/warm/merge.h"
 
 #include <pthread.h>

@@ -2,8 +2,8 @@
 #include "lib/test.h"
 
 #include "fixture.h"
-#include "tiers/warm/item.h"
-#include "tiers/warm/page_size.h"
+#include "tiers/warm/block/item.h"
+#include "tiers/warm/lmdb/page_size.h"
 #include "tiers/warm/row.h"
 #include "tiers/warm/runs.h"
 

@@ -34,7 +34,7 @@ async function loadEntry(key, known) {
 }
 
 /**
- * Whether the flags are format flags of an import, as src/client/cli/formats/shape.h defines them.
+ * Whether the flags are format flags of an import, as src/client/cli/overlays/shape.h defines them.
  * @param {bigint} flags
  */
 const isFormatHint = flags => flags >> 46n === 0x6bn || flags >> 32n === 0x544bn;

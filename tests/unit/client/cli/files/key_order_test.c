@@ -1,7 +1,7 @@
 /* The places of a file's names rise, and few of them change. */
 #include "client/cli/files/key_order.h"
 
-#include "client/cli/formats/shape.h"
+#include "client/cli/overlays/shape.h"
 #include "lib/test.h"
 
 #include <string.h>

@@ -78,7 +78,7 @@ SIM_TEST(a_node_with_a_damaged_last_entry_takes_no_handover)
     assert_int_equal(driver->raft.state, RAFT_FOLLOWER);
 }
 
-/* The driver of replica/stateless_voter.c */
+/* The driver of cluster/replica/transfer/stateless_voter.c */
 TEST(a_node_without_a_state_goes_by_the_end_that_it_has_lost)
 {
     static const struct driver driver = {

@@ -4,21 +4,21 @@
  * them. The process is killed, or the power fails, at each operation of the takeover. The next start
  * must find every entry after the snapshot, the term and the vote.
  *
- * These functions take the place of src/base/worker.c and src/cluster/log/writer.c: crash points need all
+ * These functions take the place of src/base/worker.c and src/log/writer.c: crash points need all
  * operations on one thread. The files are those of the real log. */
 #include "lib/test.h"
 
 #include "base/worker.h"
-#include "cluster/log/writer.h"
 #include "cluster/raft/backend.h"
 #include "cluster/raft/takeover/takeover.h"
 #include "lib/faults/crash_points.h"
 #include "lib/folder_copy.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
+#include "log/writer.h"
 #include "runtime/log.h"
 #include "state/machine/state.h"
-#include "unit/cluster/log/receipts_at_once.h"
+#include "unit/log/receipts_at_once.h"
 
 #include <dirent.h>
 #include <errno.h>

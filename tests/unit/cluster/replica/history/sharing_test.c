@@ -3,8 +3,8 @@
 #include "cluster/replica/parts.h"
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/replica/history/history_feed.h"
 #include "cluster/replica/history/sharing.h"
-#include "cluster/replica/history_feed.h"
 #include "lib/test.h"
 
 #include <stdlib.h>

@@ -1,0 +1,79 @@
+/* Chooses the catalog node for requests to /v1/agent/. TierKV has no Consul agents, so the node is
+ * named after the client's address. */
+#include "api/consul/catalog/agent.h"
+
+#include "runtime/address.h"
+#include "runtime/networks.h"
+#include "state/catalog/registry.h"
+
+#include <arpa/inet.h>
+#include <strings.h>
+
+const char *naming_client_address(h2o_req_t *req)
+{
+    union {
+        struct sockaddr any;
+        struct sockaddr_in four;
+        struct sockaddr_in6 six;
+        struct sockaddr_storage room;
+    } peer = {.room = {0}};
+    char *text = h2o_mem_alloc_pool(&req->pool, INET6_ADDRSTRLEN);
+    req->conn->callbacks->get_peername(req->conn, &peer.any);
+    if (peer.any.sa_family == AF_INET) {
+        return inet_ntop(AF_INET, &peer.four.sin_addr, text, INET6_ADDRSTRLEN);
+    }
+    if (peer.any.sa_family != AF_INET6) {
+        return ""; /* The client has disconnected. The empty name matches no node */
+    }
+    const struct in6_addr *six = &peer.six.sin6_addr;
+    if (IN6_IS_ADDR_V4MAPPED(six)) {
+        return inet_ntop(AF_INET, six->s6_addr + 12, text, INET6_ADDRSTRLEN);
+    }
+    return inet_ntop(AF_INET6, six, text, INET6_ADDRSTRLEN);
+}
+
+/* Whether the catalog has a client's node with this address as its name. Release 0.2 named the node
+ * of a local client by its loopback address, and such clients must still find their registrations.
+ */
+static bool has_registered(const struct loop *loop, const char *address)
+{
+    struct naming_catalog catalog = {0};
+    if (loop->server->options.naming != NULL) {
+        naming_registry_read(loop->server->options.naming, &catalog);
+    }
+    const struct naming_item *node = naming_find(&catalog, NAMING_NODES, address, NULL);
+    const bool found = node != NULL && (node->flags & NAMING_OF_AGENT) != 0;
+    naming_catalog_free(&catalog);
+    return found;
+}
+
+const char *naming_agent(h2o_req_t *req, const struct loop *loop)
+{
+    const char *address = naming_client_address(req);
+    struct replica_status status;
+    struct address here;
+    if (!networks_contain(NETWORKS_LOCALHOST, address) || has_registered(loop, address)) {
+        return address;
+    }
+    replica_status(loop->server->options.replica, &status);
+    if (!address_parse(status.raft_address, &here) || networks_is_loopback(here.host)) {
+        return address;
+    }
+    return h2o_strdup(&req->pool, here.host, SIZE_MAX).base;
+}
+
+bool naming_may_be_agent(const struct replica *replica, const char *node)
+{
+    struct replica_status status = {0};
+    struct address member;
+    if (replica != NULL) {
+        replica_status(replica, &status);
+    }
+    for (size_t i = 0; i < status.n_members; i++) {
+        if (address_parse(status.members[i].raft_address, &member) &&
+            strcasecmp(member.host, node) == 0) {
+            return true;
+        }
+    }
+    return networks_contain("0.0.0.0/0,::/0", node);
+}

@@ -1,0 +1,219 @@
+/* The handlers of /v1/agent/, /v1/catalog/ and /v1/health/. Each turns its request into a query of
+ * the service catalog (reads.c), or into the steps of a change (writes.c).
+ *
+ * form.h defines the terms.
+ */
+#include "api/consul/catalog/endpoints.h"
+
+#include "api/consul/answer.h"
+#include "api/consul/catalog/agent.h"
+#include "api/consul/catalog/reads.h"
+#include "api/consul/catalog/registration.h"
+#include "api/consul/catalog/service_health.h"
+#include "api/consul/catalog/writes.h"
+#include "api/consul/query.h"
+#include "front/http/parameters.h"
+
+#include <string.h>
+
+struct naming_call {
+    h2o_req_t *req;
+    struct loop *loop;
+    const struct naming_route *route;
+    const char *argument; /* The rest of the path, decoded */
+    struct form form;
+};
+
+/* ---- Reads ---- */
+
+void naming_catalog_get(struct naming_call *call)
+{
+    const struct naming_query query = {.subject = call->route->what, .name = call->argument};
+    naming_read(call->req, call->loop, query, call->route->shape);
+}
+
+void naming_agent_get(struct naming_call *call)
+{
+    const struct naming_query query = {.subject = call->route->what,
+                                       .name = naming_agent(call->req, call->loop),
+                                       .id = *call->argument != '\0' ? call->argument : NULL};
+    naming_read(call->req, call->loop, query, call->route->shape);
+}
+
+void naming_verdict_get(struct naming_call *call)
+{
+    service_health_respond(call->req, call->loop, call->argument,
+                           call->route->shape == RENDER_VERDICT);
+}
+
+void naming_state_get(struct naming_call *call)
+{
+    struct naming_query query = {.subject = call->route->what, .name = ""};
+    uint64_t status;
+    if (strcmp(call->argument, "any") != 0) {
+        query.unwanted = render_status_read(call->argument, &status) ? ~(1u << status) : ~0u;
+    }
+    naming_read(call->req, call->loop, query, call->route->shape);
+}
+
+/* ---- Writes ---- */
+
+static json_t *body_of(struct naming_call *call)
+{
+    return form_parse(&call->form, call->req->entity);
+}
+
+static bool flag_of(struct naming_call *call, const char *name)
+{
+    const char *value = query_value(call->req, name).base;
+    bool is_set = false;
+    if (value != NULL && !parameter_flag_read(value, &is_set)) {
+        form_fail(&call->form, 400, "Invalid value for %s: \"%s\"", name, value);
+    }
+    return is_set;
+}
+
+static const char *text_of(struct naming_call *call, const char *name)
+{
+    const char *value = query_value(call->req, name).base;
+    return value != NULL ? value : "";
+}
+
+static void agent_write(const struct naming_call *call)
+{
+    naming_write(call->req, call->loop, &call->form, false);
+}
+
+void naming_service_register(struct naming_call *call)
+{
+    call->form.client = naming_client_address(call->req);
+    registration_of_service(&call->form, body_of(call), naming_agent(call->req, call->loop),
+                            &call->loop->server->options, flag_of(call, "replace-existing-checks"));
+    agent_write(call);
+}
+
+void naming_check_register(struct naming_call *call)
+{
+    call->form.client = naming_client_address(call->req);
+    registration_of_check(&call->form, body_of(call), naming_agent(call->req, call->loop),
+                          &call->loop->server->options);
+    agent_write(call);
+}
+
+void naming_item_deregister(struct naming_call *call)
+{
+    const struct naming_item item = {.kind = call->route->what,
+                                     .node = naming_agent(call->req, call->loop),
+                                     .id = call->argument};
+    form_step(&call->form, NAMING_EXPECT, &item);
+    form_step(&call->form, NAMING_REMOVE, &item);
+    agent_write(call);
+}
+
+void naming_maintenance_set(struct naming_call *call)
+{
+    if (!query_has(call->req, "enable")) {
+        form_fail(&call->form, 400, "Missing value for enable");
+    }
+    registration_of_maintenance(&call->form, naming_agent(call->req, call->loop), call->argument,
+                                flag_of(call, "enable") ? text_of(call, "reason") : NULL);
+    agent_write(call);
+}
+
+static void heartbeat_send(struct naming_call *call, uint64_t status, const char *output)
+{
+    const struct naming_item report = {.kind = NAMING_CHECK,
+                                       .node = naming_agent(call->req, call->loop),
+                                       .id = call->argument,
+                                       .status = status,
+                                       .output = form_output(&call->form, output)};
+    form_step(&call->form, NAMING_REPORT, &report);
+    agent_write(call);
+}
+
+void naming_check_report(struct naming_call *call)
+{
+    heartbeat_send(call, call->route->what, text_of(call, "note"));
+}
+
+void naming_check_update(struct naming_call *call)
+{
+    json_t *body = body_of(call);
+    const char *name = form_text(&call->form, body, "Status", "");
+    uint64_t status = 0;
+    if (!render_status_read(name, &status)) {
+        form_fail(&call->form, 400, "Invalid check status: '%s'", name);
+    }
+    heartbeat_send(call, status, form_text(&call->form, body, "Output", ""));
+}
+
+static void catalog_write(struct naming_call *call,
+                          void (*translate)(struct form *form, json_t *body))
+{
+    json_t *body = body_of(call);
+    const char *own = call->loop->server->options.datacenter;
+    if (strcmp(form_text(&call->form, body, "Datacenter", own), own) != 0) {
+        form_fail(&call->form, 500, "No path to datacenter");
+    }
+    translate(&call->form, body);
+    naming_write(call->req, call->loop, &call->form, true);
+}
+
+void naming_catalog_register(struct naming_call *call)
+{
+    catalog_write(call, registration_in_catalog);
+}
+
+void naming_catalog_deregister(struct naming_call *call)
+{
+    catalog_write(call, registration_out_of_catalog);
+}
+
+/* ---- Dispatch ---- */
+
+static bool is_from_browser(const h2o_req_t *req)
+{
+    const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_USER_AGENT, -1);
+    const h2o_iovec_t *agent = at >= 0 ? &req->headers.entries[at].value : NULL;
+    return agent != NULL && h2o_strstr(agent->base, agent->len, H2O_STRLIT("Mozilla/")) == 0;
+}
+
+/* Returns the methods that this client may use on the route. Some writes accept GET, but not from a
+ * browser, because any web page can make a browser send a GET (CSRF). */
+static const char *methods_allowed(const h2o_req_t *req, const struct route *route)
+{
+    return strstr(route->methods, "PUT") != NULL && is_from_browser(req) ? "PUT" : route->methods;
+}
+
+static void call_begin(struct naming_call *call, const char *methods, const char *rest,
+                       size_t length)
+{
+    const struct naming_route *route = call->route;
+    h2o_req_t *req = call->req;
+    char *argument = h2o_mem_alloc_pool(&req->pool, length + 1);
+    const long n = uri_decode(rest, length, argument);
+    if (!route_method_is_in(req->method, methods)) {
+        answer_not_allowed(req, call->loop, methods);
+    } else if (n < 0 || memchr(argument, '\0', (size_t)n) != NULL) {
+        answer_text(req, call->loop, 400, "Invalid escape in the path");
+    } else if (n == 0 && route->argument != NULL) {
+        answer_text(req, call->loop, 400, form_print(&call->form, "Missing %s", route->argument));
+    } else {
+        argument[n] = '\0';
+        call->argument = argument;
+        route->begin(call);
+    }
+}
+
+void naming_endpoint(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
+{
+    struct naming_call call = {
+        .req = req, .loop = loop, .route = route->own, .form.pool = &req->pool};
+
+    if (loop->server->options.naming == NULL) {
+        answer_text(req, loop, 404, "");
+    } else {
+        call_begin(&call, methods_allowed(req, route), path.base + route->path_length,
+                   path.len - route->path_length);
+    }
+}

@@ -1,0 +1,130 @@
+/* Consul's /v1/agent/health/service/. Reports the worst health among a service's instances on the
+ * client's node as the HTTP status: 200 for passing, 429 for warning, and 503 for critical. */
+#include "api/consul/catalog/service_health.h"
+
+#include "api/consul/answer.h"
+#include "api/consul/catalog/agent.h"
+#include "api/consul/catalog/render.h"
+#include "api/consul/poll.h"
+#include "front/http/caller.h"
+#include "front/http/preferences.h"
+#include "front/http/respond.h"
+#include "front/loop/buffers.h"
+#include "security/services.h"
+#include "state/catalog/registry.h"
+
+#include <stdlib.h>
+
+/* The state of one request. Allocated in the request's pool. */
+struct health_request {
+    /* Must be first: one pointer is cast both to struct poll and to this struct. */
+    struct poll poll;
+    const char *service;
+    bool is_id;
+    struct naming_catalog catalog; /* A snapshot, valid only within verdict_send() */
+    int status;                    /* The HTTP status for the worst instance so far */
+    /* The status name, such as "warning", of the least healthy instance so far; NULL if no instance
+     * was found. */
+    const char *text;
+};
+
+static bool instance_judge(void *context, const struct naming_match *match)
+{
+    static const int statuses[] = {
+        [NAMING_PASSING] = 200, [NAMING_WARNING] = 429, [NAMING_CRITICAL] = 503};
+    struct health_request *verdict = context;
+    const int status = statuses[naming_worst(&verdict->catalog, match)];
+    if (verdict->text == NULL || status > verdict->status) {
+        verdict->status = status;
+        verdict->text = render_verdict(&verdict->catalog, match);
+    }
+    return true;
+}
+
+/* Whether the client wants plain text, by ?format=text or by its Accept header. As in Consul,
+ * text/plain must be first in that header, because many JSON clients list it too. */
+static bool wants_text(h2o_req_t *req)
+{
+    const h2o_iovec_t format = query_value(req, "format");
+    const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_ACCEPT, -1);
+    const h2o_iovec_t *accept = at >= 0 ? &req->headers.entries[at].value : NULL;
+    return h2o_memis(format.base, format.len, H2O_STRLIT("text")) ||
+           (accept != NULL &&
+            h2o_strstr(accept->base, accept->len, H2O_STRLIT("text/plain")) == 0 &&
+            preferences_choose(req, "text/plain"));
+}
+
+static request_room_go_on room_found;
+
+/* Sends the JSON response, or drops it and waits if the memory budget is exhausted. `room` is the
+ * memory reserved by such a wait, or NULL at the first attempt. */
+static void json_send(struct health_request *verdict, h2o_req_t *req, struct loop *loop,
+                      struct room *room, struct text *json)
+{
+    if (json->n > RENDER_BYTES_MAX) {
+        free(json->bytes);
+        answer_too_large(req, loop);
+        return;
+    }
+    if (room != NULL) {
+        buffers_count(loop, json->n);
+        room_leave(room);
+    } else if (!answer_has_room(loop, json->n)) {
+        free(json->bytes);
+        request_room_await(req, loop, json->n, room_found, verdict);
+        return;
+    }
+    answer_json_status(req, loop, verdict->status, json);
+}
+
+static void verdict_send(struct health_request *verdict, h2o_req_t *req, struct loop *loop,
+                         struct room *room)
+{
+    verdict->status = 404;
+    verdict->text = NULL;
+    const char *node = naming_agent(req, loop);
+    const bool is_id = verdict->is_id;
+    struct naming_query query = {.subject = is_id ? NAMING_OF_NODE_SERVICES : NAMING_OF_INSTANCES,
+                                 .name = is_id ? node : verdict->service,
+                                 .id = is_id ? verdict->service : node};
+    naming_registry_read(loop->server->options.naming, &verdict->catalog);
+    struct services_reader reader;
+    query.filter = services_filter(loop_grants(loop), &caller_of(req)->identity, &query, &reader);
+    naming_select(&verdict->catalog, &query, instance_judge, verdict);
+    const bool is_text = wants_text(req) || (is_id && verdict->text == NULL);
+    struct text json = {0};
+    if (!is_text) {
+        json = render_answer(&verdict->catalog, &query, is_id ? RENDER_VERDICT : RENDER_VERDICTS,
+                             loop->server->options.datacenter);
+    }
+    naming_catalog_free(&verdict->catalog);
+    if (is_text) {
+        answer_text(req, loop, verdict->status,
+                    verdict->text != NULL ? verdict->text
+                                          : "No such service was registered from this address");
+    } else {
+        json_send(verdict, req, loop, room, &json);
+    }
+}
+
+static void room_found(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
+{
+    if (room == NULL) {
+        respond_no_room(req, loop);
+        return;
+    }
+    verdict_send(own, req, loop, room);
+}
+
+static void verdict_read(struct runner *runner)
+{
+    verdict_send(runner->call.context, request_take(runner->request), runner->loop, NULL);
+}
+
+void service_health_respond(h2o_req_t *req, struct loop *loop, const char *service, bool is_id)
+{
+    struct health_request *verdict = h2o_mem_alloc_pool(&req->pool, sizeof(*verdict));
+    *verdict =
+        (struct health_request){.poll = {.read = verdict_read}, .service = service, .is_id = is_id};
+    poll_begin(req, loop, &verdict->poll);
+}

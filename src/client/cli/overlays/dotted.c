@@ -1,0 +1,189 @@
+/* Flattens nested keys and lists into Java property names, such as server.port
+ * and hosts[0].name. The names are those that Spring reads from YAML:
+ *
+ *   YAML                               .properties
+ *   server: {port: 8080}               server.port=8080
+ *   hosts: [a, {name: b}]              hosts[0]=a and hosts[1].name=b
+ *   labels: {kubernetes.io/name: web}  labels.kubernetes.io/name=web
+ *   map: {"[a.b]": 1}                  map[a.b]=1
+ *   a: null, or a: []                  a=
+ *   a: {}                              nothing
+ *
+ * A slash between square brackets, as in app.url[/a/b], is part of the name. So is any slash in a
+ * name from a .properties file. server.port and server/port in one prefix collide, which is an
+ * error.
+ */
+#include "client/cli/overlays/dotted.h"
+
+#include "document/tree/parse_tree.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Limits the total size of the generated names. It can far exceed the input, because each item of a
+ * list repeats the list's name. */
+#define NAMES_BYTES_MAX (64u << 20)
+
+struct dotter {
+    struct settings *dotted;
+    struct text name;
+    size_t names_bytes;
+    /* The index of the input setting that is being converted. Each generated property stores this
+     * index in its `line` field. If two properties get the same name, the error can then name the
+     * original key. */
+    size_t source;
+    struct settings_format_error *error;
+};
+
+/* Whether byte `at` of the name is a slash that becomes a dot. Names from a file's second YAML
+ * document begin with ---2/, and so on. That slash stays, because the file writer needs it to
+ * separate the documents. */
+static bool joins_levels(const struct setting *setting, size_t at)
+{
+    return parse_tree_opens_level(setting, at) &&
+           (syntax_document_of(setting) == 0 || at != strcspn(setting->name, "/"));
+}
+
+static bool property_add(struct dotter *dotter, const char *value, size_t n, uint32_t shape)
+{
+    dotter->names_bytes += dotter->name.n;
+    if (dotter->dotted->n == SETTINGS_NAMES_MAX || dotter->names_bytes > NAMES_BYTES_MAX) {
+        return syntax_fail(dotter->error, 0,
+                           "the properties would have more than %d names, or %u MiB of them",
+                           SETTINGS_NAMES_MAX, NAMES_BYTES_MAX >> 20);
+    }
+    if (dotter->name.failed) {
+        return syntax_fail_memory(dotter->error);
+    }
+    struct setting *property =
+        settings_add(dotter->dotted, dotter->name.bytes, dotter->name.n, value, n);
+    if (property == NULL) {
+        return syntax_fail_memory(dotter->error);
+    }
+    property->shape = shape & SETTING_REFERENCES;
+    property->place = (uint32_t)dotter->dotted->n;
+    property->line = dotter->source;
+    return true;
+}
+
+static bool is_null(const char *text, size_t n)
+{
+    const char *word = parse_tree_word(text, n);
+    return (word != NULL && strcmp(word, "null") == 0) || (n == 4 && memcmp(text, "null", n) == 0);
+}
+
+/* Adds the properties for a parsed value, recursively. As in Spring, null and an empty list give an
+ * empty value, and an empty map gives no property. */
+static bool node_add(struct dotter *dotter, const struct parse_tree_node *node)
+{
+    if (node->n_members == 0 && node->kind != PARSE_TREE_OBJECT) {
+        const bool is_empty =
+            node->kind == PARSE_TREE_LITERAL && is_null(node->text, node->text_len);
+        return property_add(dotter, node->text, is_empty ? 0 : node->text_len, 0);
+    }
+    const size_t n = dotter->name.n;
+    bool ok = true;
+    for (size_t i = 0; ok && i < node->n_members; i++) {
+        const struct parse_tree_node *name = node->members[i].name;
+        if (name != NULL) {
+            text_add_string(&dotter->name, name->text[0] == '[' ? "" : ".");
+            text_add(&dotter->name, name->text, name->text_len);
+        } else {
+            char index[32];
+            snprintf(index, sizeof(index), "[%zu]", i);
+            text_add_string(&dotter->name, index);
+        }
+        ok = node_add(dotter, node->members[i].value);
+        dotter->name.n = n;
+    }
+    return ok;
+}
+
+/* Converts one setting to a property, or to several properties if its value is a list. */
+static bool setting_add(struct dotter *dotter, const struct setting *setting)
+{
+    dotter->name.n = 0;
+    for (size_t i = 0; i < setting->name_len; i++) {
+        if (!joins_levels(setting, i)) {
+            text_add(&dotter->name, &setting->name[i], 1);
+        } else if (setting->name[i + 1] != '[') {
+            text_add(&dotter->name, ".", 1);
+        }
+    }
+    struct settings_format_error ignored;
+    struct syntax_cursor cursor = {setting->value, 1, &ignored};
+    struct parse_tree parse_tree = parse_tree_begin(&cursor);
+    const struct parse_tree_node *list = parse_tree_list_parse(&parse_tree, setting);
+    /* A null becomes an empty value. ~ counts as null only if it is known to be unquoted YAML,
+     * because it could also be a path. */
+    const bool is_empty = (setting->shape & SETTING_QUOTED) == 0 &&
+                          is_null(setting->value, setting->value_len) &&
+                          ((setting->shape & SETTING_BARE) != 0 || *setting->value == 'n');
+    bool ok = true;
+    if (list != NULL) {
+        ok = node_add(dotter, list);
+    } else if (!parse_tree_is_empty_map(setting)) {
+        ok =
+            property_add(dotter, setting->value, is_empty ? 0 : setting->value_len, setting->shape);
+    }
+    parse_tree_free(&parse_tree);
+    return ok;
+}
+
+bool dotted_make(const struct settings *settings, struct settings *dotted,
+                 struct settings_format_error *ret_error)
+{
+    struct dotter dotter = {.dotted = dotted, .error = ret_error};
+    struct syntax_turn *turns = calloc(settings->n + 1, sizeof(*turns));
+    bool ok = true;
+
+    if (turns == NULL) {
+        return syntax_fail_memory(ret_error);
+    }
+    for (size_t i = 0; i < settings->n; i++) {
+        turns[i] = (struct syntax_turn){&settings->list[i], 1, 0, syntax_rank(&settings->list[i])};
+    }
+    syntax_turns_sort(turns, settings->n);
+    for (size_t i = 0; ok && i < settings->n; i++) {
+        dotter.source = (size_t)(turns[i].first - settings->list);
+        ok = setting_add(&dotter, turns[i].first);
+    }
+    free(turns);
+    free(dotter.name.bytes);
+    if (!ok) {
+        return false;
+    }
+    const struct setting *twin = settings_sort(dotted);
+    if (twin == NULL) {
+        return true;
+    }
+    return syntax_fail(ret_error, 0, "\"%.150s\" and \"%.150s\" collide: both become %.150s",
+                       settings->list[twin[-1].line].name, settings->list[twin->line].name,
+                       twin->name);
+}
+
+/* Returns a bit for each slash that would become a dot, with bit 0 for the name's last slash. */
+static uint32_t joining_slashes_find(const struct setting *setting)
+{
+    uint32_t slashes = 0;
+
+    for (size_t at = 0; at < setting->name_len; at++) {
+        if (setting->name[at] == '/') {
+            slashes = slashes << 1 | joins_levels(setting, at);
+        }
+    }
+    return slashes;
+}
+
+void dotted_protect(struct settings *settings)
+{
+    for (size_t i = 0; i < settings->n; i++) {
+        struct setting *setting = &settings->list[i];
+        setting->shape |= format_flags_of_slashes(joining_slashes_find(setting), setting->name,
+                                                  setting->name_len);
+        if (parse_tree_is_vacant(setting) ||
+            parse_tree_is_array(setting->value, setting->value_len)) {
+            setting->shape |= SETTING_QUOTED;
+        }
+    }
+}

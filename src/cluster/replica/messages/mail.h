@@ -1,0 +1,48 @@
+/* Requests to one particular member, called "letters": questions (REPLICA_ASK), and changes of the
+ * membership for the leader.
+ *
+ * Unlike a request of client.h, a letter has no request id. So it is never sent again while its
+ * outcome is unknown. A reply also reaches a
+ * sender that was removed meanwhile.
+ *
+ * Without a reply, a question fails with REPLICA_UNREACHABLE, and a change with REPLICA_UNKNOWN.
+ * All functions run on the Raft loop.
+ */
+#ifndef TIERKV_CLUSTER_REPLICA_MESSAGES_MAIL_H
+#define TIERKV_CLUSTER_REPLICA_MESSAGES_MAIL_H
+
+#include "cluster/replica/messages/transport.h"
+
+struct replica;
+struct replica_operation;
+
+/* The open requests to and from other members. Only mail.c writes the fields. */
+struct mail {
+    struct letter *letters;  /* Open requests that this node has sent */
+    uint64_t number;         /* The sequence number of the last request sent */
+    struct inbox *questions; /* Received questions: see replica_questions() */
+    struct inbox *check_questions;
+    size_t n_errands; /* Received requests that have no reply yet */
+    struct forward_batch batch;
+};
+
+/* Creates the inboxes. Returns 0, or -1 if out of memory or descriptors. Call mail_close in either
+ * case. */
+int mail_open(struct mail *mail);
+void mail_close(struct mail *mail);
+/* Sends the question of a REPLICA_ASK operation. If that fails, gives the operation back to its
+ * requester with an error. */
+void mail_ask(struct replica *replica, struct replica_operation *operation);
+/* Gives a change of the membership back to its requester, as queue_return() does. But if the change
+ * has the flag `forward` and another node leads, sends it to that node instead. */
+void mail_change_return(struct replica *replica, struct replica_operation *operation, int status);
+/* These two handle a received request (FORWARD_LETTER) and a received reply (FORWARD_REPLY). */
+void mail_letter_receive(struct replica *replica, const struct forward_frame *frame);
+void mail_reply_receive(struct replica *replica, const struct forward_frame *frame);
+/* Fails requests that have timed out. If the receiver of a change did not lead, submits the change
+ * again once there is a new leader. Call it once in each iteration of the loop. */
+void mail_turn(struct replica *replica);
+/* Fails all requests that this node has sent, when the node stops. */
+void mail_abandon(struct replica *replica);
+
+#endif

@@ -1,0 +1,36 @@
+/* The wire format of requests to one member (the "letters" of mail.h) and of their replies. Both
+ * have the same layout. Integers are little-endian.
+ *
+ *   u16 type of the operation: see `types` in mail_codec.c
+ *   u16 1 for a question about health checks; else 0
+ *   u32 status (of REPLICA_ERRORS, positive); only used in a reply
+ *   u64 allowed_by
+ *
+ * The rest depends on the type:
+ *
+ *   a question or an answer      a change of the membership
+ *   u64 size of the message      u64 flags, incarnation, leader_id
+ *   the message                  the strings of the change, each with a NUL
+ *
+ * The functions allocate memory, but have no other side effects.
+ */
+#ifndef TIERKV_CLUSTER_REPLICA_MESSAGES_MAIL_CODEC_H
+#define TIERKV_CLUSTER_REPLICA_MESSAGES_MAIL_CODEC_H
+
+#include "cluster/replica/messages/transport.h"
+#include "cluster/replica/operation.h"
+
+/* Appends the operation to the batch, as a request or a reply. Returns false if out of memory. */
+bool mail_encode(struct forward_batch *batch, uint64_t number,
+                 const struct replica_operation *operation);
+
+/* Decodes a request into a zeroed operation. A question becomes a REPLICA_ANSWER. A membership
+ * change is stored in `room`, which must outlive the operation. Returns false if the frame is
+ * malformed, or if out of memory. The operation then owns no memory. */
+bool mail_letter_decode(const struct raft_buffer *frame, struct replica_operation *operation,
+                        struct replica_change *room);
+/* Decodes a reply into the status and the results of `operation`. Returns false, and changes
+ * nothing, if the frame is malformed or if out of memory. */
+bool mail_reply_decode(const struct raft_buffer *frame, struct replica_operation *operation);
+
+#endif

@@ -1,0 +1,848 @@
+/* Checks a key against a rule that demands a format and perhaps a JSON Schema. See rule.h.
+ *
+ * A key holds either a whole document (a "file"), or one field of a document that was split into
+ * keys (a "setting"). A field's *path* is the part of the key after the rule's prefix: under app/,
+ * the key app/db/port has the path db/port. A *section* is an object within the document, such as
+ * db. *Format flags* ("hints") are the key flags in which `tierkv import` records a field's type
+ * and nesting.
+ *
+ * form_rule_check() takes these steps:
+ * 1. Look at the format flags and the schema, to see whether the key can be a field.
+ * 2. If it can, validate it as a document that has nothing but the objects on its path, such as
+ *    {"db": {"port": VALUE}}. A key does not say which type its text has. Without format flags, it
+ *    does not say which slashes separate levels either. So a validation error leads to a retry with
+ *    another interpretation.
+ * 3. If the key could also be a file, decide between the two: by the value, by the stored version
+ *    of the key, by neighbouring keys, and last by the heuristics of value_heuristics.c.
+ * 4. If the key is a file, parse it, and validate it against the whole schema.
+ *
+ * For a user, the first line that applies tells the two kinds apart:
+ * a. The import of a file writes fields, with format flags. The import of a folder writes files,
+ *    unless the schema or the stored keys show that it holds fields.
+ * b. A key is a file if the schema's top level has no property for the start of its path.
+ * c. A key that exists keeps its kind. A plain value that fits as a field does not wait for the
+ *    cold disk, so it may replace a cold file.
+ * d. A new key is a field if the schema names a single value at its path.
+ * e. It is a field beside other fields, and a file if it has only files as neighbours.
+ * f. Otherwise one line of plain text or a JSON array is a field. So is an empty or longer text
+ *    where additionalProperties or patternProperties declares single values. The rest are files.
+ *
+ * In d to f, a value that sets a top-level property of the schema may still count as a file. Beside
+ * fields, a plain value may replace a file whose key names a single value.
+ *
+ * A slash in a key opens a level. It is part of a name, as in kubernetes.io/name, only if the
+ * format flags say so, or where the schema allows no object.
+ *
+ * schema.h defines "clause". A "single value" is one that is not an object with members of its own.
+ */
+#include "document/schema/rule.h"
+
+#include "base/utf8.h"
+#include "document/flat/format_flags.h"
+#include "document/flat/syntax.h"
+#include "document/schema/shorthand.h"
+#include "document/schema/time_limit.h"
+#include "document/schema/value_heuristics.h"
+
+#include <stdio.h>
+
+/* The maximum length of a field's value that may be parsed as an unquoted YAML scalar, such as TRUE
+ * or 0x10. A longer value is quoted when the fields are exported to a file. */
+#define BARE_BYTES_MAX 1000
+/* Only this many bytes of a value are searched for the schema's property names. */
+#define HEAD_BYTES_MAX 4096
+
+/* ---- Checking a whole document ---- */
+
+static bool start_check(struct tree *tree, const struct form_key *key)
+{
+    if (utf8_mark_bytes(key->value, key->value_len) > 0) {
+        return tree_fail(tree, 1, 1,
+                         "a byte-order mark comes first, and many parsers refuse it; save the file "
+                         "as UTF-8 without one");
+    }
+    return !tree_may_be_of_spring(tree) || form_key_has_hint(key) ||
+           !syntax_is_web_page(key->value, key->value_len) ||
+           tree_fail(tree, 1, 0, SYNTAX_WEB_PAGE);
+}
+
+static bool document_fits(const struct form_rule *rule, const struct form_key *key,
+                          struct tree *tree)
+{
+    return start_check(tree, key) && tree_read_text(tree, key->value, key->value_len) &&
+           (rule->schema == NULL || schema_validate(rule->schema, tree));
+}
+
+/* ---- Telling fields from files, by format flags, schema and value ---- */
+
+size_t form_rule_folder(const struct form_rule *rule, const char *key, size_t key_len)
+{
+    const size_t n = strlen(rule->prefix);
+
+    if (n == 0) {
+        /* The rule has no key prefix. If it selects keys by a suffix such as .yaml, there is no
+         * prefix under which a document could be split into fields. So no key is a field of such a
+         * rule. */
+        return *rule->suffix == '\0' ? 0 : SIZE_MAX;
+    }
+    if (!text_begins(key, key_len, rule->prefix)) {
+        return SIZE_MAX;
+    }
+    if (rule->prefix[n - 1] == '/') {
+        return n;
+    }
+    return n < key_len && key[n] == '/' ? n + 1 : SIZE_MAX;
+}
+
+bool form_rule_may_name(const char *schema, const char *path, size_t n)
+{
+    size_t word = 0;
+
+    while (word < n && (unsigned char)path[word] >= ' ' && strchr("./\"\\", path[word]) == NULL) {
+        word++;
+    }
+    return text_begins(path, n, "---") || memmem(schema, strlen(schema), path, word) != NULL ||
+           strstr(schema, keywords[KEYWORD_PATTERN_PROPERTIES].name) != NULL;
+}
+
+static bool has_suffix(const struct form_rule *rule, const struct form_key *key)
+{
+    const size_t n = strlen(rule->suffix);
+
+    return n <= key->key_len && memcmp(key->key + key->key_len - n, rule->suffix, n) == 0;
+}
+
+/* Stores the key's path in ret_path->name. If a file had several documents, the keys of document N
+ * (from 2 on) have an extra path segment "---N/", which is skipped. Returns false if the key has no
+ * path, or the path is not UTF-8. */
+static bool path_find(const struct form_rule *rule, const struct form_key *key,
+                      struct tree_node *ret_path)
+{
+    size_t at = form_rule_folder(rule, key->key, key->key_len);
+
+    if (at >= key->key_len || utf8_prefix(key->key + at, key->key_len - at) < key->key_len - at) {
+        return false;
+    }
+    const char *slash = memchr(key->key + at, '/', key->key_len - at);
+    if (slash != NULL && syntax_document(key->key + at, (size_t)(slash - key->key) - at) != 0) {
+        at = (size_t)(slash + 1 - key->key);
+    }
+    *ret_path =
+        (struct tree_node){.name = key->key + at, .name_len = (uint32_t)(key->key_len - at)};
+    return true;
+}
+
+/* Returns whether a pattern of patternProperties matches the name specifically. A pattern that also
+ * matches an arbitrary word does not count, because it would match the names of files too. */
+static bool pattern_names(struct walk *walk, const struct pattern *pattern, const char *name,
+                          size_t n)
+{
+    return pattern_matches(pattern, walk, name, n) &&
+           !pattern_matches(pattern, walk, "word", strlen("word"));
+}
+
+/* Returns whether the clause names the start of the path, by properties or patternProperties. A
+ * callback for shorthand_describes(), which tries it on each clause of a schema. */
+static bool names_path(struct walk *walk, const struct schema_clause *clause,
+                       const struct tree_node *path)
+{
+    const char *slash = memchr(path->name, '/', path->name_len);
+    const size_t first = slash != NULL ? (size_t)(slash - path->name) : path->name_len;
+
+    if (clause->keyword == KEYWORD_PROPERTIES) {
+        for (size_t n = 1; n <= path->name_len; n++) {
+            if ((n == path->name_len || path->name[n] == '/') && walk_spend(walk, 1) &&
+                tree_find(clause->value, path->name, n) != NULL) {
+                return true;
+            }
+        }
+        return tree_may_be_of_spring(walk->tree) && shorthand_section(walk, clause, path) != NULL;
+    }
+    for (size_t i = 0; clause->keyword == KEYWORD_PATTERN_PROPERTIES && i < clause->n_schemas;
+         i++) {
+        if (pattern_names(walk, clause->patterns[i], path->name, first)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool declares_path(struct walk *walk, const struct schema_clause *clause,
+                          const struct tree_node *path);
+
+/* Returns whether `schema` declares the rest of the path, in the sense of declares_path(). `schema`
+ * is the subschema of the member whose name is the first `n` bytes of the path. */
+static bool declares_rest(struct walk *walk, const struct schema *schema, struct tree_node path,
+                          uint32_t n)
+{
+    if (n == path.name_len) {
+        return path.kind == TREE_OBJECT || (schema != NULL && schema->clauses != NULL &&
+                                            !shorthand_describes(walk, schema, NULL, NULL));
+    }
+    path.name += n + 1;
+    path.name_len -= n + 1;
+    return shorthand_describes(walk, schema, declares_path, &path);
+}
+
+static bool limits_value(struct walk *walk, const struct schema_clause *clause,
+                         const struct tree_node *path)
+{
+    (void)walk;
+    (void)path;
+    return clause->keyword == KEYWORD_TYPE || clause->keyword == KEYWORD_ENUM ||
+           clause->keyword == KEYWORD_PATTERN;
+}
+
+/* Returns whether subschema `i` of an additionalProperties or patternProperties clause describes
+ * the member whose name is the first `n` bytes of the path. */
+static bool takes_name(struct walk *walk, const struct schema_clause *clause, size_t i,
+                       const struct tree_node *path, uint32_t n)
+{
+    const bool takes_any =
+        n < path->name_len ||
+        (path->is_part && shorthand_describes(walk, clause->schemas[i], limits_value, path));
+
+    if (clause->keyword == KEYWORD_ADDITIONAL_PROPERTIES) {
+        return takes_any;
+    }
+    if (takes_any) {
+        return pattern_matches(clause->patterns[i], walk, path->name, n);
+    }
+    return pattern_names(walk, clause->patterns[i], path->name, n);
+}
+
+/* Returns whether `clause` declares a single value at exactly this path. shorthand_describes()
+ * tries this function on the clauses of a schema. The caller can set two fields of `path` to
+ * accept more:
+ * - If path->kind is TREE_OBJECT, the path may also lead to a section.
+ * - If path->is_part is set, the path's last name need not be listed in the schema. It is enough
+ *   that the schema allows arbitrary names with single values there, as by additionalProperties. */
+static bool declares_path(struct walk *walk, const struct schema_clause *clause,
+                          const struct tree_node *path)
+{
+    bool does = false, is_first = true;
+
+    for (uint32_t n = 1; schema_clause_is_about_members(clause) && n <= path->name_len && !does &&
+                         walk_spend(walk, 1);
+         n++) {
+        const bool is_last = n == path->name_len;
+        if (!is_last && path->name[n] != '/' &&
+            (path->name[n] != '.' || !tree_may_be_of_spring(walk->tree))) {
+            continue;
+        }
+        if (clause->keyword == KEYWORD_PROPERTIES) {
+            const struct tree_node *found = tree_find(clause->value, path->name, n);
+            does = found != NULL &&
+                   declares_rest(walk, clause->schemas[found - clause->value->members], *path, n);
+            continue;
+        }
+        for (size_t i = 0; is_first && i < clause->n_schemas && !does; i++) {
+            does = takes_name(walk, clause, i, path, n) &&
+                   declares_rest(walk, clause->schemas[i], *path, n);
+        }
+        is_first = is_first && !is_last && path->name[n] != '/';
+    }
+    return does;
+}
+
+static bool is_map_entry(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct walk walk = {.tree = &tree};
+    struct tree_node path;
+
+    if (*rule->suffix != '\0' || !path_find(rule, key, &path)) {
+        return false;
+    }
+    path.is_part = true;
+    const bool is_entry = shorthand_describes(&walk, rule->schema->root, declares_path, &path);
+    pattern_matcher_free(walk.matcher);
+    return is_entry;
+}
+
+/* Returns whether a line of the value sets a top-level property of the schema. This also recognizes
+ * a document that has a syntax error. */
+static bool resembles_document(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct walk walk = {.tree = &tree};
+    const size_t n = key->value_len < HEAD_BYTES_MAX ? key->value_len : HEAD_BYTES_MAX;
+    bool does = false;
+
+    for (size_t at = 0; *rule->suffix == '\0' && at < n && !does;) {
+        const char *line = key->value + at, *line_end = memchr(line, '\n', n - at);
+        const size_t line_len = line_end != NULL ? (size_t)(line_end - line) : n - at;
+        struct tree_node member = {0};
+        member.name_len = (uint32_t)value_heuristics_name_find(line, line + line_len, &member.name);
+        does = member.name_len > 0 &&
+               shorthand_describes(&walk, rule->schema->root, names_path, &member);
+        at += line_len + 1;
+    }
+    pattern_matcher_free(walk.matcher);
+    return does;
+}
+
+/* Guesses from the text whether the key is a field; used when nothing else decides. The test is
+ * looser if the schema allows arbitrary names with single values at this path, as by
+ * additionalProperties: the text may then also be empty, or have several lines. */
+static bool resembles_field(const struct form_rule *rule, const struct form_key *key)
+{
+    return value_heuristics_is_value(rule, key) ||
+           (is_map_entry(rule, key) && !value_heuristics_is_file(rule, key) &&
+            !resembles_document(rule, key));
+}
+
+/* Returns whether the value has the punctuation of an object. This quick test avoids parsing most
+ * fields. The value must not be empty. */
+static bool may_be_object(const struct tree *tree, const char *value, size_t n)
+{
+    if (tree_is_flat(tree)) {
+        return memchr(value, '=', n) != NULL || memmem(value, n, ": ", 2) != NULL;
+    }
+    /* Outside braces, YAML needs white space after the ':' or '?' that marks a key. So the colon of
+     * a URL does not count. */
+    for (size_t i = 0; i < n; i++) {
+        const unsigned char next = i + 1 < n ? (unsigned char)value[i + 1] : ' ';
+        if (value[i] == '{' ||
+            ((value[i] == ':' || value[i] == '?') && (next <= ' ' || next > '~'))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The result of checking a value as a whole document:
+ * - WHOLE_NOT: the value is not a valid object, or the rule has a suffix.
+ * - WHOLE_FITS: the value is a valid object. This is weak evidence: if the schema has no
+ *   `required`, even the text "Note: hi" is valid.
+ * - WHOLE_NAMED: in addition, the schema names one of the object's members. */
+enum whole { WHOLE_NOT, WHOLE_FITS, WHOLE_NAMED };
+
+/* Parses and validates the value as a whole document, ignoring a byte-order mark. */
+static enum whole check_as_document(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct walk walk = {.tree = &tree};
+    struct form_key bare = *key;
+    if (utf8_mark_bytes(key->value, key->value_len) > 0) {
+        bare.value += strlen(SYNTAX_BOM);
+        bare.value_len -= strlen(SYNTAX_BOM);
+    }
+    const bool fits = *rule->suffix == '\0' && key->value_len > 0 &&
+                      may_be_object(&tree, key->value, key->value_len) &&
+                      document_fits(rule, &bare, &tree) && tree.open[0].kind == TREE_OBJECT;
+    bool is_named = false;
+
+    for (size_t i = 0; fits && !is_named && i < tree.open[0].n; i++) {
+        is_named =
+            shorthand_describes(&walk, rule->schema->root, names_path, &tree.open[0].members[i]);
+    }
+    pattern_matcher_free(walk.matcher);
+    tree_free(&tree);
+    return is_named ? WHOLE_NAMED : fits ? WHOLE_FITS : WHOLE_NOT;
+}
+
+static bool may_name_member(struct walk *walk, const struct schema_clause *clause,
+                            const struct tree_node *value)
+{
+    (void)walk;
+    for (size_t i = 0; clause->keyword == KEYWORD_PROPERTIES && i < clause->value->n; i++) {
+        const struct tree_node *property = &clause->value->members[i];
+        if (memmem(value->text, value->n, property->name, property->name_len) != NULL) {
+            return true;
+        }
+    }
+    return clause->keyword == KEYWORD_PATTERN_PROPERTIES;
+}
+
+/* Returns whether the value is a valid document with a member that the schema names. To save time,
+ * a short value is parsed only if it may contain one of the schema's property names. A value with a
+ * backslash is always parsed, because a name may be written with escapes. */
+static bool is_recognized_document(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    const struct tree_node value = {.text = key->value, .n = (uint32_t)key->value_len};
+    const bool may_be = value.n > HEAD_BYTES_MAX || memchr(value.text, '\\', value.n) != NULL ||
+                        shorthand_describes(&(struct walk){.tree = &tree}, rule->schema->root,
+                                            may_name_member, &value);
+
+    return may_be && check_as_document(rule, key) == WHOLE_NAMED;
+}
+
+/* Returns whether the schema expects an object, but the value is a single line that was clearly not
+ * meant as an object. */
+static bool is_plain_value(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    const size_t n = key->value_len;
+    const bool is_plain =
+        n > 0 && memchr(key->value, '\n', n - 1) == NULL &&
+        shorthand_describes(&(struct walk){.tree = &tree}, rule->schema->root, NULL, NULL) &&
+        !document_fits(rule, key, &tree) && !syntax_is_web_page(key->value, n) &&
+        (tree_is_flat(&tree)
+             ? memchr(key->value, '=', n) == NULL && memmem(key->value, n, ": ", 2) == NULL
+         : tree.fault->has_pointer
+             ? tree.open[0].kind != TREE_OBJECT
+             : rule->syntax == FORM_JSON && memchr(key->value, '{', n) == NULL);
+
+    tree_free(&tree);
+    return is_plain;
+}
+
+/* What the format flags and the schema say about a key. */
+enum claim {
+    CLAIM_FILE, /* The key is a file, or at least not a field */
+    CLAIM_HINT,
+    CLAIM_VALUE, /* The schema declares a single value at the key's path */
+    /* The schema names only the start of the path, such as db in db/x. So the key may be a field in
+     * the section db, or a file in a folder db. */
+    CLAIM_SECTION
+};
+
+/* Classifies a key by the rule, the schema and its format flags, without parsing its value. Returns
+ * CLAIM_HINT if the format flags show that the key is a field. */
+static enum claim classify_key(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct walk walk = {.tree = &tree};
+    struct tree_node path;
+    const bool is_for_files = *rule->suffix != '\0', has_hint = form_key_has_hint(key);
+
+    if (rule->schema == NULL || (is_for_files && has_suffix(rule, key)) ||
+        (rule->takes_files && !has_hint) || form_key_is_marker(key) ||
+        !path_find(rule, key, &path)) {
+        return CLAIM_FILE;
+    }
+    if (!is_for_files && has_hint) {
+        return CLAIM_HINT;
+    }
+    const struct schema *root = rule->schema->root;
+    path.kind = key->value != NULL && key->value_len == 2 && memcmp(key->value, "{}", 2) == 0
+                    ? TREE_OBJECT
+                    : TREE_STRING;
+    enum claim claim;
+    if (!shorthand_describes(&walk, root, names_path, &path)) {
+        claim = CLAIM_FILE;
+    } else if (has_hint) {
+        claim = CLAIM_HINT;
+    } else if (shorthand_describes(&walk, root, declares_path, &path)) {
+        claim = CLAIM_VALUE;
+    } else {
+        claim = CLAIM_SECTION;
+    }
+    pattern_matcher_free(walk.matcher);
+    return claim;
+}
+
+bool form_rule_names(const struct form_rule *rule, const struct form_key *key)
+{
+    return classify_key(rule, &(struct form_key){.key = key->key, .key_len = key->key_len}) !=
+           CLAIM_FILE;
+}
+
+/* ---- Checking a single field ---- */
+
+/* A path as a chain of nested objects. nodes[0] is the document, each further node is the only
+ * member of the previous node, and nodes[n] is the field's value. */
+struct path {
+    struct tree_node nodes[TREE_DEPTH_MAX + 1];
+    size_t n;
+};
+
+/* Splits the name of `whole` at its slashes into the nodes of `path`. With `is_flat` (.properties
+ * and .env), the name is not split. `inner_slashes` has one bit for each slash, with bit 0 for the
+ * last; a set bit means that the slash is part of a name. */
+static void path_split(struct path *path, struct tree_node whole, bool is_flat,
+                       uint32_t inner_slashes)
+{
+    const char *end = whole.name + whole.name_len;
+    size_t n_later = 0;
+
+    for (const char *at = whole.name; at < end; at++) {
+        n_later += *at == '/';
+    }
+    path->nodes[0] = (struct tree_node){0};
+    path->nodes[path->n = 1] = (struct tree_node){.name = whole.name};
+    for (const char *at = whole.name; at < end; at++) {
+        n_later -= *at == '/';
+        if (*at == '/' && !is_flat && path->n < TREE_DEPTH_MAX &&
+            (n_later >= 32 || (inner_slashes >> n_later & 1) == 0)) {
+            path->nodes[++path->n] = (struct tree_node){.name = at + 1};
+        } else {
+            path->nodes[path->n].name_len++;
+        }
+    }
+}
+
+static uint32_t inner_slashes_find(const struct path *path)
+{
+    uint32_t bits = 0;
+
+    for (size_t i = 1; i <= path->n; i++) {
+        bits <<= 1;
+        for (size_t at = 0; at < path->nodes[i].name_len; at++) {
+            bits = path->nodes[i].name[at] == '/' ? bits << 1 | 1 : bits;
+        }
+    }
+    return bits;
+}
+
+/* Validates `value` at `path`. If the schema rejects an object on the way, the slash after its name
+ * may be part of a longer name, such as kubernetes.io/name. So the function joins the two names and
+ * retries. Only the first attempt reports its error. On success, *ret_inner_slashes marks the
+ * slashes within names. */
+static bool path_fits(struct walk *walk, const struct schema *schema, struct path path,
+                      struct tree_node value, uint32_t *ret_inner_slashes)
+{
+    const size_t n_trials = walk->n_trials;
+    bool fits = false;
+
+    for (size_t depth = 1; !fits && depth > 0 && !walk->is_stopped; walk->n_trials++) {
+        for (size_t i = 0; i < path.n; i++) {
+            path.nodes[i].kind = TREE_OBJECT;
+            path.nodes[i].is_part = true;
+            path.nodes[i].members = &path.nodes[i + 1];
+            path.nodes[i].n = 1;
+        }
+        value.name = path.nodes[path.n].name;
+        value.name_len = path.nodes[path.n].name_len;
+        path.nodes[path.n] = value;
+        fits = schema_fits(walk, schema, &(struct walk_spot){path.nodes, NULL});
+        depth = !fits && walk->miss.depth < path.n ? walk->miss.depth : 0;
+        if (depth > 0) {
+            path.nodes[depth].name_len += 1 + path.nodes[depth + 1].name_len;
+            memmove(&path.nodes[depth + 1], &path.nodes[depth + 2],
+                    (--path.n - depth) * sizeof(*path.nodes));
+        }
+    }
+    walk->n_trials = n_trials;
+    if (fits) {
+        *ret_inner_slashes = inner_slashes_find(&path);
+    }
+    return fits;
+}
+
+static bool has_shape(const struct form_key *key, uint32_t shape)
+{
+    return form_key_has_hint(key) && (key->flags & shape) != 0;
+}
+
+/* Tries to parse a field's text as a number, a boolean, null, an array or {}. Returns false if the
+ * text can only be a string.
+ *
+ * The syntax is JSON. YAML spellings such as TRUE or 0x10 count only if the format flags say that
+ * the value was unquoted. YAML's spellings of numbers also need a rule for YAML, because JSON lacks
+ * them.
+ */
+static bool typed_read(struct tree *tree, const struct form_key *key,
+                       const struct tree_node *string, struct tree_node *ret_node)
+{
+    const char *text = string->text;
+    const size_t n = string->n;
+    const bool is_nested = text_begins(text, n, "[") || (n == 2 && text_begins(text, n, "{}"));
+    bool is_yaml = !is_nested && has_shape(key, SETTING_BARE) && n <= BARE_BYTES_MAX;
+
+    for (size_t i = 0; !is_nested && i < n; i++) {
+        if (text[i] == '\0' || strchr(SYNTAX_DIGITS SYNTAX_LETTERS "+-.~", text[i]) == NULL) {
+            return false;
+        }
+        is_yaml =
+            is_yaml && (tree->syntax == FORM_YAML || strchr(SYNTAX_DIGITS ".", text[i]) == NULL);
+    }
+    if (tree_is_flat(tree) || text_begins(text, n, "--") || text_begins(text, n, "..")) {
+        return false;
+    }
+    tree_reader *parse = is_yaml ? tree_read_yaml : tree_read_json;
+    if (!parse(tree, text, n)) {
+        return false;
+    }
+    *ret_node = tree->open[0];
+    return is_nested || ret_node->kind < TREE_STRING;
+}
+
+/* Validates the key as a field; this is the only place that decides a field's type. Tries the text
+ * as a typed value first, and then as a string. On success stores the accepted interpretation in
+ * *ret_reading, unless that is NULL. */
+static bool setting_fits(const struct form_rule *rule, const struct form_key *key,
+                         struct walk *walk, struct form_reading *ret_reading)
+{
+    struct tree *tree = walk->tree;
+    const struct schema *root = rule->schema->root;
+    const char *text = key->value_len > 0 ? key->value : "";
+    const size_t n = key->value_len;
+    const bool refers =
+        key->flags >> 46 == FORM_HINT_WIDE >> 46 && has_shape(key, SETTING_REFERENCES);
+    const struct tree_node string = {.kind = TREE_STRING,
+                                     .text = text,
+                                     .n = (uint32_t)n,
+                                     .is_text = rule->syntax == FORM_ENV && !refers,
+                                     .also = tree_is_flat(tree) ? tree_other_kind(text, n) : 0};
+    struct tree_node whole = {.name = ""}, typed;
+    struct form_reading reading = {.type = FORM_AS_STRING};
+    struct path path;
+    bool fits;
+
+    if (utf8_prefix(text, n) < n) {
+        return tree_fail(tree, 0, 0, "a setting must be UTF-8");
+    }
+    (void)path_find(rule, key, &whole);
+    path_split(&path, whole, tree_is_flat(tree),
+               format_flags_slashes_of_key(key->flags, key->key, key->key_len));
+    if (!typed_read(tree, key, &string, &typed)) {
+        /* The text can only be a string. If it looks like a list, it must be quoted when the field
+         * is written to a file (FORM_AS_STRING). Other texts are written as usual, so an unquoted
+         * word such as `no` stays unquoted. */
+        reading.type = text_begins(text, n, "[") ? FORM_AS_STRING : FORM_AS_USUAL;
+        fits =
+            !tree->is_out_of_memory && path_fits(walk, root, path, string, &reading.inner_slashes);
+    } else if ((fits = path_fits(walk, root, path, typed, &reading.inner_slashes))) {
+        uint32_t slashes = 0;
+        walk->n_trials++;
+        reading.type = ret_reading != NULL && path_fits(walk, root, path, string, &slashes) &&
+                               slashes == reading.inner_slashes
+                           ? FORM_AS_USUAL
+                           : FORM_AS_TYPED;
+    } else {
+        /* Retry as a string only if the value was quoted, or has failed on type, const or enum. For
+         * example, 0 must not pass as a string after it has failed `minimum`. */
+        const bool may_be_string =
+            has_shape(key, SETTING_QUOTED) ||
+            (walk->miss.kind != WALK_MISS_OTHER && walk->miss.depth <= path.n);
+        walk->n_trials++;
+        fits = may_be_string && path_fits(walk, root, path, string, &reading.inner_slashes);
+    }
+    if (fits && ret_reading != NULL) {
+        *ret_reading = reading;
+    }
+    return fits;
+}
+
+/* ---- Telling fields from files, by the stored keys ---- */
+
+static bool fits_as_setting(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct walk walk = {.tree = &tree};
+    const bool fits = setting_fits(rule, key, &walk, NULL);
+
+    pattern_matcher_free(walk.matcher);
+    tree_free(&tree);
+    return fits;
+}
+
+static bool is_covered(const struct form_rule *rule, const struct form_key *key)
+{
+    return *rule->suffix != '\0' ? has_suffix(rule, key) : !form_key_is_marker(key);
+}
+
+enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct form_key *key)
+{
+    const enum claim claim = classify_key(rule, key);
+
+    if (claim == CLAIM_FILE) {
+        return is_covered(rule, key) ? FORM_FILE : FORM_UNKNOWN;
+    }
+    if (claim == CLAIM_HINT) {
+        return FORM_SETTING;
+    }
+    if (key->value == NULL) {
+        return FORM_UNKNOWN;
+    }
+    if (is_recognized_document(rule, key)) {
+        return FORM_FILE;
+    }
+    return claim == CLAIM_VALUE && !resembles_document(rule, key) ? FORM_SETTING : FORM_UNKNOWN;
+}
+
+/* Decides whether a key that is already stored is a field or a file. Its format flags may be
+ * missing, because a write through most APIs drops them. But if the value is valid only as a field,
+ * or only as a file, then it is taken to be of that kind. */
+enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct form_key *key)
+{
+    const enum form_kind shown = form_rule_shown_kind(rule, key);
+
+    if (shown != FORM_UNKNOWN || key->value == NULL || form_key_is_marker(key)) {
+        return shown;
+    }
+    const bool may_be_file = *rule->suffix != '\0' || check_as_document(rule, key) != WHOLE_NOT;
+    if (!fits_as_setting(rule, key)) {
+        return may_be_file ? FORM_FILE : FORM_UNKNOWN;
+    }
+    /* The value must also look like a field: it could be a broken file that was stored before the
+     * rule existed. */
+    return !may_be_file && resembles_field(rule, key) ? FORM_SETTING : FORM_UNKNOWN;
+}
+
+bool form_rule_is_plain(const struct form_rule *rule, const struct form_key *key)
+{
+    return !value_heuristics_is_file(rule, key) && !resembles_document(rule, key) &&
+           check_as_document(rule, key) == WHOLE_NOT;
+}
+
+bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key)
+{
+    const enum claim claim = classify_key(rule, key);
+
+    if (claim == CLAIM_FILE || claim == CLAIM_HINT) {
+        return claim == CLAIM_HINT;
+    }
+    if (*rule->suffix == '\0') {
+        return check_as_document(rule, key) == WHOLE_NOT;
+    }
+    return claim == CLAIM_VALUE || fits_as_setting(rule, key);
+}
+
+static enum form_kind store_ask(const struct form_rule *rule, const struct form_key *key,
+                                bool of_neighbours)
+{
+    if (rule->store_ask == NULL) {
+        return FORM_UNKNOWN;
+    }
+    return rule->store_ask(rule, key, of_neighbours);
+}
+
+/* Decides whether a new value is a field or a file in this situation: the schema declares a field
+ * at the key's path, and the value is valid as that field, but not as a whole document. The value
+ * could still be a malformed file whose key happens to have the field's name.
+ *
+ * The key's currently stored value is examined first. If that is a field, the new value is a field
+ * too. If exactly one of the two values looks like a file, the neighbouring keys decide, because a
+ * field may look like a file by chance.
+ */
+static enum form_kind declared_kind_decide(const struct form_rule *rule, const struct form_key *key)
+{
+    const enum form_kind own = store_ask(rule, key, false);
+
+    if (own == FORM_SETTING) {
+        return FORM_SETTING;
+    }
+    if (resembles_document(rule, key)) {
+        return own == FORM_FILE || store_ask(rule, key, true) == FORM_FILE ? FORM_FILE
+                                                                           : FORM_SETTING;
+    }
+    return own == FORM_FILE && store_ask(rule, key, true) != FORM_SETTING ? FORM_FILE
+                                                                          : FORM_SETTING;
+}
+
+/* Decides whether a key with CLAIM_VALUE or CLAIM_SECTION is a field or a file. `fits` tells
+ * whether the value is valid as a field. Returns FORM_UNKNOWN if the key passes the rule either
+ * way. */
+static enum form_kind kind_decide(const struct form_rule *rule, const struct form_key *key,
+                                  enum claim claim, bool fits)
+{
+    const enum whole whole = check_as_document(rule, key);
+
+    if (claim == CLAIM_VALUE && whole == WHOLE_NOT) {
+        if (fits && *rule->suffix == '\0') {
+            return declared_kind_decide(rule, key);
+        }
+        return FORM_SETTING;
+    }
+    if (fits && whole != WHOLE_NOT && utf8_mark_bytes(key->value, key->value_len) > 0) {
+        return FORM_FILE;
+    }
+    if (fits && (whole != WHOLE_NOT || *rule->suffix != '\0')) {
+        return FORM_UNKNOWN;
+    }
+    enum form_kind kind = store_ask(rule, key, false);
+    if (kind != FORM_UNKNOWN) {
+        return kind;
+    }
+    if (claim == CLAIM_SECTION && whole == WHOLE_NAMED) {
+        return FORM_FILE;
+    }
+    kind = store_ask(rule, key, true);
+    if (kind != FORM_UNKNOWN) {
+        return kind;
+    }
+    if (claim == CLAIM_VALUE || (whole == WHOLE_NOT && resembles_field(rule, key))) {
+        return FORM_SETTING;
+    }
+    /* Suppose that the rule has no suffix, and the value is neither a valid field nor a valid
+     * document with an object at its root. Then classify it as a field, so that the check rejects
+     * it. If it were classified as a file, it could pass, because a schema without `type` accepts
+     * any value that is not an object. */
+    return whole == WHOLE_NOT && !fits && *rule->suffix == '\0' ? FORM_SETTING : FORM_FILE;
+}
+
+bool form_rule_finds_field(const struct form_rule *rule, const struct form_key *key,
+                           bool is_into_section)
+{
+    const enum claim claim = classify_key(rule, key);
+
+    if (claim == CLAIM_FILE || *rule->suffix != '\0' || check_as_document(rule, key) != WHOLE_NOT ||
+        !fits_as_setting(rule, key)) {
+        return false;
+    }
+    if (claim == CLAIM_VALUE || is_map_entry(rule, key)) {
+        return kind_decide(rule, key, claim, true) == FORM_SETTING;
+    }
+    const enum form_kind own = store_ask(rule, key, false);
+    if (own != FORM_UNKNOWN) {
+        return own == FORM_SETTING;
+    }
+    return is_into_section && !value_heuristics_is_file(rule, key) &&
+           !resembles_document(rule, key) && store_ask(rule, key, true) == FORM_SETTING;
+}
+
+/* ---- Checking a key against a rule, and reporting how a valid field was interpreted ---- */
+
+struct form_reading form_rule_reading(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct walk walk = {.tree = &tree};
+    struct form_reading reading = {0};
+
+    if (!tree_is_flat(&tree) && form_rule_is_setting(rule, key)) {
+        (void)setting_fits(rule, key, &walk, &reading);
+    }
+    pattern_matcher_free(walk.matcher);
+    tree_free(&tree);
+    return reading;
+}
+
+enum form_result form_rule_check(const struct form_rule *rule, const struct form_key *key,
+                                 struct form_fault *ret_fault)
+{
+    struct tree tree = {.fault = ret_fault, .syntax = rule->syntax};
+    struct walk walk = {.tree = &tree};
+    const enum claim claim = classify_key(rule, key);
+    bool fits = claim != CLAIM_FILE && setting_fits(rule, key, &walk, NULL);
+    const bool is_file = claim == CLAIM_FILE || (claim != CLAIM_HINT && !tree.is_out_of_memory &&
+                                                 kind_decide(rule, key, claim, fits) == FORM_FILE);
+
+    if (is_file && claim != CLAIM_FILE) {
+        tree_free(&tree);
+        *ret_fault = (struct form_fault){0};
+        tree = (struct tree){.fault = ret_fault, .syntax = rule->syntax};
+    }
+    if (is_file) {
+        tree.known = rule->known;
+        fits = !is_covered(rule, key) || document_fits(rule, key, &tree);
+    }
+    fits = fits || (!tree.is_out_of_memory && form_known_accepts(rule->known, ret_fault));
+    /* A single value that has failed as a document was probably meant as a field. Say so in the
+     * message. */
+    if (!fits && is_file && *rule->suffix == '\0' && !rule->takes_files && rule->schema != NULL &&
+        is_plain_value(rule, key)) {
+        const struct form_fault cause = *ret_fault;
+        snprintf(ret_fault->message, sizeof(ret_fault->message),
+                 "the schema names no such setting, so the value counts as a document: %.180s",
+                 cause.message);
+    }
+    pattern_matcher_free(walk.matcher);
+    tree_free(&tree);
+    return fits ? FORM_FITS : tree_failure(&tree);
+}
+
+enum form_result form_rule_check_in_time(const struct form_rule *rule, const struct form_key *key,
+                                         struct form_fault *ret_fault)
+{
+    time_limit_begin(TIME_LIMIT_CHECK_MS);
+    const enum form_result result = form_rule_check(rule, key, ret_fault);
+    if (time_limit_end()) {
+        return result;
+    }
+    *ret_fault = (struct form_fault){.message = TIME_LIMIT_CHECK_TEXT};
+    return FORM_BROKEN;
+}

@@ -1,0 +1,428 @@
+/* The index of the service catalog for DNS queries.
+ *
+ * Each instance without a critical check has an *entry*: an item with the fields that its records
+ * need. A *group* is a tree of the entries that one DNS name finds. The tree is sorted by the kind
+ * of address, and then by a hash of the address. So a query picks its entries by their positions.
+ *
+ * An update compares the old catalog with the new one. For each instance that a difference affects,
+ * it removes the old entry from its groups, and adds the new one.
+ *
+ * The catalog limits the memory of this index in advance: see state/catalog/dns_charge.h.
+ */
+#include "node/catalog_index.h"
+
+#include "front/dns/records.h"
+
+#include <search.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/socket.h>
+#include <xxhash.h>
+
+/* ---- Groups ---- */
+
+enum group_kind {
+    GROUP_SERVICE,     /* The instances of a service */
+    GROUP_TAG,         /* Those that have the tag `text` */
+    GROUP_TAG_SUFFIX,  /* Those that have a tag which ends with a dot and `text` */
+    GROUP_NODE_SUFFIX, /* Not entries, but the nodes whose names end with a dot and `text` */
+};
+
+struct group_name {
+    enum group_kind kind;
+    const char *service, *text;
+};
+
+struct group {
+    struct group_name name; /* Must be first, because group_order() compares groups too */
+    struct naming_tree *members;
+};
+
+/* In an entry, `name` is the address that clients get, and `lease` is its sort key: an enum
+ * address_kind in the highest bits, and a hash below. `details` is the node's address. Only a node's
+ * metadata, which may be large, is looked up in the catalog. */
+#define ENTRY_NODE_HAS_META 1
+enum address_kind { ADDRESS_IPV4, ADDRESS_IPV6, ADDRESS_HOST };
+#define ADDRESS_HASH_BITS 62
+
+static struct naming_key by_address(const struct naming_item *item)
+{
+    return (struct naming_key){.lease = item->lease, .texts = {item->name, item->node, item->id}};
+}
+
+static int group_order(const void *first, const void *second)
+{
+    const struct group_name *a = first, *b = second;
+    if (a->kind != b->kind) {
+        return a->kind < b->kind ? -1 : 1;
+    }
+    const int order = strcasecmp(a->service, b->service);
+    return order != 0 ? order : strcasecmp(a->text, b->text);
+}
+
+static struct group *group_find(const struct dns_index *index, const struct group_name *wanted)
+{
+    struct group *const *found = tfind(wanted, &index->groups, group_order);
+    return found != NULL ? *found : NULL;
+}
+
+static void group_free(void *group)
+{
+    naming_tree_release(((struct group *)group)->members);
+    free(group);
+}
+
+/* Adds an empty group with a copy of the names. Returns NULL if memory runs out. */
+static struct group *group_new(struct dns_index *index, const struct group_name *wanted)
+{
+    const size_t service_size = strlen(wanted->service) + 1, text_size = strlen(wanted->text) + 1;
+    struct group *group = malloc(sizeof(*group) + service_size + text_size);
+    if (group == NULL) {
+        return NULL;
+    }
+    char *names = (char *)(group + 1);
+    *group = (struct group){.name = {wanted->kind, names, names + service_size}};
+    memcpy(names, wanted->service, service_size);
+    memcpy(names + service_size, wanted->text, text_size);
+    if (tsearch(group, &index->groups, group_order) == NULL) {
+        free(group);
+        return NULL;
+    }
+    return group;
+}
+
+/* Adds a member to a group, or removes it. Returns false if memory runs out. */
+typedef bool group_edit(struct dns_index *index, struct group_name wanted,
+                        const struct naming_item *member);
+
+static bool member_add(struct dns_index *index, struct group_name wanted,
+                       const struct naming_item *member)
+{
+    struct group *group = group_find(index, &wanted);
+    if (group == NULL) {
+        group = group_new(index, &wanted);
+    }
+    return group != NULL && naming_tree_put(&group->members, by_address, member);
+}
+
+static bool member_remove(struct dns_index *index, struct group_name wanted,
+                          const struct naming_item *member)
+{
+    struct group *group = group_find(index, &wanted);
+    if (group == NULL) {
+        return true;
+    }
+    if (!naming_tree_remove(&group->members, by_address, member)) {
+        return false;
+    }
+    if (group->members == NULL) {
+        tdelete(group, &index->groups, group_order);
+        group_free(group);
+    }
+    return true;
+}
+
+/* Edits the group of each suffix of name.text that follows a dot. */
+static bool suffixes_edit(struct dns_index *index, struct group_name name,
+                          const struct naming_item *member, group_edit *edit)
+{
+    for (const char *dot = strchr(name.text, '.'); dot != NULL; dot = strchr(dot + 1, '.')) {
+        name.text = dot + 1;
+        if (!edit(index, name, member)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* ---- Following the catalog ---- */
+
+static uint64_t address_key(const struct dns_place *place)
+{
+    const uint64_t kind = place->family == AF_INET    ? ADDRESS_IPV4
+                          : place->family == AF_INET6 ? ADDRESS_IPV6
+                                                      : ADDRESS_HOST;
+    const uint64_t hash = XXH3_64bits(place->text, strlen(place->text));
+    return kind << ADDRESS_HASH_BITS | hash >> (64 - ADDRESS_HASH_BITS);
+}
+
+/* Edits all groups of an instance of `catalog`. `service` may be NULL. */
+static bool instance_edit(struct dns_index *index, const struct naming_catalog *catalog,
+                          const struct naming_item *service, group_edit *edit)
+{
+    if (service == NULL) {
+        return true;
+    }
+    const struct naming_item *node = naming_find(catalog, NAMING_NODES, service->node, NULL);
+    const enum naming_status status =
+        naming_worst(catalog, &(struct naming_match){.node = node, .service = service});
+    if (status == NAMING_CRITICAL) {
+        return true;
+    }
+    const struct dns_place place = dns_place_of(
+        &(struct dns_instance){.node_address = node->address, .address = service->address});
+    if (place.family == AF_UNSPEC && !dns_is_host_name(place.text)) {
+        return true; /* No record can hold this address */
+    }
+    const struct naming_item *entry = naming_item_copy(&(struct naming_item){
+        .node = node->node,
+        .details = node->address,
+        .flags = node->meta.n > 0 ? ENTRY_NODE_HAS_META : 0,
+        .id = service->id,
+        .name = place.text,
+        .lease = address_key(&place),
+        .address = service->address,
+        .port = service->port,
+        .weight_passing =
+            status == NAMING_PASSING ? service->weight_passing : service->weight_warning});
+    bool is_done =
+        entry != NULL && edit(index, (struct group_name){GROUP_SERVICE, service->name, ""}, entry);
+    const char *tag = service->tags.first;
+    for (size_t i = 0; i < service->tags.n && is_done; i++, tag = naming_text_next(tag)) {
+        if (strlen(tag) >= NS_MAXCDNAME) {
+            /* No query can name this tag. */
+            continue;
+        }
+        is_done = edit(index, (struct group_name){GROUP_TAG, service->name, tag}, entry) &&
+                  suffixes_edit(index, (struct group_name){GROUP_TAG_SUFFIX, service->name, tag},
+                                entry, edit);
+    }
+    naming_item_release(entry);
+    return is_done;
+}
+
+struct update {
+    struct dns_index *index;
+    const struct naming_catalog *before, *after;
+};
+
+/* Replaces the entry of an instance. Doing that twice does no harm. */
+static bool instance_changed(void *context, const struct naming_item *before,
+                             const struct naming_item *after)
+{
+    const struct update *update = context;
+    return instance_edit(update->index, update->before, before, member_remove) &&
+           instance_edit(update->index, update->after, after, member_add);
+}
+
+/* Replaces the entries of a node's instances: all if `id` is NULL. Skips those that have changed
+ * themselves, because instance_changed() gets them anyway. */
+static bool instances_renew(struct update *update, const char *node, const char *id)
+{
+    struct naming_cursor cursor;
+    naming_seek(update->after, NAMING_SERVICES, node, id, &cursor);
+    for (const struct naming_item *service; (service = naming_next(&cursor)) != NULL;) {
+        if (naming_find_same(update->before, service) == service &&
+            !instance_changed(update, service, service)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool node_edit(struct dns_index *index, const struct naming_item *node, group_edit *edit)
+{
+    return node == NULL ||
+           suffixes_edit(index, (struct group_name){GROUP_NODE_SUFFIX, "", node->node}, node, edit);
+}
+
+static bool node_changed(void *context, const struct naming_item *before,
+                         const struct naming_item *after)
+{
+    struct update *update = context;
+    return node_edit(update->index, before, member_remove) &&
+           node_edit(update->index, after, member_add) &&
+           (after == NULL || instances_renew(update, after->node, NULL));
+}
+
+static bool checked_renew(struct update *update, const struct naming_item *check)
+{
+    return check == NULL ||
+           instances_renew(update, check->node, *check->service != '\0' ? check->service : NULL);
+}
+
+static bool check_changed(void *context, const struct naming_item *before,
+                          const struct naming_item *after)
+{
+    if (before == NULL || after == NULL || strcasecmp(before->service, after->service) != 0) {
+        return checked_renew(context, before) && checked_renew(context, after);
+    }
+    return before->status == after->status || checked_renew(context, after);
+}
+
+bool dns_index_update(struct dns_index *index, struct naming_catalog catalog)
+{
+    struct naming_catalog before = index->catalog;
+    struct update update = {index, &before, &catalog};
+    const bool is_done =
+        naming_catalog_differences(&before, &catalog, NAMING_NODES, node_changed, &update) &&
+        naming_catalog_differences(&before, &catalog, NAMING_SERVICES, instance_changed, &update) &&
+        naming_catalog_differences(&before, &catalog, NAMING_CHECKS, check_changed, &update);
+    naming_catalog_free(&before);
+    index->catalog = catalog;
+    if (!is_done) {
+        dns_index_free(index);
+    }
+    return is_done;
+}
+
+void dns_index_free(struct dns_index *index)
+{
+    tdestroy(index->groups, group_free);
+    index->groups = NULL;
+    naming_catalog_free(&index->catalog);
+}
+
+/* ---- Answering a question ---- */
+
+static struct dns_instance instance_of_node(const struct naming_item *node)
+{
+    return (struct dns_instance){.node = node->node,
+                                 .node_address = node->address,
+                                 .node_meta = node->meta.first,
+                                 .n_node_meta = node->meta.n / 2,
+                                 .address = ""};
+}
+
+static struct dns_instance instance_of_entry(const struct dns_index *index,
+                                             const struct naming_item *entry)
+{
+    struct dns_instance instance = {.node = entry->node, .node_address = entry->details};
+    if (entry->flags == ENTRY_NODE_HAS_META) {
+        instance = instance_of_node(naming_find(&index->catalog, NAMING_NODES, entry->node, NULL));
+    }
+    instance.address = entry->address;
+    instance.port = (uint16_t)entry->port;
+    instance.weight = (uint16_t)entry->weight_passing;
+    return instance;
+}
+
+/* Picks up to `most` entries, evenly spaced from a random position. So each has the same chance,
+ * and the entries of one address do not fill the answer. Returns the size of the group. */
+static size_t servers_pick(const struct dns_index *index, const struct naming_tree *entries,
+                           size_t most, struct dns_instance *ret_instances)
+{
+    const size_t n = naming_tree_size(entries), n_picked = n < most ? n : most;
+    const size_t start = (size_t)random() % n;
+    for (size_t i = 0; i < n_picked; i++) {
+        const size_t position = (start + i * n / n_picked) % n;
+        ret_instances[i] = instance_of_entry(index, naming_tree_at(entries, position));
+    }
+    return n;
+}
+
+/* Returns the number of entries whose kind of address is at most `kind`. */
+static size_t kind_end(const struct naming_tree *entries, uint64_t kind)
+{
+    const struct naming_key last = {.lease = ((kind + 1) << ADDRESS_HASH_BITS) - 1};
+    return naming_tree_count_upto(entries, by_address, last);
+}
+
+static bool is_same_address(const struct naming_item *a, const struct naming_item *b)
+{
+    return a->lease == b->lease && strcasecmp(a->name, b->name) == 0;
+}
+
+/* Returns the position after the last entry that has the same address as the one at `position`. */
+static size_t address_end(const struct naming_tree *entries, size_t position)
+{
+    const struct naming_item *entry = naming_tree_at(entries, position);
+    if (position + 1 == naming_tree_size(entries) ||
+        !is_same_address(entry, naming_tree_at(entries, position + 1))) {
+        return position + 1;
+    }
+    const struct naming_key address = {.lease = entry->lease, .texts = {entry->name}};
+    return naming_tree_count_upto(entries, by_address, address);
+}
+
+/* Picks one entry for each of up to `most` addresses among the positions [from, to), starting at a
+ * random one. Returns their number, or one more if there are further addresses. */
+static size_t distinct_pick(const struct dns_index *index, const struct naming_tree *entries,
+                            size_t from, size_t to, size_t most, struct dns_instance *ret_instances)
+{
+    size_t position = from + (size_t)random() % (to - from), n = 0;
+    const struct naming_item *first = naming_tree_at(entries, position), *entry = first;
+    do {
+        if (n == most) {
+            return n + 1;
+        }
+        ret_instances[n++] = instance_of_entry(index, entry);
+        const size_t next = address_end(entries, position);
+        position = next < to ? next : from;
+        entry = naming_tree_at(entries, position);
+    } while (!is_same_address(entry, first));
+    return n;
+}
+
+/* Picks the entries whose addresses suit the type of the query. If there is none, one entry is
+ * enough: a host name for an alias, or any entry to show that the name exists. */
+static size_t addresses_pick(const struct dns_index *index, const struct naming_tree *entries,
+                             const struct dns_question *question,
+                             struct dns_instance *ret_instances)
+{
+    const size_t ipv6 = kind_end(entries, ADDRESS_IPV4), hosts = kind_end(entries, ADDRESS_IPV6);
+    const bool takes_ipv4 = dns_place_suits(&(struct dns_place){.family = AF_INET}, question->type);
+    const bool takes_ipv6 =
+        dns_place_suits(&(struct dns_place){.family = AF_INET6}, question->type);
+    const size_t from = takes_ipv4 ? 0 : ipv6, to = takes_ipv6 ? hosts : ipv6;
+    if (from < to) {
+        return distinct_pick(index, entries, from, to, question->instances_max, ret_instances);
+    }
+    const size_t n_hosts = naming_tree_size(entries) - hosts;
+    const size_t position = n_hosts > 0 ? hosts + (size_t)random() % n_hosts : 0;
+    ret_instances[0] = instance_of_entry(index, naming_tree_at(entries, position));
+    return 1;
+}
+
+static int service_find(const struct dns_index *index, const struct dns_question *question,
+                        struct dns_instance *ret_instances)
+{
+    const enum group_kind kind = question->is_suffix     ? GROUP_TAG_SUFFIX
+                                 : question->tag != NULL ? GROUP_TAG
+                                                         : GROUP_SERVICE;
+    const struct group *group =
+        group_find(index, &(struct group_name){kind, question->name,
+                                               question->tag != NULL ? question->tag : ""});
+    if (group == NULL || question->is_suffix) {
+        return group != NULL;
+    }
+    if (question->type == ns_t_srv) {
+        return (int)servers_pick(index, group->members, question->instances_max, ret_instances);
+    }
+    return (int)addresses_pick(index, group->members, question, ret_instances);
+}
+
+/* Whether the name of a visible node is a subdomain of `suffix`. */
+static bool has_node_below(const struct dns_index *index, const struct naming_filter *filter,
+                           const char *suffix)
+{
+    const struct group *group =
+        group_find(index, &(struct group_name){GROUP_NODE_SUFFIX, "", suffix});
+    for (size_t i = 0; group != NULL && i < naming_tree_size(group->members); i++) {
+        const struct naming_item *node = naming_tree_at(group->members, i);
+        if (naming_node_shown(&index->catalog, filter, node->node) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int dns_index_find(const struct dns_index *index, const struct dns_question *question,
+                   const struct naming_filter *filter, struct dns_instance *ret_instances)
+{
+    if (question->subject == DNS_SUBJECT_SERVICE) {
+        if (filter != NULL && !filter->shows(filter, question->name)) {
+            return 0;
+        }
+        return service_find(index, question, ret_instances);
+    }
+    if (question->is_suffix) {
+        return has_node_below(index, filter, question->name);
+    }
+    const struct naming_item *node = naming_node_shown(&index->catalog, filter, question->name);
+    if (node != NULL) {
+        ret_instances[0] = instance_of_node(node);
+    }
+    return node != NULL;
+}

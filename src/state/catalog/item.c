@@ -1,0 +1,199 @@
+/* Encodes, decodes, compares and copies the items of the catalog: nodes, services and checks. */
+#include "state/catalog/item.h"
+
+#include "base/bytes.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#define FORMAT 1
+
+/* The fields of struct naming_item, in the order of their encoding. */
+/* clang-format off */
+#define SHOWN_NUMBERS(X) X(kind) X(flags) X(port) X(weight_passing) X(weight_warning) X(status) \
+                         X(ttl_ms) X(deregister_ms) X(tags.n) X(meta.n)
+#define NUMBERS(X)       SHOWN_NUMBERS(X) X(lease) X(created) X(modified)
+#define TEXTS(X)         X(node) X(id) X(name) X(address) X(details) X(service) X(type) X(notes) X(output)
+/* clang-format on */
+
+struct copy {
+    struct naming_item item; /* Must be first, because copy_of casts its address */
+    _Atomic uint32_t references;
+    uint32_t n;
+    unsigned char bytes[];
+};
+
+const char *naming_text_next(const char *text)
+{
+    return text + strlen(text) + 1;
+}
+
+bool naming_has_tag(const struct naming_item *service, const char *tag)
+{
+    const char *own = service->tags.first;
+    for (size_t i = 0; i < service->tags.n; i++, own = naming_text_next(own)) {
+        if (strcasecmp(own, tag) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void naming_uuid(uint64_t number, char ret_text[static NAMING_UUID_BYTES])
+{
+    snprintf(ret_text, NAMING_UUID_BYTES, "%08x-0000-8000-8000-%012x", (unsigned)(number >> 32),
+             (unsigned)number);
+}
+
+/* ---- Encoding and decoding ---- */
+
+static struct naming_texts one(const char *text)
+{
+    return (struct naming_texts){.first = text != NULL ? text : "", .n = 1};
+}
+
+static size_t texts_size(struct naming_texts texts)
+{
+    size_t size = 0;
+    for (size_t i = 0; i < texts.n; i++) {
+        size += strlen(texts.first + size) + 1;
+    }
+    return size;
+}
+
+static unsigned char *texts_put(unsigned char *at, struct naming_texts texts)
+{
+    if (texts.n == 0) {
+        return at;
+    }
+    return mempcpy(at, texts.first, texts_size(texts));
+}
+
+/* Consumes `n` NUL-terminated strings, and returns the first. */
+static const char *texts_get(struct bytes_reader *in, uint64_t n)
+{
+    const char *first = (const char *)in->at;
+    for (; n > 0 && !in->failed; n--) {
+        (void)bytes_take(in, strnlen((const char *)in->at, bytes_left(in)) + 1);
+    }
+    return first;
+}
+
+size_t naming_item_size(const struct naming_item *item)
+{
+    size_t size = 1 + texts_size(item->tags) + texts_size(item->meta);
+#define X(member) size += bytes_varint_size(item->member);
+    NUMBERS(X)
+#undef X
+#define X(member) size += texts_size(one(item->member));
+    TEXTS(X)
+#undef X
+    return size;
+}
+
+void naming_item_encode(const struct naming_item *item, void *ret_bytes)
+{
+    unsigned char *at = ret_bytes;
+    *at++ = FORMAT;
+#define X(member) at = bytes_varint_put(at, item->member);
+    NUMBERS(X)
+#undef X
+#define X(member) at = texts_put(at, one(item->member));
+    TEXTS(X)
+#undef X
+    texts_put(texts_put(at, item->tags), item->meta);
+}
+
+static bool members_get(const void *bytes, size_t n, struct naming_item *item)
+{
+    struct bytes_reader in = bytes_reader_of(bytes, n);
+    if (bytes_get(&in, 1) != FORMAT) {
+        return false;
+    }
+#define X(member) item->member = bytes_get_varint_lax(&in);
+    NUMBERS(X)
+#undef X
+#define X(member) item->member = texts_get(&in, 1);
+    TEXTS(X)
+#undef X
+    item->tags.first = texts_get(&in, item->tags.n);
+    item->meta.first = texts_get(&in, item->meta.n);
+    return !in.failed && bytes_left(&in) == 0;
+}
+
+bool naming_item_decode(const void *bytes, size_t n, struct naming_item *ret_item)
+{
+    struct naming_item item;
+    if (!members_get(bytes, n, &item) || item.kind > NAMING_SESSION_CHECK ||
+        item.status > NAMING_CRITICAL || item.meta.n % 2 != 0 || item.ttl_ms > NAMING_TIME_MS_MAX ||
+        item.deregister_ms > NAMING_TIME_MS_MAX || *item.node == '\0' ||
+        strlen(item.node) > NAMING_NODE_BYTES_MAX || strlen(item.id) > NAMING_ID_BYTES_MAX ||
+        (*item.id == '\0' && (item.kind == NAMING_SERVICE || item.kind == NAMING_CHECK))) {
+        return false;
+    }
+    *ret_item = item;
+    return true;
+}
+
+static bool texts_equal(struct naming_texts a, struct naming_texts b)
+{
+    const size_t size = texts_size(a);
+    return size == texts_size(b) && (size == 0 || memcmp(a.first, b.first, size) == 0);
+}
+
+bool naming_item_equal(const struct naming_item *a, const struct naming_item *b)
+{
+    bool equal = texts_equal(a->tags, b->tags) && texts_equal(a->meta, b->meta);
+#define X(member) equal = equal && a->member == b->member;
+    SHOWN_NUMBERS(X)
+#undef X
+#define X(member) equal = equal && texts_equal(one(a->member), one(b->member));
+    TEXTS(X)
+#undef X
+    return equal;
+}
+
+/* ---- Reference-counted copies of items ---- */
+
+static struct copy *copy_of(const struct naming_item *item)
+{
+    return (struct copy *)(uintptr_t)item;
+}
+
+const struct naming_item *naming_item_copy(const struct naming_item *item)
+{
+    const size_t n = naming_item_size(item);
+    struct copy *copy = malloc(sizeof(*copy) + n);
+    if (copy == NULL) {
+        return NULL;
+    }
+    atomic_init(&copy->references, 1);
+    copy->n = (uint32_t)n;
+    naming_item_encode(item, copy->bytes);
+    (void)members_get(copy->bytes, n, &copy->item);
+    return &copy->item;
+}
+
+const struct naming_item *naming_item_retain(const struct naming_item *item)
+{
+    if (item != NULL) {
+        atomic_fetch_add(&copy_of(item)->references, 1);
+    }
+    return item;
+}
+
+void naming_item_release(const struct naming_item *item)
+{
+    if (item != NULL && atomic_fetch_sub(&copy_of(item)->references, 1) == 1) {
+        free(copy_of(item));
+    }
+}
+
+const void *naming_item_bytes(const struct naming_item *item, size_t *ret_n)
+{
+    *ret_n = copy_of(item)->n;
+    return copy_of(item)->bytes;
+}
