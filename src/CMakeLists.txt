@@ -122,6 +122,13 @@ add_executable(tierkv ${cli_sources})
 target_link_libraries(tierkv PRIVATE tierkv_client tierkv_json tierkv_schema tierkv_overlays tierkv_backup tierkv_tiers
                       ${client_packages} PkgConfig::TIERKV_XXHASH)
 
+# Optimizing doubles the time of a build with sanitizers, and the tests of these layers mostly wait.
+if(TIERKV_SANITIZE MATCHES address AND NOT TIERKV_FUZZ)
+  foreach(target tierkv_api tierkv_client tierkv_overlays tierkv tierkv_node tierkv_security)
+    target_compile_options(${target} PRIVATE -O0)
+  endforeach()
+endif()
+
 if(TIERKV_INSTALL)
   install(TARGETS tierkvd tierkv)
   install(FILES ${PROJECT_SOURCE_DIR}/deploy/completion/tierkv
