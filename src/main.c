@@ -404,7 +404,7 @@ static int node_close(struct node *node, bool is_final)
     /* If the state is damaged, wait only briefly for running requests. Their clients do better to
      * retry at another member. */
     const uint64_t drain_ms = node->damage.finding != DAMAGE_FINDING_NOTHING
-                                  ? number_least(node->config.drain_timeout, DAMAGED_DRAIN_MS)
+                                  ? number_min(node->config.drain_timeout, DAMAGED_DRAIN_MS)
                                   : node->config.drain_timeout;
     storage_closing(&node->storage, node->config.drain_timeout);
     if (program.http != NULL) {

@@ -128,11 +128,11 @@ foreach(source ${unit_sources})
   if(layer MATCHES "^(api|front)$" AND NOT folder STREQUAL "front/dns")
     target_link_libraries(${program} PRIVATE server_fixture)
   endif()
-  file(STRINGS ${source} faults REGEX "include \"lib/faults/|include \"crash_scenario")
+  file(STRINGS ${source} faults REGEX "include \"lib/faults/|include \"(unit/tiers/)?crash_scenario")
   if(faults)
     target_link_libraries(${program} PRIVATE faultlib)
   endif()
-  file(STRINGS ${source} writes_old_formats REGEX "include \"(unit/tiers/old_formats|crash_scenario|crash_damage)")
+  file(STRINGS ${source} writes_old_formats REGEX "include \"(unit/tiers/)?(old_formats|crash_scenario|crash_damage)")
   if(writes_old_formats)
     target_link_libraries(${program} PRIVATE old_formats)
   endif()
@@ -198,7 +198,7 @@ foreach(name api_etcd_range_cost core_kv_call core_kv_fetch_fetch core_kv_lease_
     target_link_options(${name}_test PRIVATE LINKER:--wrap=replica_status)
 endforeach()
 target_link_options(tiers_mover_look_ups_test PRIVATE LINKER:--wrap=warm_find_entry)
-target_link_options(node_catalog_index_test PRIVATE LINKER:--wrap=strcasecmp)
+target_link_options(node_dns_catalog_test PRIVATE LINKER:--wrap=strcasecmp)
 target_link_options(state_grants_token_table_test PRIVATE LINKER:--wrap=memcmp,--wrap=strcmp)
 # A compiler may put its own code in place of a short memcmp, which the test could not count.
 target_sources(state_grants_token_table_test PRIVATE ${PROJECT_SOURCE_DIR}/src/state/grants/token_table.c)
@@ -210,10 +210,10 @@ target_link_options(history_query_previous_test PRIVATE LINKER:--wrap=block_read
 target_link_options(history_journal_split_entry_test PRIVATE LINKER:--wrap=file_read)
 target_link_options(history_scheduler_test PRIVATE LINKER:--wrap=kept_fetch_step)
 target_link_options(cluster_replica_limit_test PRIVATE LINKER:--wrap=quota_counter_turn)
-target_link_options(cluster_replica_history_sharing_test PRIVATE LINKER:--wrap=forward_batch_send,--wrap=replica_loop_wake
+target_link_options(cluster_replica_history_sharing_test PRIVATE LINKER:--wrap=messages_batch_send,--wrap=replica_loop_wake
                     LINKER:--wrap=tiers_position_applied,--wrap=history_status,--wrap=history_submit)
-target_link_options(front_rules_write_gate_test PRIVATE LINKER:--wrap=form_rule_check,--wrap=form_schema_new
-                    LINKER:--wrap=form_schema_bytes,--wrap=form_schema_free,--wrap=write_gate_submit)
+target_link_options(front_rules_write_gate_test PRIVATE LINKER:--wrap=document_rule_check,--wrap=document_schema_new
+                    LINKER:--wrap=document_schema_bytes,--wrap=document_schema_free,--wrap=write_gate_submit)
 target_link_options(core_kv_call_test PRIVATE LINKER:--wrap=budget_account_reserve
                     LINKER:--wrap=arena_take,--wrap=arena_take_zeros,--wrap=arena_copy,--wrap=arena_reserve)
 # It sees libh2o's connections, as src/front/http/h2o/hpack_encoder.c does.

@@ -48,5 +48,5 @@ unsigned cluster_version_of_release(const char *release)
 
 const char *cluster_version_first_release(unsigned version)
 {
-    return first_releases[number_least(version, CLUSTER_VERSION_NOW)];
+    return first_releases[number_min(version, CLUSTER_VERSION_NOW)];
 }

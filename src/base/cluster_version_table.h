@@ -27,7 +27,7 @@
     FEATURE(CLUSTER_VERSION_OF_MANY_MEMBERS)   /* More than 16 members */                          \
                                                                                                    \
     VERSION(2, 0, 3)                                                                               \
-    FEATURE(CLUSTER_VERSION_OF_LIMITS)         /* An entry's work is bounded; NAMING_PROBE */      \
+    FEATURE(CLUSTER_VERSION_OF_LIMITS)         /* An entry's work is bounded; CATALOG_PROBE */      \
     FEATURE(CLUSTER_VERSION_OF_KEEP_EXPIRY)    /* COMMAND_KEEP_EXPIRY and COMMAND_OP_NOTE */       \
                                                                                                    \
     VERSION(3, 0, 4)                                                                               \

@@ -50,7 +50,7 @@ static uint64_t hierarchy_least(const char *root, const char *hierarchy, const c
     char *below_top = folder + len - strlen(group);
     for (char *end = folder + len; end != NULL; end = strrchr(below_top, '/')) {
         *end = '\0';
-        found = number_least(found, figure(folder));
+        found = number_min(found, figure(folder));
     }
     return found;
 }
@@ -70,11 +70,11 @@ uint64_t control_groups_least(const char *root, const char *controller,
         for (char *names = strsep(&group, ":"); names != NULL && group != NULL;) {
             const char *name = strsep(&names, ",");
             if (*name == '\0' || strcmp(name, controller) == 0) {
-                found = number_least(found, hierarchy_least(root, name, group, figure));
+                found = number_min(found, hierarchy_least(root, name, group, figure));
             }
             if (*name == '\0') {
                 /* On a system that also has cgroup v1, v2 is mounted in the folder "unified". */
-                found = number_least(found, hierarchy_least(root, "unified", group, figure));
+                found = number_min(found, hierarchy_least(root, "unified", group, figure));
             }
         }
     }

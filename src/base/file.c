@@ -243,7 +243,7 @@ static uint64_t bytes_ahead(int fd)
 static int read_growing(int fd, size_t expected, size_t bytes_max, char **bytes, size_t *n)
 {
     for (size_t room = expected + 1;; room = 2 * room + BUFSIZ) {
-        room = number_least(room, bytes_max + 1);
+        room = number_min(room, bytes_max + 1);
         if (!array_resize(bytes, room)) {
             errno = ENOMEM;
             return -1;

@@ -19,7 +19,7 @@ static void node_split(struct prefix_tree *tree, struct prefix_tree_node *node, 
     const char *high = get(list, end - 1, &high_len);
 
     node->bytes = low;
-    node->depth = (uint32_t)key_shared(low, high, number_least(low_len, high_len));
+    node->depth = (uint32_t)key_shared(low, high, number_min(low_len, high_len));
     node->first_child = *n_nodes;
     for (uint32_t i = node->first; i < end; i++) {
         size_t prefix_len;

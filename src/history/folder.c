@@ -128,7 +128,7 @@ int history_folder_publish(const char *directory, const char *draft, uint64_t *r
         (error = history_folder_last(directory, MISSING_PERIOD_SUFFIX, &marked)) != 0) {
         return error;
     }
-    const unsigned long long number = *ret_number = number_most(last, marked) + 1;
+    const unsigned long long number = *ret_number = number_max(last, marked) + 1;
     return file_publish(draft, PATH_MAKE(path, HISTORY_PERIOD_PATH, directory, number)) == 0
                ? 0
                : -errno;

@@ -33,10 +33,9 @@ struct history *history_start(const struct history_options *options)
     history->options.log_directory = strdup(options->log_directory);
     history->queries.end = &history->queries.first;
     history->started_ms = clock_now_ms();
-    history->check.scrub =
-        (struct scrub){.interval_ms = options->scrub_interval_ms,
-                       .pass_at_ms = history->started_ms +
-                                     number_least(options->scrub_interval_ms, SCRUB_FIRST_MS)};
+    history->check.scrub = (struct scrub){
+        .interval_ms = options->scrub_interval_ms,
+        .pass_at_ms = history->started_ms + number_min(options->scrub_interval_ms, SCRUB_FIRST_MS)};
     rate_init(&history->check.scrub.rate, options->scrub_bytes_per_second_max, 0,
               history->started_ms);
     /* Until the files are open, it is unknown which versions they hold. So history_replaced must be

@@ -239,8 +239,8 @@ static void check_step(struct history *history, uint64_t until_ms)
 static uint64_t check_due_ms(struct history *history)
 {
     const struct history_repair *repair = &history->check.repair;
-    return number_least(scrub_due_ms(&history->check.scrub, repair->has_doubt),
-                        repair->retry_at_ms != 0 ? repair->retry_at_ms : HISTORY_JOB_NEVER);
+    return number_min(scrub_due_ms(&history->check.scrub, repair->has_doubt),
+                      repair->retry_at_ms != 0 ? repair->retry_at_ms : HISTORY_JOB_NEVER);
 }
 
 /* Takes over other threads' requests about copies and patches. The caller holds the lock. */

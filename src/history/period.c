@@ -217,7 +217,7 @@ int period_mark_incomplete(struct period *period, uint64_t revision)
 
 void period_count_lost(struct period *period, uint64_t revision, uint64_t n)
 {
-    period->unsynced_incomplete_upto = number_most(period->unsynced_incomplete_upto, revision);
+    period->unsynced_incomplete_upto = number_max(period->unsynced_incomplete_upto, revision);
     period->n_lost += n;
 }
 
@@ -246,7 +246,7 @@ static uint64_t needed_bytes(const struct period *period)
     for (size_t i = 0; i < journal->n_volumes; i++) {
         needed += journal->volumes[i].replaced_bytes;
     }
-    return needed < stored ? stored - number_least(stored - needed, journal->options.bytes_max)
+    return needed < stored ? stored - number_min(stored - needed, journal->options.bytes_max)
                            : stored;
 }
 

@@ -91,7 +91,7 @@ static uint64_t foreground_turn(struct history *history)
             job_step(history, i);
             due_ms = HISTORY_JOB_NOW;
         }
-        first_ms = number_least(first_ms, due_ms);
+        first_ms = number_min(first_ms, due_ms);
     }
     return first_ms;
 }
@@ -109,7 +109,7 @@ static uint64_t background_turn(struct history *history, struct rotation *rotati
             job_step(history, HISTORY_FOREGROUND_JOBS + rotation->last);
             due_ms = HISTORY_JOB_NOW;
         }
-        first_ms = number_least(first_ms, due_ms);
+        first_ms = number_min(first_ms, due_ms);
     }
     rotation->ended_ms = clock_now_ms();
     return first_ms;
@@ -136,13 +136,13 @@ static uint64_t turn(struct history *history, struct rotation *rotation)
         }
         exchange(history); /* So that the next entries are ready after the background's step */
     }
-    return number_least(foreground_ms, background_turn(history, rotation));
+    return number_min(foreground_ms, background_turn(history, rotation));
 }
 
 static void rest(struct history *history, uint64_t wake_ms)
 {
     const uint64_t now_ms = clock_now_ms();
-    wake_ms = history->thread.stopping ? number_least(wake_ms, history->stop.deadline_ms) : wake_ms;
+    wake_ms = history->thread.stopping ? number_min(wake_ms, history->stop.deadline_ms) : wake_ms;
     struct timespec until = clock_deadline(wake_ms > now_ms ? wake_ms - now_ms : 0);
     thread_wait(&history->thread, &until);
 }

@@ -68,7 +68,7 @@ static uint64_t groups_last_index(uint64_t number, const char *bytes, size_t n, 
     for (size_t at = 0, needed; at < n;) {
         struct log_group group;
         if (log_group_decode(number, bytes + at, n - at, &group, &needed)) {
-            index = number_most(index, group.index);
+            index = number_max(index, group.index);
             at += log_group_bytes(group.entry.bytes);
         } else {
             index += index > 0 && log_group_begins(bytes + at, n - at, index + 1);
@@ -140,7 +140,7 @@ uint64_t log_files_last_index(const char *directory)
         n--;
     }
     if (index > 0) {
-        index = number_most(index, receipt_index(folder));
+        index = number_max(index, receipt_index(folder));
     }
     free(numbers);
     close(folder);

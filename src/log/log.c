@@ -78,14 +78,14 @@ int log_mark_add(struct log_segment *segment, uint64_t index, uint64_t offset)
 
 uint64_t log_first(const struct log *log)
 {
-    return log->n_segments > 0 ? number_most(log->segments[0].first, log->hidden + 1)
+    return log->n_segments > 0 ? number_max(log->segments[0].first, log->hidden + 1)
                                : log->last + 1;
 }
 
 void log_hide(struct log *log, uint64_t index)
 {
     assert(index <= log->last);
-    log->hidden = number_most(log->hidden, index);
+    log->hidden = number_max(log->hidden, index);
 }
 
 uint64_t log_last(const struct log *log)
@@ -358,7 +358,7 @@ static int write_finish(struct log *log, struct log_write *write)
         if (begun == NULL) {
             return -ENOMEM;
         }
-        log->hidden = number_least(log->hidden, write->first - 1);
+        log->hidden = number_min(log->hidden, write->first - 1);
         begun->term_before = write->term_before;
         log->settled_stored = write->settled;
         segments_trim(log);
@@ -615,7 +615,7 @@ void log_resume(struct log *log, uint64_t index)
 {
     assert(log->damage.error != 0 && log->writes_begun == 0 && index <= log->options.applied);
     log->last = log->encoded = log->damage.last.index;
-    log->settled = number_most(log->settled, index);
+    log->settled = number_max(log->settled, index);
     log->scrub.damaged = log->damage.error == -EBADMSG ? index : 0;
     log_hide(log, index);
 }

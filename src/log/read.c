@@ -98,7 +98,7 @@ int log_locate(struct log *log, uint64_t index, struct log_place *ret_place)
     uint64_t last = log->last;
     size_t i = log->n_segments - 1;
     for (; log->segments[i].first > index; i--) {
-        last = number_least(last, log->segments[i].first - 1);
+        last = number_min(last, log->segments[i].first - 1);
     }
     const struct log_segment *segment = &log->segments[i];
     if (segment->n_marks == 0) {

@@ -189,7 +189,7 @@ static int blocks_read(struct recovery *recovery, size_t bytes)
 {
     recovery->bytes = bytes;
     for (size_t at = 0; at < bytes; at += LOG_BLOCK_BYTES) {
-        const size_t wanted = number_least(bytes - at, LOG_BLOCK_BYTES);
+        const size_t wanted = number_min(bytes - at, LOG_BLOCK_BYTES);
         size_t n = 0;
         if (log_disk_read(recovery->log->disk, recovery->segment->number, at, recovery->buffer + at,
                           wanted, &n) == 0 &&
@@ -208,7 +208,7 @@ static int blocks_read(struct recovery *recovery, size_t bytes)
         }
     }
     return recovery->n_bad * LOG_BLOCK_BYTES <
-                   number_most(recovery->segment->bytes, FULL_FILE_BYTES_MIN)
+                   number_max(recovery->segment->bytes, FULL_FILE_BYTES_MIN)
                ? 0
                : -EIO;
 }
@@ -320,7 +320,7 @@ static int headers_read(struct recovery *recovery, const uint64_t *numbers, size
     }
     if (recovery->receipt.segment > newest) {
         recovery->missing = recovery->headerless = recovery->receipt.segment;
-        log->next = number_most(log->next, recovery->missing + 1);
+        log->next = number_max(log->next, recovery->missing + 1);
         const uint64_t first = recovery->receipt.header.index + 1;
         return log_segment_add(log, recovery->missing, first, 0) != NULL ? 0 : -ENOMEM;
     }
@@ -442,7 +442,7 @@ static bool receipt_is_ahead(const struct recovery *recovery)
 static int receipt_take(struct recovery *recovery, size_t *at)
 {
     recovery->receipt.segment = 0;
-    *at = number_most(*at, recovery->receipt.end);
+    *at = number_max(*at, recovery->receipt.end);
     return header_take(recovery, &recovery->receipt.header);
 }
 
@@ -485,7 +485,7 @@ static int gap_cross(struct recovery *recovery, size_t *at, uint64_t upto)
 {
     struct log_group group;
     size_t to = *at;
-    const uint64_t before = number_most(recovery->seen.index, recovery->segment->first - 1);
+    const uint64_t before = number_max(recovery->seen.index, recovery->segment->first - 1);
     const bool has_group = group_search(recovery, before, &to, &group) && group.index <= upto;
     const bool has_receipt =
         receipt_is_ahead(recovery) && (!has_group || recovery->receipt.header.index < group.index);

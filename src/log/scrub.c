@@ -52,7 +52,7 @@ static uint64_t first_marked(const struct log *log)
     uint64_t first = log_first(log);
     for (size_t i = 0; i + 1 < log->n_segments; i++) {
         if (log->segments[i].n_marks == 0) {
-            first = number_most(first, log->segments[i + 1].first);
+            first = number_max(first, log->segments[i + 1].first);
         }
     }
     return first;
@@ -61,7 +61,7 @@ static uint64_t first_marked(const struct log *log)
 static void piece_begin(struct log *log)
 {
     struct log_scrub *scrub = &log->scrub;
-    scrub->index = number_most(scrub->index, first_marked(log));
+    scrub->index = number_max(scrub->index, first_marked(log));
     if (scrub->index > scrub->last || log_locate(log, scrub->index, &scrub->place) != 0) {
         worker_free(scrub->worker);
         scrub->worker = NULL;
@@ -125,9 +125,9 @@ static void piece_reap(struct log *log, uint64_t now_ms)
     }
     /* Estimate the bytes read, for the rate limit. They include the segment header and some
      * read-ahead. */
-    const uint64_t bytes = number_least(
-        scrub->place.end, number_most(scrub->place.offset - scrub->offset, PIECE_BYTES) +
-                              3 * (uint64_t)LOG_MARK_BYTES);
+    const uint64_t bytes =
+        number_min(scrub->place.end, number_max(scrub->place.offset - scrub->offset, PIECE_BYTES) +
+                                         3 * (uint64_t)LOG_MARK_BYTES);
     scrub->piece_at_ms = rate_pay_and_plan(&scrub->rate, bytes, now_ms);
     scrub->is_reading = false;
     struct log_place place;
@@ -141,7 +141,7 @@ static void piece_reap(struct log *log, uint64_t now_ms)
         return;
     }
     scrub->index = scrub->place.first;
-    if (scrub->index > number_least(place.last, scrub->last)) {
+    if (scrub->index > number_min(place.last, scrub->last)) {
         segment->is_faulty = false;
         segment->failures = (struct read_failures){0};
     }
@@ -152,7 +152,7 @@ static void pass_begin_if_due(struct log *log, const struct log_scrub_options *o
 {
     struct log_scrub *scrub = &log->scrub;
     const uint64_t pause_ms = options->is_suspected || scrub->faults.files > 0
-                                  ? number_least(options->interval_ms, SUSPICION_MS)
+                                  ? number_min(options->interval_ms, SUSPICION_MS)
                                   : options->interval_ms;
     if (scrub->pass_ms == 0) {
         scrub->pass_ms = now_ms; /* Loading the log at the start counts as the first pass */

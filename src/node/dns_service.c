@@ -34,9 +34,9 @@ static bool may_answer(struct dns_service *service)
 
 static bool index_renew(struct dns_service *service)
 {
-    struct naming_catalog catalog;
-    naming_registry_read(replica_naming(service->replica), &catalog);
-    return dns_index_update(&service->index, catalog);
+    struct catalog catalog;
+    catalog_registry_read(replica_naming(service->replica), &catalog);
+    return dns_catalog_update(&service->index, catalog);
 }
 
 static void names_changed(void *context)
@@ -58,15 +58,15 @@ static int names_find(void *context, const struct dns_question *question, bool i
         return -1;
     }
     const bool of_node = question->subject == DNS_SUBJECT_NODE;
-    const struct naming_query query = {
-        .subject = of_node ? NAMING_OF_NODE_SERVICES : NAMING_OF_HEALTH, .name = question->name};
+    const struct catalog_query query = {
+        .subject = of_node ? CATALOG_OF_NODE_SERVICES : CATALOG_OF_HEALTH, .name = question->name};
     const struct grants_identity nobody = {.kind = GRANTS_IDENTITY_NONE,
                                            .trusted = is_local || service->trusts_all};
     struct services_reader reader;
-    const struct naming_filter *filter =
+    const struct catalog_filter *filter =
         services_filter(grants_registry_renew(replica_grants(service->replica), &service->grants),
                         &nobody, &query, &reader);
-    return dns_index_find(&service->index, question, filter, ret_instances);
+    return dns_catalog_find(&service->index, question, filter, ret_instances);
 }
 
 int dns_service_open(struct dns_service *service, const char *listen, const char *datacenter,
@@ -82,8 +82,8 @@ int dns_service_open(struct dns_service *service, const char *listen, const char
         snprintf(error_text, error_text_size, "cannot listen on %s: %s", listen, strerror(errno));
         return -1;
     }
-    service->listener = (struct naming_listener){.fd = fd};
-    naming_listener_add(replica_naming(replica), &service->listener);
+    service->listener = (struct catalog_listener){.fd = fd};
+    catalog_listener_add(replica_naming(replica), &service->listener);
     service->replica = replica;
     service->trusts_all = trusts_all;
     service->caught_up = false;
@@ -109,9 +109,9 @@ void dns_service_close(struct dns_service *service)
     service->server = NULL;
     grants_release(service->grants);
     service->grants = NULL;
-    dns_index_free(&service->index);
+    dns_catalog_free(&service->index);
     if (service->replica != NULL) {
-        naming_listener_remove(replica_naming(service->replica), &service->listener);
+        catalog_listener_remove(replica_naming(service->replica), &service->listener);
         close(service->listener.fd);
         service->replica = NULL;
     }

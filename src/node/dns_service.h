@@ -4,7 +4,7 @@
 
 #include "cluster/replica/replica.h"
 #include "front/dns/names.h"
-#include "node/catalog_index.h"
+#include "node/dns_catalog.h"
 #include "state/catalog/registry.h"
 #include "state/grants/grants.h"
 
@@ -17,13 +17,13 @@ struct dns_service {
     char listen[300];
     struct dns_names names;
     struct replica *replica; /* NULL while the service is closed */
-    struct naming_listener listener;
+    struct catalog_listener listener;
     bool trusts_all; /* While no users exist, also trust queries from other machines */
     struct dns_server *server;
     /* While the DNS server runs, only its thread uses the fields below. */
     bool caught_up, is_shut;
     uint64_t status_version; /* Of the replica's status from which these two come */
-    struct dns_index index;
+    struct dns_catalog index;
     struct grants *grants;
 };
 

@@ -555,8 +555,8 @@ static bool has_recovered(struct triage *triage)
     }
     const enum damage_finding finding = index_check(triage, ignored, sizeof(ignored));
     if (triage->check.unreadable_since_ms == 0 && finding != DAMAGE_FINDING_READ_ERROR) {
-        triage->check.pause_ms = number_most(
-            number_least(2 * triage->check.pause_ms + CHECK_PAUSE_MS, RECHECK_PAUSE_MS_MAX),
+        triage->check.pause_ms = number_max(
+            number_min(2 * triage->check.pause_ms + CHECK_PAUSE_MS, RECHECK_PAUSE_MS_MAX),
             RECHECK_SHARE * (clock_now_ms() - began_ms));
         triage->check.due_ms += finding != DAMAGE_FINDING_NOTHING ? triage->check.pause_ms : 0;
     }

@@ -51,7 +51,7 @@ struct warm_volume warm_volume_measure(const struct config *config)
 
 static uint64_t writable_bytes(const struct config *config, const struct warm_volume *volume)
 {
-    return volume->room_bytes - number_least(volume->room_bytes, config->disk_free_bytes_min);
+    return volume->room_bytes - number_min(volume->room_bytes, config->disk_free_bytes_min);
 }
 
 uint64_t warm_volume_log_cache_max(const struct config *config, const struct warm_volume *volume)
@@ -60,15 +60,15 @@ uint64_t warm_volume_log_cache_max(const struct config *config, const struct war
         !volume->cold_is_apart) {
         return UINT64_MAX;
     }
-    return number_most(writable_bytes(config, volume) / LOG_CACHE_DIVISOR, LOG_CACHE_BYTES_MIN);
+    return number_max(writable_bytes(config, volume) / LOG_CACHE_DIVISOR, LOG_CACHE_BYTES_MIN);
 }
 
 /* Returns the size of the warm tier that suits the volume. */
 static uint64_t fitting_bytes(const struct config *config, const struct warm_volume *volume)
 {
     uint64_t bytes = writable_bytes(config, volume);
-    bytes -= number_least(bytes / 2, LOG_BYTES_MAX);
-    return number_most(bytes / COPIES / MIB * MIB, WARM_BYTES_MIN);
+    bytes -= number_min(bytes / 2, LOG_BYTES_MAX);
+    return number_max(bytes / COPIES / MIB * MIB, WARM_BYTES_MIN);
 }
 
 uint64_t warm_size_choose(const struct config *config, const struct warm_volume *volume)
@@ -77,7 +77,7 @@ uint64_t warm_size_choose(const struct config *config, const struct warm_volume 
         !volume->cold_is_apart) {
         return config->warm_bytes;
     }
-    return number_least(config->warm_bytes, fitting_bytes(config, volume));
+    return number_min(config->warm_bytes, fitting_bytes(config, volume));
 }
 
 void warm_size_check(const struct config *config, struct tiers *tiers, uint64_t warm_bytes)

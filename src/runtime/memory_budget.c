@@ -62,8 +62,8 @@ static uint64_t without(uint64_t whole, uint64_t part)
 
 static struct share share_raised(struct share share, uint64_t least)
 {
-    share.least = number_most(share.least, least);
-    share.most = number_most(share.most, least);
+    share.least = number_max(share.least, least);
+    share.most = number_max(share.most, least);
     return share;
 }
 
@@ -87,7 +87,7 @@ uint64_t memory_budget_default(uint64_t container_bytes, uint64_t machine_bytes,
 
 uint64_t memory_budget_recent(uint64_t log_cache_bytes)
 {
-    return number_least(log_cache_bytes, RECENT_BYTES_MAX);
+    return number_min(log_cache_bytes, RECENT_BYTES_MAX);
 }
 
 uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, uint64_t loops,
@@ -106,7 +106,7 @@ uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, ui
     if (budget->hot.fixed) {
         const uint64_t room = without(left, others + budget->hot.bytes) / LOG_FACTOR;
         log_cache.most =
-            number_least(log_cache.most, room > LOG_PRESSED_BYTES ? room : LOG_PRESSED_BYTES);
+            number_min(log_cache.most, room > LOG_PRESSED_BYTES ? room : LOG_PRESSED_BYTES);
     }
     part_fill(&budget->log_cache, &log_cache, left);
     others += LOG_FACTOR * budget->log_cache.bytes;

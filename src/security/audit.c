@@ -99,18 +99,18 @@ static const char *key_tell(const struct command_op *op, struct audit_event *eve
 static const char *name_tell(const struct command_op *op, struct audit_event *event)
 {
     static const char *const kinds[] = {
-        [NAMING_NODE] = "node_id", [NAMING_SERVICE] = "service", [NAMING_CHECK] = "check"};
-    const enum naming_verb verb = *(const unsigned char *)op->key;
-    struct naming_item item;
-    if (op->type == COMMAND_OP_REQUEST || verb == NAMING_EXPECT || verb == NAMING_TRIM ||
-        !naming_item_decode(op->value, op->value_len, &item) || item.kind > NAMING_CHECK) {
+        [CATALOG_NODE] = "node_id", [CATALOG_SERVICE] = "service", [CATALOG_CHECK] = "check"};
+    const enum catalog_verb verb = *(const unsigned char *)op->key;
+    struct catalog_item item;
+    if (op->type == COMMAND_OP_REQUEST || verb == CATALOG_EXPECT || verb == CATALOG_TRIM ||
+        !catalog_item_decode(op->value, op->value_len, &item) || item.kind > CATALOG_CHECK) {
         return NULL;
     }
     event->texts[SUBJECT] = text_of("node", item.node);
     event->texts[DETAIL] = text_of(kinds[item.kind], item.id);
-    return verb == NAMING_REMOVE                            ? "deregister"
-           : verb == NAMING_REPORT || verb == NAMING_RESULT ? "health"
-                                                            : "register";
+    return verb == CATALOG_REMOVE                             ? "deregister"
+           : verb == CATALOG_REPORT || verb == CATALOG_RESULT ? "health"
+                                                              : "register";
 }
 
 /* Storage for those strings of an event that do not point into its command. */

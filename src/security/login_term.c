@@ -51,7 +51,7 @@ uint64_t login_term_use(struct login_term term, uint64_t now_ms)
     struct extension *place = place_find(term.id, now_ms);
     uint64_t until_ms = place->term.id == term.id ? place->until_ms : term.until_ms;
     if (now_ms < until_ms) {
-        until_ms = number_most(until_ms, now_ms + ttl_ms);
+        until_ms = number_max(until_ms, now_ms + ttl_ms);
         *place = (struct extension){term, until_ms};
     }
     pthread_mutex_unlock(&mutex);

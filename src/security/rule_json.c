@@ -14,7 +14,7 @@ json_t *rule_json(const struct rule *rule)
     json_t *object =
         json_pack("{ss ss% ss* ss* ss*}", "name", rule->name, "prefix", rule->prefix,
                   rule->prefix_len, "suffix", rule->suffix_len > 0 ? rule->suffix : NULL, "format",
-                  rule->syntax != FORM_NONE ? form_syntax_name(rule->syntax) : NULL, "team",
+                  rule->syntax != DOCUMENT_NONE ? document_syntax_name(rule->syntax) : NULL, "team",
                   rule_team_is_set(&rule->team) ? rule->team.role : NULL);
     if (limit_add(object, "bytes", rule->bytes_max) != 0 ||
         limit_add(object, "keys", rule->keys_max) != 0 ||

@@ -4,9 +4,9 @@
 #include <ctype.h>
 #include <string.h>
 
-struct grants_scope services_scope(const char *name, char lower[static NAMING_ID_BYTES_MAX])
+struct grants_scope services_scope(const char *name, char lower[static CATALOG_ID_BYTES_MAX])
 {
-    const size_t n = strnlen(name, NAMING_ID_BYTES_MAX);
+    const size_t n = strnlen(name, CATALOG_ID_BYTES_MAX);
     for (size_t i = 0; i < n; i++) {
         lower[i] = (char)tolower((unsigned char)name[i]);
     }
@@ -19,21 +19,21 @@ static bool may_read(const struct services_reader *reader, struct grants_scope s
            GRANTS_VERDICT_ALLOWED;
 }
 
-static bool shows(const struct naming_filter *filter, const char *service)
+static bool shows(const struct catalog_filter *filter, const char *service)
 {
-    char lower[NAMING_ID_BYTES_MAX];
+    char lower[CATALOG_ID_BYTES_MAX];
     return may_read((const struct services_reader *)filter,
                     service != NULL ? services_scope(service, lower) : SERVICES_SOME);
 }
 
-const struct naming_filter *services_filter(const struct grants *grants,
-                                            const struct grants_identity *identity,
-                                            const struct naming_query *query,
-                                            struct services_reader *ret_reader)
+const struct catalog_filter *services_filter(const struct grants *grants,
+                                             const struct grants_identity *identity,
+                                             const struct catalog_query *query,
+                                             struct services_reader *ret_reader)
 {
     *ret_reader = (struct services_reader){{shows}, grants, identity};
     return may_read(ret_reader, SERVICES_ALL) ||
-                   (naming_is_of_one_service(query) && shows(&ret_reader->filter, query->name))
+                   (catalog_is_of_one_service(query) && shows(&ret_reader->filter, query->name))
                ? NULL
                : &ret_reader->filter;
 }

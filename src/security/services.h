@@ -14,20 +14,20 @@
 
 /* Returns the scope for a check of rights on one service. The scope points into `lower`, which gets
  * the name in lower case. A name that is too long for any service is truncated. */
-struct grants_scope services_scope(const char *name, char lower[static NAMING_ID_BYTES_MAX]);
+struct grants_scope services_scope(const char *name, char lower[static CATALOG_ID_BYTES_MAX]);
 
 /* A filter that shows only the services that `identity` may read. It owns neither pointer. */
 struct services_reader {
-    struct naming_filter filter; /* Must be the first field, for a cast */
+    struct catalog_filter filter; /* Must be the first field, for a cast */
     const struct grants *grants;
     const struct grants_identity *identity;
 };
 
 /* Returns the filter to apply to this identity's query; it is stored in *ret_reader. Returns NULL
  * if the identity may read the whole result. */
-const struct naming_filter *services_filter(const struct grants *grants,
-                                            const struct grants_identity *identity,
-                                            const struct naming_query *query,
-                                            struct services_reader *ret_reader);
+const struct catalog_filter *services_filter(const struct grants *grants,
+                                             const struct grants_identity *identity,
+                                             const struct catalog_query *query,
+                                             struct services_reader *ret_reader);
 
 #endif

@@ -107,14 +107,14 @@ uint64_t token_make_login(const struct grants *grants, const struct grants_user 
 {
     uint64_t longest_ms = terms.longest_ms;
     if (longest_ms == 0) {
-        longest_ms = number_most(terms.ttl_ms, RENEWALS_MS);
+        longest_ms = number_max(terms.ttl_ms, RENEWALS_MS);
     }
     uint32_t random;
     if (RAND_bytes((unsigned char *)&random, sizeof(random)) != 1) {
         return 0;
     }
     const struct lifetime lifetime = {
-        .until_ms = terms.now_ms + number_least(terms.ttl_ms, longest_ms),
+        .until_ms = terms.now_ms + number_min(terms.ttl_ms, longest_ms),
         .last_ms = terms.slides ? 0 : terms.now_ms + longest_ms,
         .session = grants_user_session_number(grants_user(grants, user->item.name), random)};
     return login_write(grants, user, lifetime, ret_login) ? lifetime.until_ms : 0;

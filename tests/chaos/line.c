@@ -147,7 +147,7 @@ static int frames_send(uint64_t now_ms)
     uint64_t wait_ms = IDLE_MS;
 
     for (size_t host = 0; host < hosts_count(); host++) {
-        wait_ms = number_least(wait_ms, lane_send(&line.lanes[host], now_ms));
+        wait_ms = number_min(wait_ms, lane_send(&line.lanes[host], now_ms));
     }
     return (int)wait_ms;
 }

@@ -180,7 +180,7 @@ static void connection_closed(void *pointer)
     struct loop_connection *connection = pointer;
 
     *connection->link = connection->next;
-    room_leave(&http_of(connection)->intake.body);
+    reservation_leave(&http_of(connection)->intake.body);
     caller_forget(connection);
     auth_header_cache_forget(connection);
     free(connection);
@@ -248,7 +248,7 @@ static void turn(void)
     grpc_turn(&loop);
     mark_states();
     connection_monitor_check(&loop);
-    rooms_turn(&loop);
+    reservations_turn(&loop);
 }
 
 /* The client is gone: the connection must follow, at the latest when it has idled. */
@@ -272,9 +272,9 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
     signal(SIGPIPE, SIG_IGN);
     log_configure(LOG_LEVEL_ERROR, LOG_FORMAT_LOGFMT);
     memset(text, 't', sizeof(text));
-    const bool has_budget = rooms_shared_open(&server);
+    const bool has_budget = reservations_shared_open(&server);
     assert(has_budget);
-    rooms_open(&loop);
+    reservations_open(&loop);
     h2o_config_init(&server.config);
     server.config.max_request_entity_size = BODY_BYTES_MAX;
     server.config.http1.req_timeout = 24 * 60 * 60 * 1000;

@@ -40,7 +40,7 @@ static void line_translate(struct form *form, const uint8_t *line, size_t n)
     }
 }
 
-static bool match_count(void *context, const struct naming_match *match)
+static bool match_count(void *context, const struct catalog_match *match)
 {
     (void)match;
     ++*(size_t *)context;
@@ -48,7 +48,7 @@ static bool match_count(void *context, const struct naming_match *match)
 }
 
 /* SIZE_MAX: the filter is refused or exhausted. */
-static size_t matches_count(const struct naming_catalog *catalog, enum naming_subject subject,
+static size_t matches_count(const struct catalog *catalog, enum catalog_subject subject,
                             enum render_shape shape, const char *opening, h2o_iovec_t text)
 {
     h2o_mem_pool_t pool;
@@ -59,27 +59,27 @@ static size_t matches_count(const struct naming_catalog *catalog, enum naming_su
                                h2o_iovec_init(")", 1)};
         text = h2o_concat_list(&pool, parts, 3);
     }
-    const struct naming_query query = {
+    const struct catalog_query query = {
         .subject = subject, .name = "n", .condition = filter_new(&form, text, shape, "dc1")};
     size_t n = 0;
-    naming_select(catalog, &query, match_count, &n);
+    catalog_select(catalog, &query, match_count, &n);
     const bool is_whole = filter_pass_end(query.condition) && form.status == 0;
     h2o_mem_clear_pool(&pool);
     return is_whole ? n : SIZE_MAX;
 }
 
-static void filter_check(const struct naming_catalog *catalog, h2o_iovec_t text)
+static void filter_check(const struct catalog *catalog, h2o_iovec_t text)
 {
     static const struct {
-        enum naming_subject subject;
+        enum catalog_subject subject;
         enum render_shape shape;
-    } kinds[] = {{NAMING_OF_NODES, RENDER_NODES},
-                 {NAMING_OF_SERVICES, RENDER_INSTANCES},
-                 {NAMING_OF_SERVICES, RENDER_HEALTH},
-                 {NAMING_OF_NODE_SERVICES, RENDER_NODE},
-                 {NAMING_OF_CHECKS, RENDER_CHECKS}};
+    } kinds[] = {{CATALOG_OF_NODES, RENDER_NODES},
+                 {CATALOG_OF_SERVICES, RENDER_INSTANCES},
+                 {CATALOG_OF_SERVICES, RENDER_HEALTH},
+                 {CATALOG_OF_NODE_SERVICES, RENDER_NODE},
+                 {CATALOG_OF_CHECKS, RENDER_CHECKS}};
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-        const enum naming_subject subject = kinds[i].subject;
+        const enum catalog_subject subject = kinds[i].subject;
         const enum render_shape shape = kinds[i].shape;
         const size_t with = matches_count(catalog, subject, shape, "", text);
         const size_t without = matches_count(catalog, subject, shape, "not (", text);
@@ -102,18 +102,18 @@ static void line_apply(struct catalog_txn *txn, const uint8_t *line, size_t n)
             .key_len = step->key.n,
             .value = step->value.at,
             .value_len = step->value.n};
-        struct naming_item item;
-        const bool is_valid = naming_item_decode(op->value, op->value_len, &item);
+        struct catalog_item item;
+        const bool is_valid = catalog_item_decode(op->value, op->value_len, &item);
         assert(is_valid && command_size(COMMAND_NAMING, op, 1) > 0);
         (void)catalog_txn_step(txn, *(const unsigned char *)op->key, &item);
     }
     h2o_mem_clear_pool(&pool);
 }
 
-static void answer_check(const struct catalog_txn *txn, enum naming_subject subject,
+static void answer_check(const struct catalog_txn *txn, enum catalog_subject subject,
                          enum render_shape shape)
 {
-    const struct naming_query query = {.subject = subject, .name = "n"};
+    const struct catalog_query query = {.subject = subject, .name = "n"};
     struct text json = render_answer(&txn->catalog, &query, shape, "dc1");
     json_t *root = json_loadb(json.bytes, json.n, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, NULL);
     assert(root != NULL);
@@ -123,14 +123,14 @@ static void answer_check(const struct catalog_txn *txn, enum naming_subject subj
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct naming_item item;
-    if (naming_item_decode(data, size, &item)) {
-        const struct naming_item *copy = naming_item_copy(&item);
-        assert(naming_item_equal(&item, copy));
-        naming_item_release(copy);
+    struct catalog_item item;
+    if (catalog_item_decode(data, size, &item)) {
+        const struct catalog_item *copy = catalog_item_copy(&item);
+        assert(catalog_item_equal(&item, copy));
+        catalog_item_release(copy);
     }
-    static const struct naming_catalog members;
-    uint64_t timer = NAMING_TIMER_FIRST;
+    static const struct catalog members;
+    uint64_t timer = CATALOG_TIMER_FIRST;
     struct catalog_txn txn = {.members = &members, .timer_new = timer_new, .context = &timer};
     for (size_t at = 0; at < size;) {
         const uint8_t *end = memchr(data + at, '\n', size - at);
@@ -143,12 +143,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         at += n;
     }
     catalog_txn_end(&txn);
-    answer_check(&txn, NAMING_OF_NODES, RENDER_NODES);
-    answer_check(&txn, NAMING_OF_SERVICES, RENDER_NAMES);
-    answer_check(&txn, NAMING_OF_SERVICES, RENDER_INSTANCES);
-    answer_check(&txn, NAMING_OF_SERVICES, RENDER_HEALTH);
-    answer_check(&txn, NAMING_OF_NODE_SERVICES, RENDER_NODE);
-    answer_check(&txn, NAMING_OF_NODE_CHECKS, RENDER_CHECKS_BY_ID);
+    answer_check(&txn, CATALOG_OF_NODES, RENDER_NODES);
+    answer_check(&txn, CATALOG_OF_SERVICES, RENDER_NAMES);
+    answer_check(&txn, CATALOG_OF_SERVICES, RENDER_INSTANCES);
+    answer_check(&txn, CATALOG_OF_SERVICES, RENDER_HEALTH);
+    answer_check(&txn, CATALOG_OF_NODE_SERVICES, RENDER_NODE);
+    answer_check(&txn, CATALOG_OF_NODE_CHECKS, RENDER_CHECKS_BY_ID);
     catalog_txn_free(&txn);
     return 0;
 }

@@ -40,7 +40,7 @@ static uint64_t anonymous_bytes(pid_t pid)
 static void *peak_sample(void *unused)
 {
     do {
-        peak.bytes = number_most(peak.bytes, anonymous_bytes(peak.pid));
+        peak.bytes = number_max(peak.bytes, anonymous_bytes(peak.pid));
         test_sleep_ms(SAMPLE_MS);
     } while (!atomic_load(&peak.is_over));
     return NULL;

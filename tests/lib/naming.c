@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-const char *naming_client;
+const char *catalog_client;
 static char picked[4096];
 
-#define CLIENT(...) AT_CONSUL_WITH(.from = naming_client, __VA_ARGS__)
+#define CLIENT(...) AT_CONSUL_WITH(.from = catalog_client, __VA_ARGS__)
 
 void naming_put_gets(const char *path, const char *body, long status, const char *text)
 {
@@ -70,7 +70,7 @@ const char *naming_pick(const char *path, const char *members)
     return picked;
 }
 
-uint64_t naming_index_of(const char *path)
+uint64_t catalog_index_of(const char *path)
 {
     ask(CLIENT(), "GET %s", path);
     assert_non_null(http_header(&answer, "X-Consul-Index"));

@@ -5,7 +5,7 @@
 #include "lib/consul.h"
 
 /* The address from which the requests below come. NULL: 127.0.0.1. */
-extern const char *naming_client;
+extern const char *catalog_client;
 
 /* A PUT must be answered with this status, and a body that contains the text. */
 void naming_put_gets(const char *path, const char *body, long status, const char *text);
@@ -16,6 +16,6 @@ void naming_register(const char *body);
  * error. Valid until the next call. */
 const char *naming_pick(const char *path, const char *members);
 #define EXPECT_PICK(path, members, text) assert_string_equal(naming_pick(path, members), text)
-uint64_t naming_index_of(const char *path);
+uint64_t catalog_index_of(const char *path);
 
 #endif

@@ -295,10 +295,10 @@ static uint64_t promised_ms(const struct sim_failover *trial)
         const uint64_t now_ms = world->now_ms + node->clock_ahead_ms;
         if (node != trial->leader && node->running &&
             node->replica->driver.promise_until_ms > now_ms) {
-            ms = number_most(ms, node->replica->driver.promise_until_ms - now_ms);
+            ms = number_max(ms, node->replica->driver.promise_until_ms - now_ms);
         }
     }
-    return number_least(ms, world->election_ms / 4);
+    return number_min(ms, world->election_ms / 4);
 }
 
 static void successor_await(struct sim_failover *trial, uint64_t ms_min, uint64_t ms_max)

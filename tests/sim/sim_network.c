@@ -183,7 +183,7 @@ int sim_network_send(struct sim_endpoint *endpoint, const struct raft_message *m
         message_send(network, endpoint, to, message);
         /* A connection never doubles a message. Raft's own must do no harm even then. */
         if (happens(network->random, network->duplicate_permille) &&
-            forward_kind(message) == FORWARD_NONE) {
+            messages_kind(message) == MESSAGES_NONE) {
             sim_count(SIM_COUNT_MESSAGES_DOUBLED);
             message_send(network, endpoint, to, message);
         }

@@ -121,12 +121,11 @@ bool tiers_checkpoint_is_in_the_way(const struct tiers_checkpoint *checkpoint)
         return false;
     }
     const uint64_t free_bytes = warm_disk_free_bytes(tiers->warm);
-    const uint64_t left_bytes =
-        free_bytes - number_least(2 * dirty_bytes(tiers->dirty), free_bytes);
+    const uint64_t left_bytes = free_bytes - number_min(2 * dirty_bytes(tiers->dirty), free_bytes);
     const uint64_t taken_bytes =
-        checkpoint->free_bytes - number_least(left_bytes, checkpoint->free_bytes);
+        checkpoint->free_bytes - number_min(left_bytes, checkpoint->free_bytes);
     return taken_bytes >= TAKEN_BYTES_MIN &&
-           left_bytes < kept_bytes + MARGIN_BYTES_MIN + number_least(taken_bytes, kept_bytes);
+           left_bytes < kept_bytes + MARGIN_BYTES_MIN + number_min(taken_bytes, kept_bytes);
 }
 
 bool tiers_checkpoint_needs_other_form(const struct tiers_checkpoint *checkpoint)
@@ -373,7 +372,7 @@ bool checkpoint_lacks_room(struct tiers_checkpoint *checkpoint)
 static int bytes_pass(void *context, const void *bytes, size_t n)
 {
     struct tiers_checkpoint *checkpoint = context;
-    const size_t skipped = number_least(checkpoint->skip, n);
+    const size_t skipped = number_min(checkpoint->skip, n);
     if (n > CHECKPOINT_FRAME_HEADER_BYTES && checkpoint_lacks_room(checkpoint)) {
         return TIERS_NO_SPACE;
     }

@@ -140,7 +140,7 @@ static void places_yield(struct install *install)
 {
     const struct checkpoint_sums *sums = &install->receiver.sums;
     const uint64_t due_bytes =
-        sums->segment_bytes - number_least(sums->arrived_bytes, sums->segment_bytes);
+        sums->segment_bytes - number_min(sums->arrived_bytes, sums->segment_bytes);
     checkpoint_places_yield(&install->places, install->shares_disk ? due_bytes : 0);
 }
 
@@ -310,8 +310,8 @@ static int progress_fail(const struct install *install)
 static int progress_note(struct install *install)
 {
     const struct checkpoint_receiver *receiver = &install->receiver;
-    const uint64_t step = number_most(
-        STEP_BYTES_MIN, number_least(install->noted.offset / STEP_PARTS, STEP_BYTES_MAX));
+    const uint64_t step =
+        number_max(STEP_BYTES_MIN, number_min(install->noted.offset / STEP_PARTS, STEP_BYTES_MAX));
     if (!install->is_resumable || receiver->n_open_inline > 0 ||
         receiver->reader.offset < install->noted.offset + step) {
         return 0;
@@ -396,7 +396,7 @@ static int segment_resume(struct install *install)
     int error = bytes != NULL ? 0 : TIERS_NO_MEMORY;
     receiver->audit.live_bytes = receiver->sums.earlier_live_bytes;
     for (uint64_t at = 0; error == 0 && at < install->segment_end; at += CHECKPOINT_FRAME_BYTES) {
-        const size_t n = number_least(install->segment_end - at, CHECKPOINT_FRAME_BYTES);
+        const size_t n = number_min(install->segment_end - at, CHECKPOINT_FRAME_BYTES);
         if (file_read(install->segment_fd, bytes, n, at) != (ssize_t)n) {
             error = TIERS_CORRUPT;
             break;

@@ -150,7 +150,7 @@ void checkpoint_places_yield(struct checkpoint_places *places, uint64_t needed_b
         return;
     }
     const uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
-    if (free_bytes - number_least(needed_bytes, free_bytes) < number_most(bytes, SPARE_BYTES_MIN)) {
+    if (free_bytes - number_min(needed_bytes, free_bytes) < number_max(bytes, SPARE_BYTES_MIN)) {
         checkpoint_places_free(places);
     }
 }
@@ -177,7 +177,7 @@ static bool here_load(struct checkpoint_places *places)
             }
             struct checkpoint_places_expected *expected = &places->expected[places->n_here];
             *expected = (struct checkpoint_places_expected){0};
-            memcpy(expected, entry->bytes, number_least(entry->row_len, sizeof(*expected)));
+            memcpy(expected, entry->bytes, number_min(entry->row_len, sizeof(*expected)));
             places->tags[places->n_here++] = entry->space;
         }
         if (row_sorter_drop(places->sorter) != 0) {

@@ -197,7 +197,7 @@ static int refill_run(const struct row_sorter *sorter, struct run *run, size_t b
     }
     run->next -= run->n - run->at;
     const size_t n =
-        number_least(bytes > RUN_BUFFER_BYTES ? bytes : RUN_BUFFER_BYTES, run->end - run->next);
+        number_min(bytes > RUN_BUFFER_BYTES ? bytes : RUN_BUFFER_BYTES, run->end - run->next);
     if (!array_reserve(&run->buffer, &run->capacity, n)) {
         return TIERS_NO_MEMORY;
     }

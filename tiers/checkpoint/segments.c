@@ -110,7 +110,7 @@ static int window_advance(struct sending *sending, uint64_t from, uint64_t to)
     struct cold_stream *stream = &sending->audit.stream;
     const uint64_t wanted = to > sending->end ? to + AHEAD_BYTES : sending->end + PIECE_BYTES;
     const bool is_remade = sending->remake.places != NULL;
-    size_t n = number_least(wanted, sending->segment.bytes) - sending->end;
+    size_t n = number_min(wanted, sending->segment.bytes) - sending->end;
     int error = 0;
     if (is_remade) {
         error = checkpoint_remake_next(&sending->remake, stream, &n);
@@ -220,10 +220,10 @@ static int segment_write(struct sending *sending)
                           segment->id > checkpoint->segment_reached;
     sending->remake = (struct checkpoint_remake){
         .checkpoint = checkpoint, .segment = *segment, .fd = sending->fd};
-    checkpoint->segment_reached = number_most(checkpoint->segment_reached, segment->id);
+    checkpoint->segment_reached = number_max(checkpoint->segment_reached, segment->id);
     for (uint64_t from = 0; from < segment->bytes && error == 0 && !sending->is_damaged;
          from += PIECE_BYTES) {
-        error = piece_write(sending, from, number_least(from + PIECE_BYTES, segment->bytes));
+        error = piece_write(sending, from, number_min(from + PIECE_BYTES, segment->bytes));
     }
     checkpoint_remake_end(&sending->remake);
     if (sending->fd >= 0) {

@@ -234,7 +234,7 @@ static int records_fill(struct cold_gather *gather, uint64_t segment, uint64_t b
         }
         const bool is_member = place->plain_bytes != 0;
         unsigned char *to = is_member ? gather->pack_bytes : record_of(gather, place);
-        const uint64_t n = number_least(place->bytes - gather->part_read, end - from);
+        const uint64_t n = number_min(place->bytes - gather->part_read, end - from);
         memcpy(to + gather->part_read, gather->buffer + (from - begin), n);
         gather->part_read += (uint32_t)n;
         if (gather->part_read < place->bytes) {
@@ -265,11 +265,10 @@ int cold_gather_read(struct cold_gather *gather, uint64_t *bytes, uint64_t *ret_
     const uint64_t limit = begin + COLD_BUFFER_BYTES;
     uint64_t end = begin;
     for (size_t i = gather->n_read;
-         is_in(gather, i, segment) && places[i].offset < number_least(end + GAP_BYTES, limit);
-         i++) {
-        end = number_most(end, cold_align_up(places[i].offset + places[i].bytes));
+         is_in(gather, i, segment) && places[i].offset < number_min(end + GAP_BYTES, limit); i++) {
+        end = number_max(end, cold_align_up(places[i].offset + places[i].bytes));
     }
-    end = number_least(end, limit);
+    end = number_min(end, limit);
     *bytes += end - begin;
     int status = blocks_read(gather, segment, begin, end);
     if (status == 0) {

@@ -264,8 +264,8 @@ static size_t row_make(const struct cold_pack *pack, const struct cold_item *ite
     static const struct member none;
     const struct member *last = pack->n > 0 ? &pack->members[pack->n - 1] : &none;
     const uint64_t step = item->meta.mod_revision - last->meta.mod_revision;
-    row[SHARED] = key_shared(pack->keys + last->key_at, item->key,
-                             number_least(last->key_len, item->key_len));
+    row[SHARED] =
+        key_shared(pack->keys + last->key_at, item->key, number_min(last->key_len, item->key_len));
     row[SUFFIX] = item->key_len - row[SHARED];
     row[VALUE_LEN] = item->value_len;
     row[STEP] = (step << 1) ^ (0 - (step >> 63));
@@ -381,7 +381,7 @@ int cold_pack_encode(struct cold_pack *pack, const struct cold_dictionary *dicti
     }
     const size_t end = zeros_offset(&header) + SPARE_BYTES + SPARE_BYTES_A_MEMBER * pack->n;
     const size_t aligned = (end + COLD_RECORD_ALIGN - 1) / COLD_RECORD_ALIGN * COLD_RECORD_ALIGN;
-    header.bytes = number_most(aligned, COLD_PACK_BYTES_MIN);
+    header.bytes = number_max(aligned, COLD_PACK_BYTES_MIN);
     header_write(&header, bytes);
     *ret_bytes = header.bytes;
     return 0;

@@ -34,10 +34,9 @@ uint64_t cold_room_spare(const struct cold *cold, uint64_t kept_bytes)
 {
     uint64_t disk_bytes;
     const uint64_t free_bytes = disk_free(cold, &disk_bytes);
-    const uint64_t left_bytes =
-        number_least(number_most(RESERVE_BYTES, kept_bytes), UINT64_MAX / 2);
+    const uint64_t left_bytes = number_min(number_max(RESERVE_BYTES, kept_bytes), UINT64_MAX / 2);
     return subtract_or_zero(free_bytes,
-                            number_most(2 * left_bytes, number_least(SHORT_BYTES, disk_bytes / 4)));
+                            number_max(2 * left_bytes, number_min(SHORT_BYTES, disk_bytes / 4)));
 }
 
 uint64_t cold_room_claim(struct cold *cold, uint64_t bytes)

@@ -179,7 +179,7 @@ static int intact_find(struct cold_scan *scan)
     /* Never move the position backwards. In an empty file it would return to 0, and the scan would
      * begin again. */
     const uint64_t file_bytes = scan->window.file_bytes;
-    scan->position = at + COLD_RECORD_HEADER_BYTES <= file_bytes ? at : number_most(at, file_bytes);
+    scan->position = at + COLD_RECORD_HEADER_BYTES <= file_bytes ? at : number_max(at, file_bytes);
     return 0;
 }
 

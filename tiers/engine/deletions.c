@@ -18,7 +18,7 @@ void deletions_note(struct deletions *deletions, struct tiers_key key, uint64_t 
 {
     const unsigned char *bytes = key.bytes;
     uint64_t hash = 0;
-    for (size_t i = 0; i < number_least(key.len, DELETIONS_PREFIX_BYTES_MAX); i++) {
+    for (size_t i = 0; i < number_min(key.len, DELETIONS_PREFIX_BYTES_MAX); i++) {
         hash = hash_extend(hash, bytes[i]);
         /* A page is read under the applier's mutex, which orders this store before its reader. */
         atomic_store_explicit(&deletions->slots[i][slot_of(hash)], revision, memory_order_relaxed);
@@ -30,12 +30,12 @@ uint64_t deletions_find(const struct deletions *deletions, struct tiers_key from
                         struct tiers_key to)
 {
     const unsigned char *low = from.bytes, *high = to.bytes;
-    const size_t n = number_least(number_least(from.len, to.len), DELETIONS_PREFIX_BYTES_MAX);
+    const size_t n = number_min(number_min(from.len, to.len), DELETIONS_PREFIX_BYTES_MAX);
     uint64_t revision = atomic_load(&deletions->last);
     uint64_t hash = 0;
     for (size_t i = 0; i < n && low[i] == high[i]; i++) {
         hash = hash_extend(hash, low[i]);
-        revision = number_least(revision, atomic_load(&deletions->slots[i][slot_of(hash)]));
+        revision = number_min(revision, atomic_load(&deletions->slots[i][slot_of(hash)]));
     }
-    return number_most(revision, atomic_load(&deletions->unknown));
+    return number_max(revision, atomic_load(&deletions->unknown));
 }

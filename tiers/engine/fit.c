@@ -52,7 +52,7 @@ static uint64_t memory_needed_bytes(const struct hot_stats *hot, const struct wa
     if (memory_holds_all(hot, warm)) {
         return hot->bytes;
     }
-    return number_most(hot->bytes, records_estimated_bytes(warm));
+    return number_max(hot->bytes, records_estimated_bytes(warm));
 }
 
 static bool memory_has_room(const struct tiers_fit_tier *fit, const struct hot_stats *hot,
@@ -80,7 +80,7 @@ static bool disk_fills_first(const struct tiers *tiers, const struct tiers_fit_t
 {
     const uint64_t needed_bytes = fit->moves_from_bytes + atomic_load(&tiers->kept_free_bytes);
     const uint64_t own_bytes = warm->used_bytes + warm_usage_free_bytes(tiers->warm);
-    return warm_disk_free_bytes(tiers->warm) < needed_bytes - number_least(needed_bytes, own_bytes);
+    return warm_disk_free_bytes(tiers->warm) < needed_bytes - number_min(needed_bytes, own_bytes);
 }
 
 void tiers_fit_measure(struct tiers *tiers, struct tiers_fit *ret_fit)

@@ -40,14 +40,14 @@ static size_t table_bytes(uint64_t wanted, uint64_t most)
 static size_t sketch_bytes(const struct tiers *tiers, uint64_t capacity)
 {
     const uint64_t allowed = tiers->budgets.hot_bytes / SKETCH_SHARE;
-    return table_bytes(number_least(allowed, capacity * SKETCH_KEY_BYTES), HEAT_SKETCH_BYTES_MAX);
+    return table_bytes(number_min(allowed, capacity * SKETCH_KEY_BYTES), HEAT_SKETCH_BYTES_MAX);
 }
 
 static size_t tracker_bytes(const struct tiers *tiers, uint64_t capacity)
 {
-    const uint64_t allowed = number_least(tiers->budgets.warm_bytes / TRACKER_SHARE,
-                                          tiers->budgets.hot_bytes / 16 + HEAT_SIZE_FREE_BYTES / 2);
-    return table_bytes(number_least(allowed, capacity * TRACKER_KEY_BYTES), HEAT_TRACKER_BYTES_MAX);
+    const uint64_t allowed = number_min(tiers->budgets.warm_bytes / TRACKER_SHARE,
+                                        tiers->budgets.hot_bytes / 16 + HEAT_SIZE_FREE_BYTES / 2);
+    return table_bytes(number_min(allowed, capacity * TRACKER_KEY_BYTES), HEAT_TRACKER_BYTES_MAX);
 }
 
 /* A store with cold values gets the full sizes, because there a key that is mistaken for another

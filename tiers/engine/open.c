@@ -317,14 +317,14 @@ void tiers_hot_loan_set(struct tiers *tiers, uint64_t bytes)
 void engine_limits_set(struct tiers *tiers)
 {
     struct engine_budgets *budgets = &tiers->budgets;
-    const uint64_t limit = number_least(budgets->hot_bytes, tiers->sizing.hot_cap_bytes);
+    const uint64_t limit = number_min(budgets->hot_bytes, tiers->sizing.hot_cap_bytes);
     uint64_t dirty_bytes_max = tiers->sizing.dirty_bytes_max;
     uint64_t flush_bytes = tiers->sizing.flush_bytes;
 
     if (limit < budgets->hot_bytes && limit / 2 < dirty_bytes_max) {
         dirty_bytes_max = limit / 2;
         /* A flush should end before the unflushed bytes reach their limit. */
-        flush_bytes = number_least(flush_bytes, dirty_bytes_max / 3);
+        flush_bytes = number_min(flush_bytes, dirty_bytes_max / 3);
     }
     budgets->hot_limit_bytes = limit;
     budgets->flush_bytes = flush_bytes;

@@ -342,7 +342,7 @@ static void job_run(struct reader_job *job, struct warm_read *snapshot)
     size_t i;
     while (!atomic_load(&preload->is_closing) &&
            (i = atomic_fetch_add(&preload->taken, n)) < preload->n) {
-        const size_t end = number_least(i + n, preload->n);
+        const size_t end = number_min(i + n, preload->n);
         while (i < end && atomic_load(&preload->items[i].is_known)) {
             i++;
         }
@@ -502,7 +502,7 @@ bool tiers_preload_run(struct tiers_preload *preload)
 {
     for (size_t i = preload->n_started; i < preload->n; i += TIERS_PREFETCH_MAX) {
         look_up_resident_keys(preload, &preload->items[i],
-                              number_least(preload->n - i, TIERS_PREFETCH_MAX));
+                              number_min(preload->n - i, TIERS_PREFETCH_MAX));
     }
     if (preload->n > preload->n_started) {
         snapshot_rest(preload->tiers);

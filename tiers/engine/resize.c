@@ -40,7 +40,7 @@ int tiers_resize(struct tiers *tiers, const struct tiers_options *options, char 
      * So shrink them before the hot tier, and grow them after it. The opposite order would evict
      * more records. */
     pthread_mutex_lock(&tiers->sizing.mutex);
-    const uint64_t limit = number_least(next.hot_bytes, tiers->sizing.hot_cap_bytes);
+    const uint64_t limit = number_min(next.hot_bytes, tiers->sizing.hot_cap_bytes);
     if (next.hot_bytes < tiers->budgets.hot_bytes) {
         tiers_flush_soon(tiers); /* Only flushed records can be evicted */
         engine_budgets_set(tiers, &next);
@@ -60,8 +60,8 @@ int tiers_resize(struct tiers *tiers, const struct tiers_options *options, char 
 void tiers_hot_cap(struct tiers *tiers, uint64_t bytes)
 {
     pthread_mutex_lock(&tiers->sizing.mutex);
-    tiers->sizing.hot_cap_bytes = number_most(bytes, hot_bytes_min(tiers->hot));
-    const uint64_t limit = number_least(tiers->budgets.hot_bytes, tiers->sizing.hot_cap_bytes);
+    tiers->sizing.hot_cap_bytes = number_max(bytes, hot_bytes_min(tiers->hot));
+    const uint64_t limit = number_min(tiers->budgets.hot_bytes, tiers->sizing.hot_cap_bytes);
     if (limit != tiers->budgets.hot_limit_bytes) {
         engine_limits_set(tiers);
         engine_dirty_limit_lower(tiers);

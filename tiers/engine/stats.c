@@ -35,7 +35,7 @@ void tiers_stats(struct tiers *tiers, struct tiers_stats *ret_stats)
         .cold_value_bytes = in_warm.sums.cold_value_bytes,
         .cold_keys = in_warm.cold_keys,
         /* The shares of packs are rounded up. */
-        .cold_live_bytes = number_least(in_warm.cold_live_bytes, cold_bytes(tiers->cold)),
+        .cold_live_bytes = number_min(in_warm.cold_live_bytes, cold_bytes(tiers->cold)),
         .cold_bytes = cold_bytes(tiers->cold),
         .cold_segments = cold_segments(tiers->cold),
         .warm_free_bytes = warm_usage_free_bytes(tiers->warm),

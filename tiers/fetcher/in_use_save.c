@@ -113,7 +113,7 @@ static bool save_begin(struct in_use_save *save, const char *directory)
 void in_use_save_end(struct in_use_save *save)
 {
     const uint64_t bytes = save->writer != NULL ? in_use_writer_bytes(save->writer) : 0;
-    const uint64_t rest_ms = number_most(bytes / BYTES_PER_MS, save->visits / VISITS_PER_MS);
+    const uint64_t rest_ms = number_max(bytes / BYTES_PER_MS, save->visits / VISITS_PER_MS);
     in_use_writer_free(save->writer);
     in_use_reader_close(save->old_list);
     *save = (struct in_use_save){.tiers = save->tiers,
@@ -128,7 +128,7 @@ bool in_use_save_is_due(const struct in_use_save *save)
         return true;
     }
     const uint64_t rested_ms = engine_now_ms(save->tiers) - save->ended_ms;
-    return rested_ms >= number_most(REST_MS_MIN, save->rest_ms) &&
+    return rested_ms >= number_max(REST_MS_MIN, save->rest_ms) &&
            activity_count(save->tiers) != save->activity_saved;
 }
 

@@ -107,7 +107,7 @@ struct reader_pool *read_ahead_pool(const struct read_ahead *ahead)
 static uint64_t shelf_bytes_max(const struct read_ahead *ahead)
 {
     const uint64_t share = ahead->tiers->budgets.hot_limit_bytes / SHELF_SHARE;
-    return number_most(SHELF_BYTES_MIN, number_least(share, SHELF_BYTES_MAX));
+    return number_max(SHELF_BYTES_MIN, number_min(share, SHELF_BYTES_MAX));
 }
 
 static void shelve(struct read_ahead *ahead, struct tiers_record *record, uint64_t now_ms)
@@ -271,7 +271,7 @@ static uint64_t end_of(const struct neighbour *neighbour)
 /* Members of one pack have no gap. */
 static uint64_t gap_between(const struct neighbour *before, const struct neighbour *after)
 {
-    return number_most(after->item.location.offset, end_of(before)) - end_of(before);
+    return number_max(after->item.location.offset, end_of(before)) - end_of(before);
 }
 
 /* Adds the neighbour just before or after the span, if the limits allow. Returns whether it did. */
@@ -334,7 +334,7 @@ static struct tiers_record *span_read(struct read_ahead *ahead, struct widening 
 {
     const struct cold_location *first = &span->first->item.location;
     struct cold_piece *piece = NULL;
-    widening->spent_bytes = number_most(end_of(span->last) - first->offset, span->value_bytes);
+    widening->spent_bytes = number_max(end_of(span->last) - first->offset, span->value_bytes);
     const int error = cold_piece_read_for_client(ahead->tiers->cold, first->segment, first->offset,
                                                  end_of(span->last), &piece);
     if (error) {

@@ -112,9 +112,9 @@ bool refetch_is_in_memory(struct tiers *tiers, struct tiers_key key)
 static bool places_allocate(struct refetch *refetch)
 {
     struct tiers *tiers = refetch->tiers;
-    const uint64_t wanted = number_least(in_use_reader_keys(refetch->list),
-                                         tiers->budgets.hot_limit_bytes / HOT_BYTES_PER_PLACE);
-    refetch->capacity = (size_t)number_most(PLACES_MIN, number_least(wanted, PLACES_MAX));
+    const uint64_t wanted = number_min(in_use_reader_keys(refetch->list),
+                                       tiers->budgets.hot_limit_bytes / HOT_BYTES_PER_PLACE);
+    refetch->capacity = (size_t)number_max(PLACES_MIN, number_min(wanted, PLACES_MAX));
     /* Sorting may need as much memory again. */
     tiers->refetch_bytes = 2 * refetch->capacity * sizeof(*refetch->places);
     engine_memory_reserve(tiers);

@@ -98,7 +98,7 @@ static void heads_read(struct place *places, size_t n)
             const struct tiers_record *other = places[i].record;
             if (other->space == first->space) {
                 const size_t shared = key_shared(tiers_record_key(first), tiers_record_key(other),
-                                                 number_least(common, other->key_len));
+                                                 number_min(common, other->key_len));
                 stale = shared < common ? i : stale;
                 common = shared;
             }

@@ -76,7 +76,7 @@ void tiers_kept_count(struct tiers *tiers, struct tiers_kept_status *ret_status)
     *ret_status =
         (struct tiers_kept_status){.n = stored.n + kept->n_pending,
                                    .bytes = stored.bytes,
-                                   .until_max = number_most(stored.until_max, kept->until_max),
+                                   .until_max = number_max(stored.until_max, kept->until_max),
                                    .lost_until = stored.lost_until,
                                    .n_lost = kept->n_lost,
                                    .n_releasing = kept->n_releasing};
@@ -271,8 +271,8 @@ void kept_erase(struct tiers *tiers, uint64_t serial, uint64_t revision, const v
     if (status.n == 0) {
         return;
     }
-    from_len = number_least(from_len, TIERS_LONG_KEY_BYTES_MAX + 1);
-    to_len = number_least(to_len, TIERS_LONG_KEY_BYTES_MAX + 1);
+    from_len = number_min(from_len, TIERS_LONG_KEY_BYTES_MAX + 1);
+    to_len = number_min(to_len, TIERS_LONG_KEY_BYTES_MAX + 1);
     struct kept_erasure *erasure = malloc(sizeof(*erasure) + from_len + to_len);
     pthread_mutex_lock(&kept->mutex);
     if (erasure == NULL || kept->n_erasures == ERASURES_MAX) {

@@ -196,8 +196,7 @@ static int pendings_keep(struct tiers *tiers, struct keeping *keeping,
         return error;
     }
     keeping->bytes_max = bytes_allowed(tiers);
-    keeping->index_bytes_max =
-        number_most(tiers->budgets.warm_bytes / INDEX_SHARE, INDEX_BYTES_MIN);
+    keeping->index_bytes_max = number_max(tiers->budgets.warm_bytes / INDEX_SHARE, INDEX_BYTES_MIN);
     error = warm_read_begin(keeping->before);
     for (size_t i = 0; i < n && error == 0; i++) {
         if (fetches && i % FETCH_DISTANCE == 0) {
@@ -317,7 +316,7 @@ static int range_next(struct mover_kept *state, struct warm_read *read,
     const bool begins = state->hand_len == 0;
     const void *key = begins ? range->bounds : state->hand;
     size_t key_len =
-        begins ? number_least(range->from_len, TIERS_LONG_KEY_BYTES_MAX) : state->hand_len;
+        begins ? number_min(range->from_len, TIERS_LONG_KEY_BYTES_MAX) : state->hand_len;
     int error = TIERS_NOT_FOUND;
     if (begins && key_len == range->from_len && key_len > 0) {
         error = warm_get(read, WARM_SPACE_KEPT, key, key_len, ret_item);

@@ -201,8 +201,8 @@ static int piece_open(struct reading *reading, const struct cold_location *place
         /* A version tells only its share of a pack, so allow for the largest pack. */
         const bool may_be_member =
             versions[i].offset > place->offset && versions[i].bytes < COLD_PACK_BYTES_MAX;
-        end = number_most(end, versions[i].offset +
-                                   (may_be_member ? COLD_PACK_BYTES_MAX : versions[i].bytes));
+        end = number_max(end, versions[i].offset +
+                                  (may_be_member ? COLD_PACK_BYTES_MAX : versions[i].bytes));
     }
     if (reading->piece != NULL) {
         cold_piece_close(reading->piece);

@@ -161,7 +161,7 @@ static bool tail_has(struct compact_tail *tail, const struct cold_item *item, bo
     tail->last_offset = offset;
     if (is_live) {
         tail->excess_bytes -=
-            number_least(cold_share(&item->location, item->value_len), tail->excess_bytes);
+            number_min(cold_share(&item->location, item->value_len), tail->excess_bytes);
     }
     return tail->offset != 0;
 }

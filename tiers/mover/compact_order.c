@@ -146,8 +146,8 @@ static void group_next(struct mover *mover, struct compact_pass *pass)
 {
     struct tiers *tiers = mover->tiers;
     struct compact_order *order = &mover->compaction.order;
-    const uint64_t wanted = number_most(tiers->budgets.hot_bytes / 8, LENT_BYTES_WANTED);
-    uint64_t lent = number_least(number_least(wanted, LENT_BYTES_MAX), engine_memory_spare(tiers));
+    const uint64_t wanted = number_max(tiers->budgets.hot_bytes / 8, LENT_BYTES_WANTED);
+    uint64_t lent = number_min(number_min(wanted, LENT_BYTES_MAX), engine_memory_spare(tiers));
     const uint64_t bytes = compact_plan_next(pass->plan, OWN_BYTES + lent, room_bytes(mover));
     if (bytes == 0) {
         order->passes_left = pass->gather != NULL ? order->passes_left - 1 : 0;
@@ -159,7 +159,7 @@ static void group_next(struct mover *mover, struct compact_pass *pass)
     mover_cold_enter(mover);
     cold_seal(tiers->cold);
     mover_cold_leave(mover);
-    lent = number_least(lent, bytes);
+    lent = number_min(lent, bytes);
     cold_gather_free(pass->gather);
     memory_borrow(tiers, lent);
     pass->gather = cold_gather_new(tiers->cold, OWN_BYTES + lent);
@@ -334,7 +334,7 @@ bool mover_order_has(const struct mover *mover, uint64_t id)
 
 uint64_t mover_order_wait_ms(const struct mover *mover, uint64_t now_ms)
 {
-    return number_most(mover->compaction.order.rest_ms, now_ms) - now_ms;
+    return number_max(mover->compaction.order.rest_ms, now_ms) - now_ms;
 }
 
 /* Begins an automatic pass if the cold tier has grown enough since the last pass. For the first
@@ -352,7 +352,7 @@ static void order_begin_if_due(struct mover *mover, uint64_t now_ms)
         order->has_begun ? mover->tiers->counters.demoted_bytes - order->demoted_bytes : bytes;
     order->check_ms = now_ms + CHECK_MS;
     if (!is_first &&
-        grown >= number_most(bytes / GROWTH_SHARE, mover->tiers->options.cold_segment_bytes)) {
+        grown >= number_max(bytes / GROWTH_SHARE, mover->tiers->options.cold_segment_bytes)) {
         order_begin(mover, false);
     }
 }
@@ -388,6 +388,6 @@ bool mover_order_step(struct mover *mover)
     steps[order->pass->stage](mover, order->pass);
     const uint64_t now_ms = engine_now_ms(tiers);
     const uint64_t factor = order->is_asked ? cold_is_in_demand(tiers->cold) : REST_FACTOR;
-    order->rest_ms = now_ms + number_least(factor * (now_ms - began_ms), REST_MS_MAX);
+    order->rest_ms = now_ms + number_min(factor * (now_ms - began_ms), REST_MS_MAX);
     return true;
 }

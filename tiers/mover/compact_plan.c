@@ -91,8 +91,8 @@ static size_t segment_find(const struct compact_plan *plan, uint64_t id)
 
 static void tally_add(struct tally *sum, const struct tally *part)
 {
-    sum->first = sum->seeks == 0 ? part->first : number_least(sum->first, part->first);
-    sum->last = number_most(sum->last, part->last);
+    sum->first = sum->seeks == 0 ? part->first : number_min(sum->first, part->first);
+    sum->last = number_max(sum->last, part->last);
     sum->seeks += part->seeks;
     sum->live_bytes += part->live_bytes;
 }
@@ -167,9 +167,9 @@ uint64_t compact_plan_next(struct compact_plan *plan, uint64_t memory_bytes, uin
             tally_add(&all, &plan->segments[i]);
         }
     }
-    uint64_t runs = number_most(runs_of(&all) / SEEKS_WANTED + 1, memory_bytes / READ_BYTES_WANTED);
-    runs = number_least(runs, memory_bytes / READ_BYTES_MIN);
-    const uint64_t bytes_min = number_most(all.live_bytes / GROUPS_WANTED, 8 * memory_bytes);
+    uint64_t runs = number_max(runs_of(&all) / SEEKS_WANTED + 1, memory_bytes / READ_BYTES_WANTED);
+    runs = number_min(runs, memory_bytes / READ_BYTES_MIN);
+    const uint64_t bytes_min = number_max(all.live_bytes / GROUPS_WANTED, 8 * memory_bytes);
     while (plan->to < plan->n && plan->n_groups < GROUPS_MAX) {
         struct tally group = {0};
         for (plan->from = plan->to;

@@ -81,7 +81,7 @@ static bool share(struct mover *mover, struct cold_samples *samples)
 {
     struct tiers *tiers = mover->tiers;
     if (samples != NULL) {
-        const uint64_t purged = number_most(mover->compression.purged, tiers_purged(tiers));
+        const uint64_t purged = number_max(mover->compression.purged, tiers_purged(tiers));
         sharing_samples_offer(&tiers->sharing, samples, purged);
     }
     /* The cold tier does not train either. If a purge has taken its dictionary, it gets the warm

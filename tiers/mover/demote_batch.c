@@ -196,7 +196,7 @@ static void update_decision(const struct demote_batch *batch)
      * much garbage existed already. */
     const uint64_t tolerated = mover_garbage_tolerated(&usage);
     struct warm_usage filled = usage;
-    filled.garbage_bytes = number_most(usage.garbage_bytes, tolerated);
+    filled.garbage_bytes = number_max(usage.garbage_bytes, tolerated);
     filled.used_bytes += filled.garbage_bytes - usage.garbage_bytes;
     const uint64_t load = mover_warm_load(mover, &filled), index_room = engine_index_room(budget);
     uint64_t leaving = batch->leaving_bytes < load ? batch->leaving_bytes : 0;

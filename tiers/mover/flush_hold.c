@@ -35,8 +35,8 @@ static uint64_t load_limit(const struct flush_hold *hold, const struct flush_hol
 {
     const uint64_t budget = sizes->budget_bytes;
     const uint64_t staying = sizes->index_bytes + hold->pinned_bytes;
-    return number_most(number_most(budget, staying) + budget / MOVER_DEMOTE_URGENT_SHARE,
-                       hold->inherited_bytes);
+    return number_max(number_max(budget, staying) + budget / MOVER_DEMOTE_URGENT_SHARE,
+                      hold->inherited_bytes);
 }
 
 bool flush_hold_applies(struct flush_hold *hold, const struct flush_hold_sizes *sizes,
@@ -53,7 +53,7 @@ void flush_hold_flushed(struct flush_hold *hold, const struct flush_hold_sizes *
                         uint64_t load_bytes, double pinned_share, bool is_paused)
 {
     load_follow(hold, before);
-    const uint64_t added_bytes = load_bytes - number_least(load_bytes, before->load_bytes);
+    const uint64_t added_bytes = load_bytes - number_min(load_bytes, before->load_bytes);
     const uint64_t pinned_bytes = (uint64_t)(pinned_share * (double)added_bytes);
     hold->pinned_bytes += pinned_bytes;
     hold->round_pinned_bytes += pinned_bytes;

@@ -90,9 +90,9 @@ static bool is_calm(struct mover *mover)
     struct mover_merges *merges = &mover->merges;
     const uint64_t now_ms = engine_now_ms(mover->tiers);
     const uint64_t flushed = atomic_load(&mover->tiers->counters.flushed_bytes);
-    merges->busy_until_ms = number_least(most(merges->busy_until_ms, now_ms) +
-                                             (flushed - merges->flushed_seen) / BUSY_BYTES_PER_MS,
-                                         now_ms + BUSY_MS_MAX);
+    merges->busy_until_ms = number_min(most(merges->busy_until_ms, now_ms) +
+                                           (flushed - merges->flushed_seen) / BUSY_BYTES_PER_MS,
+                                       now_ms + BUSY_MS_MAX);
     merges->flushed_seen = flushed;
     return merges->busy_until_ms <= now_ms + CALM_MS &&
            dirty_bytes(mover->tiers->dirty) < CALM_DIRTY_BYTES;
@@ -108,7 +108,7 @@ static bool garbage_is_in_the_way(const struct mover *mover, const struct warm_u
 {
     const uint64_t spare = most((usage->map_bytes - usage->used_bytes) / 2, GARBAGE_BYTES_MIN);
     return atomic_load(&mover->tiers->no_space) && !mover->merges.has_met_damage &&
-           usage->garbage_bytes > number_least(mover_garbage_tolerated(usage), spare);
+           usage->garbage_bytes > number_min(mover_garbage_tolerated(usage), spare);
 }
 
 /* Whether demotion must wait for merges to free space. False once even the smallest merge step has
@@ -135,8 +135,7 @@ static uint64_t flood_garbage_max(struct mover *mover, const struct warm_usage *
         (most(tiers->residency.available_bytes, needed) - needed) / FLOOD_MEMORY_SHARE;
     const uint64_t disk = warm_disk_free_bytes(tiers->warm) / FLOOD_DISK_SHARE;
     const uint64_t budget = most(mover_warm_budget(mover), needed) - needed;
-    const uint64_t bytes =
-        number_least(number_least(live / 4 * 3, budget), number_least(memory, disk));
+    const uint64_t bytes = number_min(number_min(live / 4 * 3, budget), number_min(memory, disk));
     return bytes > live / 4 ? bytes : 0;
 }
 
@@ -149,8 +148,8 @@ static uint64_t garbage_max(struct mover *mover, const struct warm_usage *usage,
     const uint64_t load = mover_warm_load(mover, usage) + mover_promote_waiting_bytes(mover);
     const uint64_t tolerated = mover_garbage_tolerated(usage);
     const uint64_t room = budget > load ? budget - load : 0;
-    return most(tolerated, calm ? number_least(live / 8, room)
-                                : number_least(live / 4, most(room + budget / 8, live / 8)));
+    return most(tolerated, calm ? number_min(live / 8, room)
+                                : number_min(live / 4, most(room + budget / 8, live / 8)));
 }
 
 /* Whether a major merge is due, because garbage, newer runs or Bloom filters exceed their limits.
@@ -172,14 +171,14 @@ static uint64_t step_bytes_max(struct mover *mover, const struct warm_usage *usa
 {
     const bool grows = usage->runs > RUNS_BUSY && flood_garbage_max(mover, usage) > 0;
     return most(WARM_MERGE_BYTES,
-                grows ? number_least(mover->tiers->budgets.flush_bytes / 2, FLOOD_STEP_BYTES) : 0);
+                grows ? number_min(mover->tiers->budgets.flush_bytes / 2, FLOOD_STEP_BYTES) : 0);
 }
 
 /* Returns the size of the next merge step, at least 1. It shrinks after failures, and when the LMDB
  * map is nearly full, because a step writes new pages while the old pages still exist. */
 static uint64_t step_bytes(struct mover *mover, const struct warm_usage *usage)
 {
-    return number_least(step_bytes_max(mover, usage), (usage->map_bytes - usage->used_bytes) / 8) >>
+    return number_min(step_bytes_max(mover, usage), (usage->map_bytes - usage->used_bytes) / 8) >>
                mover->merges.halvings |
            1;
 }
@@ -227,7 +226,7 @@ static bool step_end(struct mover *mover, int error)
         merges->asked_error = error;
         merges->rounds_asked = 0;
     }
-    merges->halvings = (unsigned)number_least(merges->halvings + 2, HALVINGS_MAX);
+    merges->halvings = (unsigned)number_min(merges->halvings + 2, HALVINGS_MAX);
     merges->retry_ms = engine_now_ms(mover->tiers) + RETRY_MS;
     return false;
 }
@@ -332,7 +331,7 @@ static bool holes_are_due(struct mover *mover, const struct warm_usage *usage, b
     struct mover_merges *merges = &mover->merges;
     struct warm *warm = mover->tiers->warm;
     const uint64_t free_bytes = warm_usage_free_bytes(warm);
-    merges->free_bytes_left = number_least(merges->free_bytes_left, free_bytes);
+    merges->free_bytes_left = number_min(merges->free_bytes_left, free_bytes);
     const uint64_t gain = free_bytes - merges->free_bytes_left;
     return (merges->are_holes_asked && merges->rounds_asked == 0) ||
            gain > (calm ? most(FREE_BYTES_CALM, usage->used_bytes / 8)

@@ -100,7 +100,7 @@ static double pinned_share(struct tiers *tiers)
             pinned_bytes += record->value_len;
         }
     }
-    return (double)pinned_bytes / (double)number_most(bytes, 1);
+    return (double)pinned_bytes / (double)number_max(bytes, 1);
 }
 
 /* Runs mover_flush_run, and notes what that has added to the warm tier. */

@@ -302,7 +302,7 @@ void mover_passing_window_end(struct mover *mover, const struct controller_windo
 {
     struct mover_passing *passing = &mover->passing;
     const uint64_t earned = atomic_exchange(&passing->earned, 0);
-    passing->justified = number_least(passing->justified + earned, passing->entered);
+    passing->justified = number_min(passing->justified + earned, passing->entered);
     passing->entered_max = passing->justified + window->hot_keys / UNJUSTIFIED_SHARE;
 
     if (!window_is_calm(window)) {

@@ -367,7 +367,7 @@ static void pass_end(struct mover *mover)
     const uint64_t now_ms = engine_now_ms(mover->tiers);
     purge->phase = PURGE_IDLE;
     purge->pause_ms =
-        purge->cold.has_kept ? number_least(2 * purge->pause_ms + PAUSE_MS, PAUSE_MS_MAX) : 0;
+        purge->cold.has_kept ? number_min(2 * purge->pause_ms + PAUSE_MS, PAUSE_MS_MAX) : 0;
     purge->retry_ms = now_ms + PAUSE_MS;
     if (purge->cold.has_kept) {
         return;

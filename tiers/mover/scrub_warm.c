@@ -117,10 +117,10 @@ bool mover_scrub_warm_step(struct mover *mover)
         scrub->findings_seen != damage_index_findings(tiers->damage)) {
         scrub->findings_seen = damage_index_findings(tiers->damage);
         scrub->hurry_pause_ms =
-            number_least(2 * scrub->hurry_pause_ms + HURRY_PAUSE_MS, HURRY_PAUSE_MS_MAX);
+            number_min(2 * scrub->hurry_pause_ms + HURRY_PAUSE_MS, HURRY_PAUSE_MS_MAX);
         scrub->pass_ms = engine_now_ms(tiers);
     }
-    if (engine_now_ms(tiers) < number_most(scrub->pass_ms, scrub->retry_ms) ||
+    if (engine_now_ms(tiers) < number_max(scrub->pass_ms, scrub->retry_ms) ||
         damage_pending(tiers->damage) >= DAMAGE_PENDING_MANY) {
         return false;
     }

@@ -80,7 +80,7 @@ void mover_survey_step(struct mover *mover, uint64_t cold_reads)
         return;
     }
     survey->cold_reads_seen = cold_reads;
-    const int error = keys_visit(mover->tiers, survey, number_least(n, STEP_KEYS_MAX));
+    const int error = keys_visit(mover->tiers, survey, number_min(n, STEP_KEYS_MAX));
     if (error == TIERS_NOT_FOUND && controller_cut_review(state, &survey->histogram)) {
         mover->hand.histogram = survey->histogram;
     }

@@ -215,8 +215,8 @@ static bool simulation_step(struct profiler *profiler, uint64_t now_ms, uint64_t
     profiler->dropped_seen = dropped;
     size_t n_excluded = cache_model_excluded(profiler->model, excluded);
     sampler_exclude(sampler, excluded, n_excluded);
-    sampler_threshold_set(sampler, number_most(cache_model_threshold(profiler->model),
-                                               outlook_threshold(profiler->outlook)));
+    sampler_threshold_set(sampler, number_max(cache_model_threshold(profiler->model),
+                                              outlook_threshold(profiler->outlook)));
     return ended;
 }
 
@@ -251,7 +251,7 @@ static const struct outlook_view *outlook_update(struct profiler *profiler, uint
         .hot_budget_bytes = tiers->budgets.hot_bytes,
         .warm_budget_bytes = tiers->budgets.warm_bytes,
         .keys = warm.keys,
-        .keys_held = number_most(hot.keys, warm.keys - warm.cold_keys),
+        .keys_held = number_max(hot.keys, warm.keys - warm.cold_keys),
         .value_bytes = warm.sums.value_bytes + warm.sums.cold_value_bytes,
         .warm_order = warm_order_of(tiers->placement_rule)};
     return outlook_step(profiler->outlook, &step);

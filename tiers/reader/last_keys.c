@@ -58,7 +58,7 @@ static void middle_find(const struct bound *low, const struct bound *high, struc
 {
     bool is_open = high->len == 0;
     for (point->len = 0; point->len < sizeof(point->bytes);) {
-        const size_t width = number_least(WORD_BYTES, sizeof(point->bytes) - point->len);
+        const size_t width = number_min(WORD_BYTES, sizeof(point->bytes) - point->len);
         const uint64_t from = word_of(low, point->len, width);
         const uint64_t to = is_open ? (uint64_t)1 << 8 * width : word_of(high, point->len, width);
         const uint64_t middle = (from + to) / 2;
@@ -82,8 +82,8 @@ static void point_choose(const struct bound *low, const struct bound *high, size
                low->bytes[shared] == high->bytes[shared]) {
             shared++;
         }
-        shared += (size_t)1 << number_least(misses - MISSES_PLAIN, 16);
-        bound_set(point, low->bytes, number_least(shared, low->len - 1));
+        shared += (size_t)1 << number_min(misses - MISSES_PLAIN, 16);
+        bound_set(point, low->bytes, number_min(shared, low->len - 1));
         point->bytes[point->len++] = UINT8_MAX;
         if (is_between(low, point, high)) {
             return;
@@ -150,7 +150,7 @@ int last_keys_seek(struct rows *rows, size_t n, unsigned char room[TIERS_LONG_KE
 
     bound_set(&low, (*row)->key, (*row)->key_len);
     /* No range has so many keys, and a probe must be able to add its surplus. */
-    int error = low_raise(rows, number_least(n, SIZE_MAX - SURPLUS), &low);
+    int error = low_raise(rows, number_min(n, SIZE_MAX - SURPLUS), &low);
     rows->to = to;
     if (error) {
         return error;

@@ -35,9 +35,9 @@ static bool field_find(const char *text, const char *name, uint64_t *ret_value)
  * too: above it the kernel kills nothing, but throttles the process almost to a halt. */
 static uint64_t group_limit(const char *folder)
 {
-    return number_least(number_least(control_group_number(folder, "memory.max"),
-                                     control_group_number(folder, "memory.high")),
-                        control_group_number(folder, "memory.limit_in_bytes"));
+    return number_min(number_min(control_group_number(folder, "memory.max"),
+                                 control_group_number(folder, "memory.high")),
+                      control_group_number(folder, "memory.limit_in_bytes"));
 }
 
 /* Returns a control group's limit minus the memory that it uses for anything but cached files.
@@ -77,8 +77,8 @@ static uint64_t meminfo_bytes(const char *root, const char *name)
 
 uint64_t memory_available_below(const char *root)
 {
-    return number_least(meminfo_bytes(root, "MemAvailable"),
-                        control_groups_least(root, "memory", group_available));
+    return number_min(meminfo_bytes(root, "MemAvailable"),
+                      control_groups_least(root, "memory", group_available));
 }
 
 uint64_t memory_available_bytes(void)

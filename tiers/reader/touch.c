@@ -307,7 +307,7 @@ void tiers_reader_heat_add(struct tiers_reader *reader, enum tiers_tier tier,
                            const struct tiers_access *accesses, size_t n)
 {
     for (size_t i = 0; i < n; i += TIERS_PREFETCH_MAX) {
-        batch_heat_add(reader, tier, accesses + i, number_least(n - i, TIERS_PREFETCH_MAX));
+        batch_heat_add(reader, tier, accesses + i, number_min(n - i, TIERS_PREFETCH_MAX));
     }
 }
 

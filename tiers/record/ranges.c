@@ -52,7 +52,7 @@ static void range_add(struct record_ranges *set, struct record_range *range)
 
 static struct record_bound bound_copy(const void *bytes, size_t len)
 {
-    struct record_bound bound = {.len = number_least(len, BOUND_BYTES_MAX)};
+    struct record_bound bound = {.len = number_min(len, BOUND_BYTES_MAX)};
     bound.bytes = malloc(bound.len + 1);
     if (bound.bytes != NULL && bound.len > 0) {
         memcpy(bound.bytes, bytes, bound.len);
@@ -131,6 +131,6 @@ bool record_ranges_have(const struct record_ranges *set, const void *key, size_t
         return set->is_all;
     }
     const struct record_bound *from = &set->items[low].from;
-    return key_compare(from->bytes, is_prefix ? number_least(from->len, key_len) : from->len, key,
+    return key_compare(from->bytes, is_prefix ? number_min(from->len, key_len) : from->len, key,
                        key_len) <= 0;
 }

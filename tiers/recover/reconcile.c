@@ -91,7 +91,7 @@ static int reconcile_all_unlisted(struct reconcile *reconcile)
     for (int i = 0; i < n; i++) {
         uint64_t id;
         if (result == 0 && cold_name_parse(entries[i]->d_name, &id)) {
-            reconcile->newest_id = number_most(reconcile->newest_id, id);
+            reconcile->newest_id = number_max(reconcile->newest_id, id);
             if (!reconcile_is_listed(reconcile, id)) {
                 result = reconcile_unlisted(reconcile, entries[i]->d_name);
             }
@@ -135,7 +135,7 @@ static int reconcile_shorten(const struct reconcile *reconcile, const struct war
     char name[COLD_NAME_BYTES], path[PATH_MAX];
     cold_name_print(segment->id, name);
     while (size > segment->bytes) {
-        size -= number_least(size - segment->bytes, PIECE_BYTES);
+        size -= number_min(size - segment->bytes, PIECE_BYTES);
         snprintf(path, sizeof(path), "%s/%s.from-%" PRIu64, reconcile->aside_dir, name, size);
         if (reconcile_end_copy(fd, size, path) != 0 || file_truncate(fd, size) != 0 ||
             file_sync(fd) != 0) {
@@ -184,14 +184,14 @@ static void reconcile_count(struct reconcile *reconcile, const struct warm_segme
                             const char *path, uint64_t size)
 {
     struct tiers_misfit *misfit = &reconcile->misfit;
-    uint64_t bytes = number_least(size, segment->bytes);
+    uint64_t bytes = number_min(size, segment->bytes);
     misfit->surplus_bytes += size - bytes;
     if (segment->id == reconcile->newest_id) {
         bytes = reconcile_written_bytes(path, bytes);
     }
     if (bytes < segment->bytes) {
         misfit->lacking_segments++;
-        misfit->lost_bytes += number_least(segment->live_bytes, segment->bytes - bytes);
+        misfit->lost_bytes += number_min(segment->live_bytes, segment->bytes - bytes);
     }
 }
 

@@ -106,7 +106,7 @@ int reindex_put(struct reindex *reindex, enum warm_tree tree, const MDB_val *key
         return warm_write_error(reindex->write, rc);
     }
     memcpy(room.mv_data, row->mv_data, row->mv_size);
-    reindex->write->changed_bytes += number_most(row->mv_size, WARM_BLOCK_BYTES_MAX);
+    reindex->write->changed_bytes += number_max(row->mv_size, WARM_BLOCK_BYTES_MAX);
     warm_sum_add(reindex->write, tree, key, part);
     return 0;
 }
@@ -190,7 +190,7 @@ static void prepare_totals(struct reindex *reindex)
         totals->rows = totals->keys += n_short;
         warm->sweep_state.counted = false;
     }
-    reindex->n_long_rows = totals->rows - number_least(totals->rows, n_short);
+    reindex->n_long_rows = totals->rows - number_min(totals->rows, n_short);
     totals->rows = 0;
     totals->sum = 0;
 }
@@ -370,7 +370,7 @@ static int count_record(struct attempt *attempt, const struct warm_item *item)
     if (segment == NULL) {
         return TIERS_NO_MEMORY;
     }
-    segment->counted.bytes = number_most(segment->counted.bytes, place->offset + place->bytes);
+    segment->counted.bytes = number_max(segment->counted.bytes, place->offset + place->bytes);
     segment->counted.live_bytes += cold_share(place, item->value_len);
     segment->counted.live_records++;
     return 0;
@@ -389,8 +389,8 @@ static int find_segment_size(const struct attempt *attempt, struct segment *segm
     if (segment->stored.bytes < segment->counted.bytes && stat(path, &status) != 0) {
         return TIERS_IO;
     }
-    segment->counted.bytes = number_most(cold_align_up(segment->counted.bytes),
-                                         cold_align_down((uint64_t)status.st_size));
+    segment->counted.bytes = number_max(cold_align_up(segment->counted.bytes),
+                                        cold_align_down((uint64_t)status.st_size));
     return 0;
 }
 

@@ -121,9 +121,8 @@ int reindex_spans_add(struct reindex_spans *spans, const MDB_val *low, const MDB
 static MDB_val piece_in(const MDB_val *bound, uint64_t node)
 {
     return warm_long_is_row(bound) && warm_long_node(bound) == node
-               ? warm_val(
-                     (const char *)bound->mv_data + WARM_LONG_NODE_BYTES,
-                     number_least(bound->mv_size - WARM_LONG_NODE_BYTES, WARM_LONG_PIECE_BYTES))
+               ? warm_val((const char *)bound->mv_data + WARM_LONG_NODE_BYTES,
+                          number_min(bound->mv_size - WARM_LONG_NODE_BYTES, WARM_LONG_PIECE_BYTES))
                : none;
 }
 
@@ -142,7 +141,7 @@ int reindex_spans_node_add(struct reindex_spans *spans, uint64_t node, const MDB
     }
     for (int i = 0; i < 2; i++) {
         const MDB_val piece = piece_in(i == 0 ? low : high, node);
-        const size_t n = number_least(piece.mv_size, sizeof(room.bytes) - prefix.mv_size);
+        const size_t n = number_min(piece.mv_size, sizeof(room.bytes) - prefix.mv_size);
         memset(ends[i].bytes, UINT8_MAX, sizeof(room.bytes));
         reindex_name_copy(&ends[i], &prefix);
         if (n > 0) {

@@ -509,7 +509,7 @@ static void attempt_end(struct tiers *tiers, const struct tiers_damaged *damaged
             /* If strdup fails, the entry is reset to its state before the first attempt. */
             char *copy = strdup(awaited);
             pause_set(tiers, listed,
-                      copy != NULL ? number_least(listed->pause_ms, WAITING_PAUSE_MS_MAX) : 0);
+                      copy != NULL ? number_min(listed->pause_ms, WAITING_PAUSE_MS_MAX) : 0);
             listed->awaited = copy;
             tiers->damage->n_waiting += copy != NULL;
         }

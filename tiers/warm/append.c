@@ -47,13 +47,13 @@ int warm_append_end(struct warm_write *write, struct warm_appender *appender)
     assert(builder->name.bytes[0] == appender->run->id);
     const MDB_val name = warm_val(builder->name.bytes, builder->name.len);
     MDB_val data = {.mv_size =
-                        number_most(warm_builder_size(builder),
-                                    warm_is_alone(write->view.warm) ? WARM_BLOCK_PADDED_BYTES : 0)};
+                        number_max(warm_builder_size(builder),
+                                   warm_is_alone(write->view.warm) ? WARM_BLOCK_PADDED_BYTES : 0)};
     const int rc = warm_table_reserve(&write->view, WARM_TREE_BLOCKS, &name, &data);
     if (rc != 0) {
         return warm_write_error(write, rc);
     }
-    write->changed_bytes += number_most(data.mv_size, WARM_BLOCK_BYTES_MAX);
+    write->changed_bytes += number_max(data.mv_size, WARM_BLOCK_BYTES_MAX);
     warm_sum_add(write, WARM_TREE_BLOCKS, &name, warm_builder_end(builder, &data));
     if (!warm_duplicate_is_possible(&name)) {
         return 0;

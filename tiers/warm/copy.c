@@ -362,7 +362,7 @@ bool warm_fill_map_is_full(const struct warm_fill *fill, uint64_t *ret_map_bytes
     MDB_envinfo info = {0};
     (void)mdb_env_info(warm->env, &info);
     const uint64_t used_bytes = (uint64_t)info.me_last_pgno * warm->page_bytes;
-    const uint64_t left_bytes = warm->map_bytes - number_least(used_bytes, warm->map_bytes);
+    const uint64_t left_bytes = warm->map_bytes - number_min(used_bytes, warm->map_bytes);
     *ret_map_bytes = warm->map_bytes;
     return left_bytes < 4 * TRANSACTION_BYTES_MAX && left_bytes < warm_disk_free_bytes(warm);
 }

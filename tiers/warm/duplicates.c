@@ -23,7 +23,7 @@ static_assert(WARM_RUNS_MAX < WARM_DUPLICATE_RUN, "no run has the id of a duplic
 /* Copies a block's name into `room`, and XORs its run id with `run_flipped`. */
 static MDB_val name_copy(const MDB_val *name, unsigned run_flipped, struct warm_name *room)
 {
-    room->len = number_least(name->mv_size, sizeof(room->bytes));
+    room->len = number_min(name->mv_size, sizeof(room->bytes));
     memcpy(room->bytes, name->mv_data, room->len);
     room->bytes[0] = (unsigned char)(room->bytes[0] ^ run_flipped);
     return warm_val(room->bytes, room->len);
@@ -62,8 +62,8 @@ static size_t faults_count(struct warm_block block)
  * may be padded. */
 static bool items_equal(const struct warm_block *a, const struct warm_block *b)
 {
-    return memcmp(a->body.mv_data, b->body.mv_data,
-                  number_least(a->body.mv_size, b->body.mv_size)) == 0;
+    return memcmp(a->body.mv_data, b->body.mv_data, number_min(a->body.mv_size, b->body.mv_size)) ==
+           0;
 }
 
 void warm_duplicate_choose(struct warm_view *view, bool needs_items, MDB_val *name, MDB_val *data)
@@ -124,7 +124,7 @@ static int row_copy(struct warm_write *write, enum warm_tree tree, const MDB_val
     if (rc != 0) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
-    void *bytes = calloc(1, number_most(row.mv_size, WARM_BLOCK_PADDED_BYTES));
+    void *bytes = calloc(1, number_max(row.mv_size, WARM_BLOCK_PADDED_BYTES));
     if (bytes == NULL) {
         return TIERS_NO_MEMORY;
     }
@@ -147,7 +147,7 @@ static int duplicate_put(struct warm_write *write, enum warm_tree tree, const MD
     const int rc = warm_table_reserve(&write->view, tree, key, &row);
     if (rc == 0) {
         memcpy(row.mv_data, copy->mv_data, copy->mv_size);
-        write->changed_bytes += number_most(row.mv_size, WARM_BLOCK_BYTES_MAX);
+        write->changed_bytes += number_max(row.mv_size, WARM_BLOCK_BYTES_MAX);
         warm_sum_add(write, tree, key, part);
     }
     return warm_write_error(write, rc);
@@ -219,7 +219,7 @@ int warm_duplicates_add(struct warm_write *write, const MDB_val *name)
         return error;
     }
     if (warm_block_open(name, &copy, &block) == 0) {
-        copy.mv_size = number_most(copy.mv_size, WARM_BLOCK_PADDED_BYTES);
+        copy.mv_size = number_max(copy.mv_size, WARM_BLOCK_PADDED_BYTES);
         const uint64_t check = warm_block_check_set(&duplicate_name, &copy);
         error = duplicate_put(write, WARM_TREE_BLOCKS, &duplicate_name, &copy, check);
     }

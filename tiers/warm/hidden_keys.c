@@ -22,7 +22,7 @@ static void report_keys(const struct warm_hidden_keys *finder, const MDB_val *af
                         const MDB_val *last)
 {
     struct tiers_hidden hidden = {.is_range = after != NULL,
-                                  .last_len = number_least(last->mv_size, TIERS_HIDDEN_KEY_BYTES)};
+                                  .last_len = number_min(last->mv_size, TIERS_HIDDEN_KEY_BYTES)};
     memcpy(hidden.last, last->mv_data, hidden.last_len);
     /* The recovery of a damaged index writes placeholder rows for lost blocks
      * (recover/reindex_runs.c), whose names may end with many bytes 0xFF. Round such a bound up to
@@ -33,7 +33,7 @@ static void report_keys(const struct warm_hidden_keys *finder, const MDB_val *af
         carries = ++hidden.last[hidden.last_len - 1] == 0;
     }
     if (after != NULL) {
-        hidden.after_len = number_least(after->mv_size, TIERS_HIDDEN_KEY_BYTES);
+        hidden.after_len = number_min(after->mv_size, TIERS_HIDDEN_KEY_BYTES);
         memcpy(hidden.after, after->mv_data, hidden.after_len);
     }
     finder->report(finder->context, &hidden);
@@ -119,7 +119,7 @@ void warm_hidden_keys_on_entry(struct warm_hidden_keys *finder, const struct war
 
 void warm_hidden_keys_on_sound_block(struct warm_hidden_keys *finder, const MDB_val *name)
 {
-    finder->last_sound.len = number_least(name->mv_size, sizeof(finder->last_sound.bytes));
+    finder->last_sound.len = number_min(name->mv_size, sizeof(finder->last_sound.bytes));
     memcpy(finder->last_sound.bytes, name->mv_data, finder->last_sound.len);
 }
 

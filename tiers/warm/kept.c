@@ -23,7 +23,7 @@ const struct warm_kept *warm_kept_changed(const struct warm_write *write)
 
 void warm_kept_lose(struct warm_write *write, uint64_t until)
 {
-    write->kept.lost_until = number_most(write->kept.lost_until, until);
+    write->kept.lost_until = number_max(write->kept.lost_until, until);
 }
 
 void warm_kept_count(struct warm_write *write, size_t key_len, const struct warm_item *item,
@@ -35,7 +35,7 @@ void warm_kept_count(struct warm_write *write, size_t key_len, const struct warm
     kept->bytes += (uint64_t)sign * (item->cold ? cold_share(&item->location, item->value_len)
                                                 : warm_stored_len(item));
     kept->index_bytes += (uint64_t)sign * (key_len + warm_item_size(item));
-    kept->until_max = number_most(kept->until_max, item->until);
+    kept->until_max = number_max(kept->until_max, item->until);
 }
 
 int warm_kept_put(const struct warm_kept *kept, MDB_txn *txn, MDB_dbi meta)

@@ -72,7 +72,7 @@ static int range_step(struct warm_write *write, struct warm_range *range)
 /* Returns the index of the oldest run that a minor merge may take. */
 static size_t first_unfrozen(const struct warm *warm)
 {
-    return number_most(warm->n_frozen, 1);
+    return number_max(warm->n_frozen, 1);
 }
 
 /* Returns the index after the newest run that is being merged. If no minor merge is under way,
@@ -95,7 +95,7 @@ bool warm_runs_freeze(struct warm *warm)
     while (place < runs->n && runs->runs[place].id != warm->unreadable_run) {
         place++;
     }
-    warm->n_frozen = number_most(number_least(place + 1, runs->n), merged_end(warm, runs));
+    warm->n_frozen = number_max(number_min(place + 1, runs->n), merged_end(warm, runs));
     warm->unreadable_run = 0;
     return warm->n_frozen <= FROZEN_MAX;
 }
@@ -221,9 +221,9 @@ struct warm_span *warm_span_new(const struct record_range *range)
     struct warm_span *span = malloc(sizeof(*span));
     if (span != NULL) {
         warm_name_set(&span->first, TIERS_SPACE_USER, range->from.bytes,
-                      number_least(range->from.len, TIERS_LONG_KEY_BYTES_MAX));
+                      number_min(range->from.len, TIERS_LONG_KEY_BYTES_MAX));
         warm_name_set(&span->last, range->to.len > 0 ? TIERS_SPACE_USER : TIERS_SPACE_SYSTEM,
-                      range->to.bytes, number_least(range->to.len, TIERS_LONG_KEY_BYTES_MAX));
+                      range->to.bytes, number_min(range->to.len, TIERS_LONG_KEY_BYTES_MAX));
     }
     return span;
 }

@@ -110,7 +110,7 @@ static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool 
     const MDB_val *body = &source->block.body;
     const size_t block_bytes =
         (size_t)((unsigned char *)body->mv_data - source->copy) + body->mv_size;
-    merge->bytes += number_most(block_bytes, WARM_BLOCK_BYTES_MAX);
+    merge->bytes += number_max(block_bytes, WARM_BLOCK_BYTES_MAX);
     if (warm_duplicate_is_possible(&source->block_name)) {
         return warm_duplicates_delete(merge->write, &source->block_name);
     }

@@ -58,7 +58,7 @@ static bool is_after(uint32_t transaction, uint32_t other)
 static struct bound bound_of(const MDB_val *key)
 {
     struct bound bound = {0};
-    memcpy(bound.bytes, key->mv_data, number_least(key->mv_size, BOUND_BYTES));
+    memcpy(bound.bytes, key->mv_data, number_min(key->mv_size, BOUND_BYTES));
     return bound;
 }
 

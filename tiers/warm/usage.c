@@ -50,7 +50,7 @@ int warm_usage_measure(const struct warm_view *view, struct warm_usage *usage)
      * entries. The reason is that an unreadable item is not subtracted when it is overwritten
      * (warm_is_inexact). */
     usage->garbage_bytes =
-        (uint64_t)((double)(weight - number_least(totals->live_weight, weight)) * bytes_per_weight);
+        (uint64_t)((double)(weight - number_min(totals->live_weight, weight)) * bytes_per_weight);
     const uint64_t live = usage->used_bytes - usage->garbage_bytes;
     const uint64_t movable = totals->rows > 0 ? usage->sums.stored_bytes : totals->movable_bytes;
     usage->index_bytes = live > movable ? live - movable : 0;

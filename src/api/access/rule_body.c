@@ -15,7 +15,7 @@
     "prefix, suffix, format, schema, bytes, keys, write_bytes_per_second, secret, name, version, " \
     "usage, team"
 
-static_assert(FORM_SOURCE_BYTES_MAX == RULE_BYTES_MAX,
+static_assert(DOCUMENT_SOURCE_BYTES_MAX == RULE_BYTES_MAX,
               "a schema is shortened so that it fits a rule");
 
 struct body {
@@ -70,14 +70,14 @@ static bool schema_read(const struct body *body, struct rule *rule)
     if (schema == NULL) {
         return true;
     }
-    if (rule->syntax == FORM_NONE) {
-        return form_refuse(body->req, body->loop, "a schema needs a format: " FORM_NAMES);
+    if (rule->syntax == DOCUMENT_NONE) {
+        return form_refuse(body->req, body->loop, "a schema needs a format: " DOCUMENT_NAMES);
     }
     if (!json_is_object(schema) && !json_is_boolean(schema)) {
         return form_refuse(body->req, body->loop,
                            "schema must be a JSON Schema itself: an object, true or false");
     }
-    char *text = form_source_write(json_object_get(body->object, "schema"));
+    char *text = document_source_write(json_object_get(body->object, "schema"));
     if (text == NULL) {
         respond_unavailable(body->req, body->loop, "out_of_memory", "out of memory",
                             RESPOND_OUTCOME_NOT_APPLIED);
@@ -123,8 +123,9 @@ bool rule_body_read(h2o_req_t *req, struct loop *loop, const char *name, struct 
     }
     const json_t *named = field(&body, "name"), *format = field(&body, "format");
     const json_t *secret = field(&body, "secret");
-    struct rule rule = {.syntax = is_c_string(format) ? form_syntax_named(json_string_value(format))
-                                                      : FORM_NONE,
+    struct rule rule = {.syntax = is_c_string(format)
+                                      ? document_syntax_named(json_string_value(format))
+                                      : DOCUMENT_NONE,
                         .is_secret = json_is_true(secret)};
     if (named != NULL && (!is_c_string(named) || strcmp(json_string_value(named), name) != 0)) {
         return form_refuse(req, loop, "name differs from the name in the path");
@@ -132,8 +133,8 @@ bool rule_body_read(h2o_req_t *req, struct loop *loop, const char *name, struct 
     if (field(&body, "prefix") == NULL) {
         return form_refuse(req, loop, "a rule needs a prefix; the empty one means all keys");
     }
-    if (format != NULL && rule.syntax == FORM_NONE) {
-        return form_refuse(req, loop, "format must be " FORM_NAMES);
+    if (format != NULL && rule.syntax == DOCUMENT_NONE) {
+        return form_refuse(req, loop, "format must be " DOCUMENT_NAMES);
     }
     if (secret != NULL && !json_is_boolean(secret)) {
         return form_refuse(req, loop, "secret must be true or false");

@@ -378,8 +378,8 @@ static struct changing *changing_new(const struct write_request *write,
 
 /* Continues a PUT after the check of its schema. The caller's right is checked again, because it
  * may have been revoked meanwhile. */
-static void schema_checked(struct request *request, enum form_result result,
-                           const struct form_fault *fault)
+static void schema_checked(struct request *request, enum document_result result,
+                           const struct document_fault *fault)
 {
     struct runner *runner = request->runner;
     struct loop *loop = runner->loop;
@@ -387,9 +387,9 @@ static void schema_checked(struct request *request, enum form_result result,
     if (!team_find((struct changing *)runner)) {
         return;
     }
-    if (result == FORM_FITS) {
+    if (result == DOCUMENT_FITS) {
         change_submit((struct changing *)runner);
-    } else if (result == FORM_BROKEN) {
+    } else if (result == DOCUMENT_BROKEN) {
         const bool has_place = fault->has_pointer && fault->pointer[0] != '\0';
         snprintf(message, sizeof(message), "in the schema%s%s: %s", has_place ? " at " : "",
                  has_place ? fault->pointer : "", fault->message);
@@ -420,7 +420,7 @@ void rule_put_endpoint(const struct write_request *write)
     if (rule->schema == NULL) {
         change_submit(changing);
     } else if (!schema_check_begin(request, rule->schema, &changing->change.team, schema_checked)) {
-        schema_checked(request, FORM_NO_MEMORY, NULL);
+        schema_checked(request, DOCUMENT_NO_MEMORY, NULL);
     }
 }
 

@@ -26,8 +26,8 @@ void acl_other_endpoint(h2o_req_t *req, struct loop *loop)
 
 static json_t *self_json(const struct grants_identity *identity, const struct grants_user *user)
 {
-    char accessor[NAMING_UUID_BYTES];
-    naming_uuid(identity->kind == GRANTS_IDENTITY_TOKEN ? identity->proof : 0, accessor);
+    char accessor[CATALOG_UUID_BYTES];
+    catalog_uuid(identity->kind == GRANTS_IDENTITY_TOKEN ? identity->proof : 0, accessor);
     json_t *roles = json_array();
     for (size_t i = 0; user != NULL && i < user->n_roles; i++) {
         json_array_append_new(roles, json_pack("{s:s, s:s}", "ID", "", "Name", user->roles[i]));

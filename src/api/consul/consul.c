@@ -45,10 +45,10 @@ bool consul_answer_error(h2o_req_t *req, struct loop *loop, int status, const ch
 }
 
 /* These macros fill in a route of the service catalog. Their variadic arguments initialize a struct
- * naming_route. */
+ * catalog_route. */
 #define NAMING(methods_, rights_, ...)                                                             \
     .methods = (methods_), .rights = (rights_), .space = GRANT_SERVICES,                           \
-    .own = &(const struct naming_route)                                                            \
+    .own = &(const struct catalog_route)                                                           \
     {                                                                                              \
         __VA_ARGS__                                                                                \
     }
@@ -73,33 +73,33 @@ static const struct route rows[] = {
 
     /* These routes change the service catalog. Some accept GET besides PUT, because older clients
      * use GET to report the status of a health check and to deregister. */
-    {ROUTE_BELOW("/v1/agent/check/pass/"),          WRITES("GET,PUT", "check ID", naming_check_report, NAMING_PASSING)},
-    {ROUTE_BELOW("/v1/agent/check/warn/"),          WRITES("GET,PUT", "check ID", naming_check_report, NAMING_WARNING)},
-    {ROUTE_BELOW("/v1/agent/check/fail/"),          WRITES("GET,PUT", "check ID", naming_check_report, NAMING_CRITICAL)},
-    {ROUTE_BELOW("/v1/agent/check/update/"),        WRITES("PUT", "check ID", naming_check_update, 0)},
-    {ROUTE_AT("/v1/agent/check/register"),          WRITES("PUT", NULL, naming_check_register, 0)},
-    {ROUTE_BELOW("/v1/agent/check/deregister/"),    WRITES("GET,PUT", "check ID", naming_item_deregister, NAMING_CHECK)},
-    {ROUTE_AT("/v1/agent/service/register"),        WRITES("PUT", NULL, naming_service_register, 0)},
-    {ROUTE_BELOW("/v1/agent/service/deregister/"),  WRITES("GET,PUT", "service ID", naming_item_deregister, NAMING_SERVICE)},
-    {ROUTE_BELOW("/v1/agent/service/maintenance/"), WRITES("PUT", "service ID", naming_maintenance_set, 0)},
-    {ROUTE_AT("/v1/agent/maintenance"),             WRITES("PUT", NULL, naming_maintenance_set, 0)},
-    {ROUTE_AT("/v1/catalog/register"),              WRITES("PUT", NULL, naming_catalog_register, 0)},
-    {ROUTE_AT("/v1/catalog/deregister"),            WRITES("PUT", NULL, naming_catalog_deregister, 0)},
+    {ROUTE_BELOW("/v1/agent/check/pass/"),          WRITES("GET,PUT", "check ID", catalog_check_report, CATALOG_PASSING)},
+    {ROUTE_BELOW("/v1/agent/check/warn/"),          WRITES("GET,PUT", "check ID", catalog_check_report, CATALOG_WARNING)},
+    {ROUTE_BELOW("/v1/agent/check/fail/"),          WRITES("GET,PUT", "check ID", catalog_check_report, CATALOG_CRITICAL)},
+    {ROUTE_BELOW("/v1/agent/check/update/"),        WRITES("PUT", "check ID", catalog_check_update, 0)},
+    {ROUTE_AT("/v1/agent/check/register"),          WRITES("PUT", NULL, catalog_check_register, 0)},
+    {ROUTE_BELOW("/v1/agent/check/deregister/"),    WRITES("GET,PUT", "check ID", catalog_item_deregister, CATALOG_CHECK)},
+    {ROUTE_AT("/v1/agent/service/register"),        WRITES("PUT", NULL, catalog_service_register, 0)},
+    {ROUTE_BELOW("/v1/agent/service/deregister/"),  WRITES("GET,PUT", "service ID", catalog_item_deregister, CATALOG_SERVICE)},
+    {ROUTE_BELOW("/v1/agent/service/maintenance/"), WRITES("PUT", "service ID", catalog_maintenance_set, 0)},
+    {ROUTE_AT("/v1/agent/maintenance"),             WRITES("PUT", NULL, catalog_maintenance_set, 0)},
+    {ROUTE_AT("/v1/catalog/register"),              WRITES("PUT", NULL, catalog_endpoint_register, 0)},
+    {ROUTE_AT("/v1/catalog/deregister"),            WRITES("PUT", NULL, catalog_endpoint_deregister, 0)},
 
-    {ROUTE_BELOW("/v1/agent/service/"),             READS("service ID", naming_agent_get, NAMING_OF_NODE_SERVICES, RENDER_SERVICE)},
-    {ROUTE_AT("/v1/agent/services"),                READS(NULL, naming_agent_get, NAMING_OF_NODE_SERVICES, RENDER_SERVICES_BY_ID)},
-    {ROUTE_AT("/v1/agent/checks"),                  READS(NULL, naming_agent_get, NAMING_OF_NODE_CHECKS, RENDER_CHECKS_BY_ID)},
-    {ROUTE_AT("/v1/catalog/nodes"),                 READS(NULL, naming_catalog_get, NAMING_OF_NODES, RENDER_NODES)},
-    {ROUTE_BELOW("/v1/catalog/node/"),              READS("node name", naming_catalog_get, NAMING_OF_NODE_SERVICES, RENDER_NODE)},
-    {ROUTE_BELOW("/v1/catalog/node-services/"),     READS("node name", naming_catalog_get, NAMING_OF_NODE_SERVICES, RENDER_NODE_WITH_LIST)},
-    {ROUTE_AT("/v1/catalog/services"),              READS(NULL, naming_catalog_get, NAMING_OF_SERVICES, RENDER_NAMES)},
-    {ROUTE_BELOW("/v1/catalog/service/"),           READS("service name", naming_catalog_get, NAMING_OF_INSTANCES, RENDER_INSTANCES)},
-    {ROUTE_BELOW("/v1/health/service/"),            READS("service name", naming_catalog_get, NAMING_OF_HEALTH, RENDER_HEALTH)},
-    {ROUTE_BELOW("/v1/health/checks/"),             READS("service name", naming_catalog_get, NAMING_OF_SERVICE_CHECKS, RENDER_CHECKS)},
-    {ROUTE_BELOW("/v1/health/node/"),               READS("node name", naming_catalog_get, NAMING_OF_NODE_CHECKS, RENDER_CHECKS)},
-    {ROUTE_BELOW("/v1/health/state/"),              READS("check state", naming_state_get, NAMING_OF_CHECKS, RENDER_CHECKS)},
-    {ROUTE_BELOW("/v1/agent/health/service/id/"),   READS("service ID", naming_verdict_get, 0, RENDER_VERDICT)},
-    {ROUTE_BELOW("/v1/agent/health/service/name/"), READS("service name", naming_verdict_get, 0, RENDER_VERDICTS)},
+    {ROUTE_BELOW("/v1/agent/service/"),             READS("service ID", catalog_agent_get, CATALOG_OF_NODE_SERVICES, RENDER_SERVICE)},
+    {ROUTE_AT("/v1/agent/services"),                READS(NULL, catalog_agent_get, CATALOG_OF_NODE_SERVICES, RENDER_SERVICES_BY_ID)},
+    {ROUTE_AT("/v1/agent/checks"),                  READS(NULL, catalog_agent_get, CATALOG_OF_NODE_CHECKS, RENDER_CHECKS_BY_ID)},
+    {ROUTE_AT("/v1/catalog/nodes"),                 READS(NULL, catalog_endpoint_get, CATALOG_OF_NODES, RENDER_NODES)},
+    {ROUTE_BELOW("/v1/catalog/node/"),              READS("node name", catalog_endpoint_get, CATALOG_OF_NODE_SERVICES, RENDER_NODE)},
+    {ROUTE_BELOW("/v1/catalog/node-services/"),     READS("node name", catalog_endpoint_get, CATALOG_OF_NODE_SERVICES, RENDER_NODE_WITH_LIST)},
+    {ROUTE_AT("/v1/catalog/services"),              READS(NULL, catalog_endpoint_get, CATALOG_OF_SERVICES, RENDER_NAMES)},
+    {ROUTE_BELOW("/v1/catalog/service/"),           READS("service name", catalog_endpoint_get, CATALOG_OF_INSTANCES, RENDER_INSTANCES)},
+    {ROUTE_BELOW("/v1/health/service/"),            READS("service name", catalog_endpoint_get, CATALOG_OF_HEALTH, RENDER_HEALTH)},
+    {ROUTE_BELOW("/v1/health/checks/"),             READS("service name", catalog_endpoint_get, CATALOG_OF_SERVICE_CHECKS, RENDER_CHECKS)},
+    {ROUTE_BELOW("/v1/health/node/"),               READS("node name", catalog_endpoint_get, CATALOG_OF_NODE_CHECKS, RENDER_CHECKS)},
+    {ROUTE_BELOW("/v1/health/state/"),              READS("check state", catalog_state_get, CATALOG_OF_CHECKS, RENDER_CHECKS)},
+    {ROUTE_BELOW("/v1/agent/health/service/id/"),   READS("service ID", catalog_verdict_get, 0, RENDER_VERDICT)},
+    {ROUTE_BELOW("/v1/agent/health/service/name/"), READS("service name", catalog_verdict_get, 0, RENDER_VERDICTS)},
 
     /* The right to read services is enough for this route. Programs that discover services first
      * call it to learn the name of the data centre, even if they have no token. */
@@ -138,7 +138,7 @@ static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *rout
         return;
     }
     if (route->own != NULL) {
-        naming_endpoint(req, loop, route, path);
+        catalog_endpoint(req, loop, route, path);
     } else if (route_takes(route, req->method)) {
         route_call(req, loop, route, path);
     } else {

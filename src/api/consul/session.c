@@ -114,8 +114,8 @@ static void sessions_send(struct runner *runner, const struct kv_lease *leases, 
 
 static void stamp_note(struct session *session)
 {
-    session->stamp = naming_registry_stamp(session->loop->server->options.naming,
-                                           naming_topic(NAMING_OF_SESSIONS, ""));
+    session->stamp = catalog_registry_stamp(session->loop->server->options.naming,
+                                            catalog_topic(CATALOG_OF_SESSIONS, ""));
 }
 
 static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum topic_end end)
@@ -137,7 +137,7 @@ static bool wait_if_unchanged(struct runner *runner, uint64_t changed)
 {
     struct session *session = runner->call.context;
     struct poll *poll = &session->poll;
-    const struct topic_wait wait = {.topic = naming_topic(NAMING_OF_SESSIONS, ""),
+    const struct topic_wait wait = {.topic = catalog_topic(CATALOG_OF_SESSIONS, ""),
                                     .after = session->stamp,
                                     .until_ms = poll->until_ms,
                                     .rights = LEASE_RIGHTS_TO_LOOK,
@@ -175,7 +175,7 @@ static void found(struct runner *runner)
     /* Restoring a backup can bring back a session whose end the client has already seen. This node
      * tracks changes of sessions only from revision `first` on. So treat every session as if it had
      * changed at `first`: a query with an older index then returns at once. */
-    const uint64_t first = naming_registry_first(runner->loop->server->options.naming);
+    const uint64_t first = catalog_registry_first(runner->loop->server->options.naming);
 
     if (!consul_call_failed(runner) &&
         !wait_if_unchanged(runner, changed > first ? changed : first)) {
@@ -273,7 +273,7 @@ static void bound(struct runner *runner)
 {
     char id[SESSION_ID_BYTES];
 
-    if (!naming_write_failed(runner)) {
+    if (!catalog_write_failed(runner)) {
         session_id_print(runner->call.lease.id, id);
         answer_value(request_take(runner->request), runner->loop, json_pack("{s:s}", "ID", id));
     }
@@ -285,7 +285,7 @@ static void created(struct runner *runner)
         answer_text(request_take(runner->request), runner->loop, 400,
                     "The session's name and checks are too long");
     } else if (!consul_call_failed(runner)) {
-        naming_session_bind(runner);
+        catalog_session_bind(runner);
         run(runner, bound);
     }
 }

@@ -33,7 +33,7 @@ uint64_t session_id_read(const char *text, size_t n)
     snprintf(digits, sizeof(digits), "%.8s%.4s%.4s", text, text + 9, text + 14);
     lease = strtoull(digits, NULL, 16);
     session_id_print(lease, copy);
-    return strncasecmp(copy, text, n) == 0 && !naming_is_timer(lease) ? lease : 0;
+    return strncasecmp(copy, text, n) == 0 && !catalog_is_timer(lease) ? lease : 0;
 }
 
 uint64_t session_lease_new(void)

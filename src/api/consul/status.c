@@ -59,10 +59,10 @@ static json_t *member_json(const struct loop *loop, const char *name, uint64_t r
                            const char *raft_address)
 {
     struct address address = {.port = 0};
-    char id[NAMING_UUID_BYTES];
+    char id[CATALOG_UUID_BYTES];
 
     (void)address_parse(raft_address, &address);
-    naming_uuid(raft_id, id);
+    catalog_uuid(raft_id, id);
     json_t *tags = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "role", "consul", "dc",
                              loop->server->options.datacenter, "id", id, "build",
                              CONSUL_VERSION ":" CONSUL_REVISION, "vsn", "2", "segment", "");
@@ -73,7 +73,7 @@ static json_t *member_json(const struct loop *loop, const char *name, uint64_t r
 void consul_agent_members_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct replica_status status;
-    struct naming_catalog catalog = {0};
+    struct catalog catalog = {0};
 
     if (newcomer_is(loop)) {
         answer_text(req, loop, 500, "No cluster leader");
@@ -82,19 +82,19 @@ void consul_agent_members_endpoint(h2o_req_t *req, struct loop *loop)
     json_t *members = json_array();
     replica_status(loop->server->options.replica, &status);
     if (loop->server->options.naming != NULL) {
-        naming_registry_read(loop->server->options.naming, &catalog);
+        catalog_registry_read(loop->server->options.naming, &catalog);
     }
     for (size_t i = 0; i < status.n_members; i++) {
         const struct replica_member *member = &status.members[i];
-        const struct naming_item *check =
-            naming_find(&catalog, NAMING_CHECKS, member->name, NAMING_MEMBER_CHECK);
+        const struct catalog_item *check =
+            catalog_find(&catalog, CATALOG_CHECKS, member->name, CATALOG_MEMBER_CHECK);
         json_t *json = member_json(loop, member->name, member->raft_id, member->raft_address);
-        if (check != NULL && (check->flags & NAMING_MEMBER_DOWN) != 0) {
+        if (check != NULL && (check->flags & CATALOG_MEMBER_DOWN) != 0) {
             json_object_set_new(json, "Status", json_integer(MEMBER_FAILED));
         }
         json_array_append_new(members, json);
     }
-    naming_catalog_free(&catalog);
+    catalog_free(&catalog);
     answer_value(req, loop, members);
 }
 
@@ -148,10 +148,10 @@ void consul_agent_self_endpoint(h2o_req_t *req, struct loop *loop)
     const struct front_server_options *options = &loop->server->options;
     struct replica_status status;
     const uint64_t raft_id = replica_raft_id(options->replica);
-    char id[NAMING_UUID_BYTES];
+    char id[CATALOG_UUID_BYTES];
 
     replica_status(options->replica, &status);
-    naming_uuid(raft_id, id);
+    catalog_uuid(raft_id, id);
     json_t *config =
         json_pack("{s:s, s:s, s:s, s:b, s:s, s:s, s:i}", "Datacenter", options->datacenter,
                   "NodeName", options->name, "NodeID", id, "Server", 1, "Version", CONSUL_VERSION,

@@ -56,7 +56,7 @@ static void chunk_prepare(struct range_stream *stream, struct kv_bytes from)
     if (has_chunks(&range)) {
         list.counts = from.n == 0 && range.limit > 0;
         list.bytes_enough = CHUNK_BYTES;
-        range.limit = (int64_t)number_least(keys_left(stream), CHUNK_KEYS);
+        range.limit = (int64_t)number_min(keys_left(stream), CHUNK_KEYS);
     }
     if (range.revision <= 0) {
         range.revision = (int64_t)stream->revision;

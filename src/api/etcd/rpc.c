@@ -195,7 +195,7 @@ void rpc_call_message(struct grpc_call *call, const void *bytes, size_t n)
     request->client = grpc_connection(call);
     request->needs_leader = call->needs_leader;
     runner_open(&rpc->runner, request, done);
-    rpc->runner.room.reader = grpc_connection(call);
+    rpc->runner.reservation.reader = grpc_connection(call);
     etcd_call_open(&rpc->runner.call);
     rpc->call = call;
     struct proto_reader reader = {.arena = &rpc->runner.call.arena};

@@ -38,7 +38,7 @@ bool native_call_failed(struct runner *runner, bool is_write)
     /* A stale read reports this node's log index and the age of its state in response headers. Add
      * them only once: a request that had to wait for memory for its response gets here a second
      * time. */
-    if (call->stale.index != 0 && !runner->room.is_granted) {
+    if (call->stale.index != 0 && !runner->reservation.is_granted) {
         value_answer_add_state(request->req, call->stale.index, call->stale.age_ms);
     }
     switch (call->error) {
@@ -126,11 +126,12 @@ void native_call_answer_key(struct runner *runner, const struct uri_query *query
                             struct kv_bytes key)
 {
     const struct tiers_record *record = runner->call.record;
-    struct room *room = query->revision != 0 ? &runner->room : NULL;
+    struct reservation *reservation = query->revision != 0 ? &runner->reservation : NULL;
     h2o_req_t *req = request_take(runner->request);
 
     runner->call.record = NULL;
-    value_answer(req, runner->loop,
-                 &(struct value_asked){*query, native_method_is(req, "HEAD"), key.at, key.n, room},
-                 record != NULL ? 0 : TIERS_NOT_FOUND, record);
+    value_answer(
+        req, runner->loop,
+        &(struct value_asked){*query, native_method_is(req, "HEAD"), key.at, key.n, reservation},
+        record != NULL ? 0 : TIERS_NOT_FOUND, record);
 }

@@ -37,7 +37,7 @@ void native_call_answer(struct runner *runner, h2o_iovec_t before, struct blob *
 void native_call_answer_headers(struct runner *runner);
 /* Sends the key and value that the call has read (call->record) as the response to GET /key/K. If
  * the query asks for a specific revision, the caller must first reserve memory for the response
- * with runner_room_find(). */
+ * with runner_memory_find(). */
 void native_call_answer_key(struct runner *runner, const struct uri_query *query,
                             struct kv_bytes key);
 

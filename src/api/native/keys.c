@@ -49,7 +49,7 @@ static void past_found(struct runner *runner)
     }
     const bool has_body =
         record != NULL && past_needs_value(&runner->call, tiers_record_meta(record)->mod_revision);
-    if (runner_room_find(runner, has_body ? value_answer_bytes(&past->query, record) : 0)) {
+    if (runner_memory_find(runner, has_body ? value_answer_bytes(&past->query, record) : 0)) {
         native_call_answer_key(runner, &past->query, past->key);
     }
 }
@@ -82,7 +82,7 @@ void key_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_
     const struct kv_bytes key = {asked.key, asked.key_len};
     asked.query.raw = asked.query.raw || preferences_choose(req, "application/octet-stream");
     asked.head = native_method_is(req, "HEAD");
-    asked.room = NULL;
+    asked.reservation = NULL;
     if (asked.query.waits) {
         key_wait_endpoint(req, loop, &asked.query, key);
     } else if (asked.query.pointer != NULL) {

@@ -209,7 +209,7 @@ static uint64_t wait_limit(struct loop *loop, const struct caller *caller, uint6
     if (end_ms == 0 || !grants_identity_is_checked(loop_grants(loop), &caller->identity)) {
         return wait_ms;
     }
-    return number_least(wait_ms, number_most(end_ms, now_ms) - now_ms + EXPIRED_MS);
+    return number_min(wait_ms, number_max(end_ms, now_ms) - now_ms + EXPIRED_MS);
 }
 
 /* Charges the memory of a request that may wait. Returns false after sending 429. */

@@ -14,13 +14,13 @@
 #include <ctype.h>
 #include <jansson.h>
 
-/* The most keys below FORM_STAGE that may be plans. With more, the list fails. */
+/* The most keys below DOCUMENT_STAGE that may be plans. With more, the list fails. */
 #define PLANS_MAX 4000
 
 /* The state of one request. It is allocated in the request's memory pool. */
 struct rollouts {
     struct runner runner; /* Must be the first field */
-    /* The keys to read: all of FORM_STAGE, or those of the rollout to abort. */
+    /* The keys to read: all of DOCUMENT_STAGE, or those of the rollout to abort. */
     struct kv_bytes staged;
     const struct kv_read *keys;
     struct kv_rows plans;
@@ -64,7 +64,8 @@ static json_t *plan_parse(const struct kv_row *row)
 
 static struct kv_bytes prefix_of(const struct kv_row *plan)
 {
-    return (struct kv_bytes){plan->key.at + FORM_STAGE_BYTES, plan->key.n - FORM_STAGE_BYTES};
+    return (struct kv_bytes){plan->key.at + DOCUMENT_STAGE_BYTES,
+                             plan->key.n - DOCUMENT_STAGE_BYTES};
 }
 
 /* The key that one entry of a plan's "changes" names. */
@@ -111,7 +112,7 @@ static bool has_right_on_a_change(struct kv_call *call, unsigned rights, struct 
 
 static bool may_be_plan(const struct kv_row *row)
 {
-    return row->claims.lease != 0 && row->key.n > FORM_STAGE_BYTES &&
+    return row->claims.lease != 0 && row->key.n > DOCUMENT_STAGE_BYTES &&
            ispunct((unsigned char)row->key.at[row->key.n - 1]);
 }
 
@@ -244,7 +245,7 @@ void rollouts_endpoint(h2o_req_t *req, struct loop *loop)
     if (rollouts == NULL) {
         return;
     }
-    rollouts->staged = (struct kv_bytes){FORM_STAGE, FORM_STAGE_BYTES};
+    rollouts->staged = (struct kv_bytes){DOCUMENT_STAGE, DOCUMENT_STAGE_BYTES};
     rollouts->runner.call.context = rollouts;
     rollouts->runner.call.peeks = true;
     kv_txn(&rollouts->runner.call, &plan,
@@ -328,7 +329,7 @@ void rollouts_abort_endpoint(const struct write_request *write)
     static const struct kv_plan plan = {
         .permit = permit_all, .decide = abort_decide, .command = abort_command};
     const struct parameter_text prefix = write->query.prefix;
-    const size_t n = FORM_STAGE_BYTES + prefix.n;
+    const size_t n = DOCUMENT_STAGE_BYTES + prefix.n;
 
     if (prefix.n == 0 || n > TIERS_LONG_KEY_BYTES_MAX || write->query.lease == 0) {
         respond_error(write->req, write->loop, 400, "invalid_query",
@@ -342,7 +343,7 @@ void rollouts_abort_endpoint(const struct write_request *write)
         return;
     }
     char *key = h2o_mem_alloc_pool(&write->req->pool, n);
-    memcpy(mempcpy(key, FORM_STAGE, FORM_STAGE_BYTES), prefix.bytes, prefix.n);
+    memcpy(mempcpy(key, DOCUMENT_STAGE, DOCUMENT_STAGE_BYTES), prefix.bytes, prefix.n);
     rollouts->staged = (struct kv_bytes){key, n};
     rollouts->lease = write->query.lease;
     rollouts->runner.call.context = rollouts;

@@ -1,4 +1,4 @@
-/* GET and DELETE /rollouts: let a user without rights below FORM_STAGE find and abort the rollouts
+/* GET and DELETE /rollouts: let a user without rights below DOCUMENT_STAGE find and abort the rollouts
  * of its own keys. src/client/cli/rollout/stage.h describes how a rollout is stored. */
 #ifndef TIERKV_API_NATIVE_ROLLOUTS_H
 #define TIERKV_API_NATIVE_ROLLOUTS_H

@@ -83,7 +83,7 @@ static void read_replied(struct request *request, int status, const struct tiers
         key_read(request);
         return;
     }
-    if (asked->room == NULL || is_still_permitted(request)) {
+    if (asked->reservation == NULL || is_still_permitted(request)) {
         value_answer(request_take(request), loop, asked, status, record);
     } else if (status == 0) {
         tiers_record_release(record);
@@ -159,15 +159,16 @@ void short_path_get(h2o_req_t *req, struct loop *loop, const struct value_asked 
     }
 }
 
-void short_path_get_again(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
+void short_path_get_again(void *own, h2o_req_t *req, struct loop *loop,
+                          struct reservation *reservation)
 {
     struct value_asked *asked = own;
     struct request *request;
 
-    if (room == NULL) {
+    if (reservation == NULL) {
         respond_no_room(req, loop);
     } else if ((request = request_new(req, loop)) != NULL) {
-        asked->room = room;
+        asked->reservation = reservation;
         read_await(request, asked);
         /* The key was already read once, before the request had to wait for memory. Do not count
          * this second read in the key's access statistics. */

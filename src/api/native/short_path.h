@@ -13,7 +13,8 @@ void short_path_get(h2o_req_t *req, struct loop *loop, const struct value_asked 
 /* Reads the key again, and responds. This is the callback of request_room_await(), for a request
  * that has waited for memory for a large response. `room` is the reserved memory; if it is NULL, an
  * error is sent. `own` is the parsed request, a struct value_asked in the request's memory pool. */
-void short_path_get_again(void *own, h2o_req_t *req, struct loop *loop, struct room *room);
+void short_path_get_again(void *own, h2o_req_t *req, struct loop *loop,
+                          struct reservation *reservation);
 
 #define SHORT_PATH_NO_FENCE SIZE_MAX
 /* Submits a write whose rights are already checked, and responds with its revision or its error.

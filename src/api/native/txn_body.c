@@ -205,7 +205,7 @@ static bool prefix_condition_read(const struct place *place, const struct body_o
     }
     compare->target = KV_COMPARE_PREFIX;
     compare->result = is_not != exists ? KV_NOT_EQUAL : KV_EQUAL;
-    compare->number = (int64_t)number_least(revision, INT64_MAX - 1);
+    compare->number = (int64_t)number_min(revision, INT64_MAX - 1);
     return true;
 }
 

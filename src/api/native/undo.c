@@ -142,7 +142,7 @@ static bool blames_culprit(enum kv_error error)
            error == KV_REFUSED;
 }
 
-static void force_advise(struct form_fault *fault)
+static void force_advise(struct document_fault *fault)
 {
     static const char advice[] = "; force accepts that";
     const size_t n = strnlen(fault->message, sizeof(fault->message) - sizeof(advice));

@@ -115,9 +115,9 @@ size_t value_answer_bytes(const struct uri_query *query, const struct tiers_reco
 static bool room_find(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
                       const struct tiers_record *record, size_t bytes)
 {
-    if (asked->room != NULL) {
+    if (asked->reservation != NULL) {
         buffers_count(loop, asked->head ? 0 : bytes);
-        room_leave(asked->room);
+        reservation_leave(asked->reservation);
         return true;
     }
     if (asked->head || bytes < BUFFERS_LARGE_BYTES || buffers_admit(loop, bytes)) {
@@ -228,10 +228,10 @@ static void large_disposed(void *pointer)
 static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *req, h2o_iovec_t *buffer)
 {
     struct large *large = H2O_STRUCT_FROM_MEMBER(struct large, generator, generator);
-    size_t room = buffer->len < large->stream.left ? buffer->len : large->stream.left;
+    size_t n = buffer->len < large->stream.left ? buffer->len : large->stream.left;
 
     (void)req;
-    buffer->len = json_stream_read(&large->stream, buffer->base, room);
+    buffer->len = json_stream_read(&large->stream, buffer->base, n);
     return large->stream.left > 0 ? H2O_SEND_STATE_IN_PROGRESS : H2O_SEND_STATE_FINAL;
 }
 

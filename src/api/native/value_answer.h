@@ -7,7 +7,7 @@
 #include "front/http/uri.h"
 #include "front/loop/loop.h"
 
-struct room;
+struct reservation;
 
 /* Adds the headers of a stale read, which is served from this node's state without asking the
  * leader. `index` is the log index that this node had applied, and `age_ms` the age of that state.
@@ -21,7 +21,7 @@ struct value_asked {
     bool head;
     const char *key; /* Allocated in the request's memory pool */
     size_t key_len;
-    struct room *room; /* Memory budget already reserved for the response, or NULL */
+    struct reservation *reservation; /* Memory budget already reserved for the response, or NULL */
 };
 
 /* Whether the response may have no value in it, depending on the key's revision. */

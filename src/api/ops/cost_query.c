@@ -90,7 +90,7 @@ bool cost_query_parse(const char *text, size_t n, struct cost_query *query, cons
                      "unknown parameter \"%.*s\": known are memory, ssd, hdd (prices per GB and "
                      "month), memory_us, ssd_us, hdd_us (latencies), latency_us (the target), "
                      "quantile, hot_bytes, warm_bytes, policy and node",
-                     (int)number_least((size_t)(stop - text), 48), text);
+                     (int)number_min((size_t)(stop - text), 48), text);
             *ret_error = query->refusal;
             return false;
         }

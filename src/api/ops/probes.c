@@ -133,7 +133,7 @@ static int readiness(struct front_server *server, h2o_iovec_t query,
         snprintf(ret_verdict, VERDICT_BYTES,
                  "unknown parameter \"%.*s\": /readyz takes verbose, and exclude=REASON with the "
                  "reasons that verbose lists",
-                 (int)number_least(probe.unknown.len, 64), probe.unknown.base);
+                 (int)number_min(probe.unknown.len, 64), probe.unknown.base);
         return 400;
     }
     replica_status(server->options.replica, &status);

@@ -373,7 +373,7 @@ static const struct cli_option options[] = {
     {"if-revision", 0, "N", KIND_TEXT, OWN(key, if_revision), "put patch",
      "Only if the key is at this revision. For put, 0: only if it is new."},
     {"suffix", 0, "SUFFIX", ITEM, "rule", "Only keys that end so, such as .json."},
-    {"format", 0, "FORMAT", ITEM, "rule", "Values must be " FORM_NAMES "."},
+    {"format", 0, "FORMAT", ITEM, "rule", "Values must be " DOCUMENT_NAMES "."},
     {"schema", 0, "FILE", ITEM, "rule", "Values must also fit this JSON Schema (draft-07)."},
     {"bytes", 0, "SIZE", ITEM, "rule", "Room for all keys and values, such as 1GiB."},
     {"keys", 0, "N", ITEM, "rule", "At most N keys."},

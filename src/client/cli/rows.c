@@ -168,7 +168,7 @@ int rows_next_if_allowed(struct rows *rows, const struct tierkv_row **ret_row)
 
 bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *settings)
 {
-    const struct form_key key = rulebook_key(row);
+    const struct document_key key = rulebook_key(row);
     struct setting *setting = fields_add(settings, &key, skip);
     if (setting != NULL) {
         setting->revision = row->revision;

@@ -208,7 +208,7 @@ static json_t *prediction_ask(const struct cli *cli, const char *path)
     if (target == NULL) {
         return NULL;
     }
-    const uint64_t wait_ms = number_least(cli->timeout_ms, PREDICTION_MS_MAX);
+    const uint64_t wait_ms = number_min(cli->timeout_ms, PREDICTION_MS_MAX);
     const struct call call = {.method = "GET",
                               .target = target,
                               .anywhere = true,

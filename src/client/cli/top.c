@@ -90,7 +90,7 @@ static int members_ask(const struct cli *cli, json_t *pages, json_t *missing)
     json_array_foreach(json_object_get(answer, "members"), i, member)
     {
         const char *name = row_text(member, "id");
-        error = page_ask(cli, name, number_least(cli->timeout_ms, SURVEY_RELAY_MS_MAX), pages);
+        error = page_ask(cli, name, number_min(cli->timeout_ms, SURVEY_RELAY_MS_MAX), pages);
         if (error != 0) {
             fprintf(stderr, "tierkv: warning: the reads of %s are missing: %s\n", name,
                     tierkv_client_error_text(cli->client));
@@ -242,7 +242,7 @@ static void load_print(const struct load *load, const json_t *merged)
     {
         struct tierkv_row name;
         const bool is_read = row_read(row, &name) == 0;
-        const size_t depth = is_read ? number_least(slashes_count(&name), UINT8_MAX) : 0;
+        const size_t depth = is_read ? number_min(slashes_count(&name), UINT8_MAX) : 0;
         if (is_read && n_printed[depth] < PRINTED_ROWS_MAX) {
             n_printed[depth]++;
             for (const char *const *each = load->figures; *each != NULL; each++) {

@@ -40,7 +40,7 @@ static int download_take(void *context, const void *bytes, size_t n)
 {
     struct download *download = context;
     for (size_t at = 0; at < n && !download->ended;) {
-        const size_t skipped = number_least(download->left, n - at);
+        const size_t skipped = number_min(download->left, n - at);
         download->left -= skipped;
         at += skipped;
         if (at < n) {

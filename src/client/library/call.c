@@ -120,7 +120,7 @@ void call_sleep(const struct tierkv_client *client, uint64_t ms)
 
     for (uint64_t now_ms;
          (now_ms = exchange_now_ms()) < until_ms && !exchange_cancelled(client->exchange);) {
-        const uint64_t slice_ms = number_least(until_ms - now_ms, SLEEP_SLICE_MS);
+        const uint64_t slice_ms = number_min(until_ms - now_ms, SLEEP_SLICE_MS);
         nanosleep(&(struct timespec){.tv_nsec = (long)slice_ms * 1000000L}, NULL);
     }
 }
@@ -142,13 +142,13 @@ static bool pause_between_rounds(struct tierkv_client *client, struct call_progr
     if (!client->met && !progress->met) {
         return false;
     }
-    const uint64_t wait_ms = number_most(progress->pause_ms, progress->retry_after_ms);
+    const uint64_t wait_ms = number_max(progress->pause_ms, progress->retry_after_ms);
     if (exchange_now_ms() + wait_ms >= progress->deadline_ms) {
         return false;
     }
     call_wait_tell(client);
     call_sleep(client, wait_ms);
-    progress->pause_ms = number_least(progress->pause_ms * 3 / 2, PAUSE_MS_MAX);
+    progress->pause_ms = number_min(progress->pause_ms * 3 / 2, PAUSE_MS_MAX);
     progress->retry_after_ms = 0;
     progress->n_failures = 0;
     progress->n_redirects = 0;
@@ -175,7 +175,7 @@ static bool node_responds(struct tierkv_client *client, const struct lookout_att
     progress->left = lookout_run(&client->lookout, client->exchange, attempt, &request, ret_answer);
     exchange_answer_free(ret_answer);
     ret_answer->sent = ret_answer->resent = false;
-    write->timeout_ms -= number_least(exchange_now_ms() - began_ms, write->timeout_ms - 1);
+    write->timeout_ms -= number_min(exchange_now_ms() - began_ms, write->timeout_ms - 1);
     return ret_answer->failure != EXCHANGE_TIMEOUT;
 }
 
@@ -206,7 +206,7 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
         .context = call->context};
     if (progress->at_leader && progress->redirected && client->may_forward && !client->forwards) {
         request.connect_timeout_ms =
-            number_least(left_ms / 3 + 1, LEADER_CONNECT_MS + 3 * progress->took_ms);
+            number_min(left_ms / 3 + 1, LEADER_CONNECT_MS + 3 * progress->took_ms);
     }
     /* Behind a balancer, the lookout's checks may reach another node than the request did. So a read
      * keeps some time for a second attempt. */
@@ -325,7 +325,7 @@ static void node_leave(struct tierkv_client *client, const struct call *call,
     }
     if (is_poll && progress->left.has_left && progress->n_left == 0) {
         /* The wait is not part of the timeout. */
-        progress->deadline_ms += number_least(progress->took_ms, call->wait_ms);
+        progress->deadline_ms += number_min(progress->took_ms, call->wait_ms);
     }
     progress->n_left += progress->left.has_left;
 }
@@ -347,7 +347,7 @@ static bool may_retry(const struct call *call, enum call_verdict verdict,
 uint64_t call_deadline_ms(const struct tierkv_client *client, const struct call *call)
 {
     const uint64_t until_ms = exchange_now_ms() + client->timeout_ms;
-    return call->until_ms != 0 ? number_least(call->until_ms, until_ms) : until_ms;
+    return call->until_ms != 0 ? number_min(call->until_ms, until_ms) : until_ms;
 }
 
 int call_send(struct tierkv_client *client, const struct call *call, uint64_t until_ms,

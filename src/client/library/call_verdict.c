@@ -124,7 +124,7 @@ static enum call_verdict judge_status(struct tierkv_client *client, const struct
         return ++progress->n_gone < SEARCHES_MAX ? CALL_VERDICT_ELSEWHERE : CALL_VERDICT_STOP;
     }
     if (answer->retry_after_ms > RETRY_AFTER_MS_MIN || !is_failover_error(client->code)) {
-        progress->retry_after_ms = number_most(progress->retry_after_ms, answer->retry_after_ms);
+        progress->retry_after_ms = number_max(progress->retry_after_ms, answer->retry_after_ms);
     }
     /* Do not retry a rate-limited password. Each attempt would cost the server another hash, and
      * prolong the wait. */
@@ -219,7 +219,7 @@ static enum call_verdict judge_foreign(struct tierkv_client *client, const struc
     progress->unknown |= call->write && !is_invalid_request(status) && status != 401 &&
                          status != 403 && status != 408 && status != 429 && status != 503;
     progress->doubted |= call->write && !is_too_large && (status == 503 || answer->resent);
-    progress->retry_after_ms = number_most(progress->retry_after_ms, answer->retry_after_ms);
+    progress->retry_after_ms = number_max(progress->retry_after_ms, answer->retry_after_ms);
     progress->error = is_too_large ? TIERKV_REFUSED : TIERKV_UNAVAILABLE;
     return is_too_large ? CALL_VERDICT_STOP : CALL_VERDICT_ELSEWHERE;
 }

@@ -273,7 +273,7 @@ static bool is_from_node(struct reception *reception, long status, const char *b
     reception->probed = true;
     const struct exchange_answer answer =
         second_ask(exchange, request->endpoint, "/key/probe?level=probe",
-                   number_least(reception->end_ms - now_ms, request->connect_timeout_ms));
+                   number_min(reception->end_ms - now_ms, request->connect_timeout_ms));
     return answer.failure == EXCHANGE_ANSWERED &&
            !exchange_headers_show_node(exchange->second->curl);
 }
@@ -514,7 +514,7 @@ static CURLcode perform(struct exchange *exchange, struct reception *reception)
         wait_ms = reception->received > received ? 1 : 2 * wait_ms;
         wait_ms = wait_ms < POLL_MS_MAX ? wait_ms : POLL_MS_MAX;
         status = curl_multi_poll(exchange->multi, &bell, 1,
-                                 (int)number_least((uint64_t)wait_ms, look_ms), NULL);
+                                 (int)number_min((uint64_t)wait_ms, look_ms), NULL);
     }
     if (status != CURLM_OK) {
         code = CURLE_OUT_OF_MEMORY;
@@ -553,7 +553,7 @@ static CURLcode connect_and_perform(struct exchange *exchange, struct reception 
         return code;
     }
     const uint64_t dialed_ms = exchange_now_ms();
-    code = connector_dial(connector, number_least(request->connect_timeout_ms, ms_until(end_ms)),
+    code = connector_dial(connector, number_min(request->connect_timeout_ms, ms_until(end_ms)),
                           dial_goes_on, reception);
     if (code == CURLE_ABORTED_BY_CALLBACK && !exchange_cancelled(exchange)) {
         return CURLE_OPERATION_TIMEDOUT;
@@ -697,7 +697,7 @@ out:
  * request, so the preface is sent as that request's method. */
 static bool lacks_http2(struct exchange *exchange, const struct exchange_request *request)
 {
-    const uint64_t timeout_ms = number_least(request->connect_timeout_ms, PROBE_MS_MAX);
+    const uint64_t timeout_ms = number_min(request->connect_timeout_ms, PROBE_MS_MAX);
     const struct exchange_request probe = {.method = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
                                            .endpoint = request->endpoint,
                                            .target = "/",

@@ -144,10 +144,9 @@ int lock_turns_run(struct tierkv_client *client, const void *key, size_t key_len
     for (;;) {
         const uint64_t turn_began_ms = exchange_now_ms();
         const uint64_t wait_ms = session_limit_wait(client->session, left_ms(turns));
-        status =
-            turn_take(client, target, options, turns,
-                      number_least(wait_ms, client->forwards ? FORWARDED_TURN_MS_MAX : TURN_MS_MAX),
-                      ret_lock);
+        status = turn_take(
+            client, target, options, turns,
+            number_min(wait_ms, client->forwards ? FORWARDED_TURN_MS_MAX : TURN_MS_MAX), ret_lock);
         turns->met = turns->met || client->met;
         may_hold |= status == TIERKV_OUTCOME_UNKNOWN;
         if (refusal_lasts(client, turns, status)) {

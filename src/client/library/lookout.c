@@ -101,7 +101,7 @@ static uint64_t patience_ms(const struct vigil *vigil, unsigned n_round_trips)
         ms = CALM_PATIENCE_MS;
     }
     ms += n_round_trips * progress->round_trip_ms;
-    return ms << number_least(vigil->attempt->n_left, DOUBLINGS_MAX);
+    return ms << number_min(vigil->attempt->n_left, DOUBLINGS_MAX);
 }
 
 /* ---- The attempt's own node ---- */
@@ -116,8 +116,8 @@ static void progress_note(struct vigil *vigil, const struct exchange_progress *p
         vigil->silent_ms = progress->moved_ms + patience_ms(vigil, 3);
         return;
     }
-    const uint64_t usual_ms = number_least(2 * vigil->lookout->usual_ms, CHECK_EVERY_MS_MAX);
-    vigil->own_every_ms = number_most(patience_ms(vigil, 2), usual_ms);
+    const uint64_t usual_ms = number_min(2 * vigil->lookout->usual_ms, CHECK_EVERY_MS_MAX);
+    vigil->own_every_ms = number_max(patience_ms(vigil, 2), usual_ms);
     vigil->own_due_ms = progress->moved_ms + vigil->own_every_ms;
     if (!progress->has_received && !waits_long(vigil->attempt)) {
         vigil->own_due_ms += vigil->attempt->wait_ms;
@@ -130,7 +130,7 @@ static void own_ask(struct vigil *vigil, uint64_t now_ms)
     if (now_ms < vigil->own_due_ms) {
         return;
     }
-    vigil->own_every_ms = number_least(2 * vigil->own_every_ms, CHECK_EVERY_MS_MAX);
+    vigil->own_every_ms = number_min(2 * vigil->own_every_ms, CHECK_EVERY_MS_MAX);
     vigil->own_due_ms = now_ms + vigil->own_every_ms;
     if (vigil->own == NULL) {
         vigil->own = side_check_open(vigil->exchange, vigil->endpoint);
@@ -152,7 +152,7 @@ static void own_hear(struct vigil *vigil, uint64_t now_ms)
     }
     const struct exchange_answer *answer = &result.answer;
     vigil->silent_ms = 0;
-    vigil->own_due_ms = number_most(vigil->own_due_ms, now_ms + vigil->own_every_ms);
+    vigil->own_due_ms = number_max(vigil->own_due_ms, now_ms + vigil->own_every_ms);
     if (answer->failure != EXCHANGE_ANSWERED) {
         return;
     }
@@ -189,7 +189,7 @@ static void witness_ask(struct vigil *vigil, uint64_t now_ms)
         return;
     }
     vigil->witness_due_ms =
-        now_ms + number_least(CHECK_EVERY_MS_MIN + (now_ms - since_ms) / 8, CHECK_EVERY_MS_MAX);
+        now_ms + number_min(CHECK_EVERY_MS_MIN + (now_ms - since_ms) / 8, CHECK_EVERY_MS_MAX);
     for (size_t n = 0; n < endpoints->n; n++) {
         const size_t i = vigil->next_witness++ % endpoints->n;
         if (is_same_node(endpoints->texts[i], vigil->endpoint) ||
@@ -238,7 +238,7 @@ static bool witness_is_better(const struct vigil *vigil, const struct side_check
     }
     if (!names_another || answer->term <= vigil->term) { /* No election confirms the loss */
         needed_ms +=
-            number_least(vigil->progress.uploaded_bytes, QUEUED_BYTES_MAX) / NARROW_BYTES_PER_MS;
+            number_min(vigil->progress.uploaded_bytes, QUEUED_BYTES_MAX) / NARROW_BYTES_PER_MS;
     }
     return result->began_ms - vigil->silent_ms >= needed_ms;
 }
@@ -285,13 +285,13 @@ static uint64_t look(void *context, const struct exchange_progress *progress)
     const uint64_t since_ms = doubted_since_ms(vigil, now_ms);
     uint64_t next_ms = vigil->own_due_ms;
     if (since_ms != 0) {
-        next_ms = number_least(next_ms, vigil->witness_due_ms);
+        next_ms = number_min(next_ms, vigil->witness_due_ms);
     } else if (vigil->silent_ms != 0) {
-        next_ms = number_least(next_ms, vigil->silent_ms);
+        next_ms = number_min(next_ms, vigil->silent_ms);
     }
     if (is_pending) { /* A check that ends wakes nobody */
         const uint64_t age_ms = since_ms != 0 ? now_ms - since_ms : vigil->own_every_ms;
-        next_ms = number_least(next_ms, now_ms + 1 + age_ms / 32);
+        next_ms = number_min(next_ms, now_ms + 1 + age_ms / 32);
     }
     return next_ms > now_ms ? next_ms - now_ms : 1;
 }
@@ -319,8 +319,8 @@ struct lookout_outcome lookout_run(struct lookout *lookout, struct exchange *exc
         lookout->term = ret_answer->term;
         lookout->usual_ms /= 2;
         if (attempt->wait_ms == 0) {
-            const uint64_t took_ms = number_least(exchange_now_ms() - began_ms, CHECK_EVERY_MS_MAX);
-            lookout->usual_ms = number_most(lookout->usual_ms, took_ms);
+            const uint64_t took_ms = number_min(exchange_now_ms() - began_ms, CHECK_EVERY_MS_MAX);
+            lookout->usual_ms = number_max(lookout->usual_ms, took_ms);
         }
     }
     side_check_close(vigil.own);
@@ -342,7 +342,7 @@ size_t lookout_prefer(struct lookout *lookout, const struct exchange *exchange,
     if (side_check_take(lookout->home.check, &result)) {
         lookout_close(lookout);
         if (result.answer.failure == EXCHANGE_ANSWERED && result.answer.status == 200) {
-            cursor = number_least(cursor, lookout->home.index);
+            cursor = number_min(cursor, lookout->home.index);
         }
         lookout->home.index++;
     }

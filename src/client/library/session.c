@@ -100,9 +100,9 @@ uint64_t session_limit_wait(struct session *session, uint64_t wait_ms)
         return wait_ms;
     }
     pthread_mutex_lock(&session->mutex);
-    const uint64_t life_ms = number_most(session->life_ms, LIFE_MS_MIN);
+    const uint64_t life_ms = number_max(session->life_ms, LIFE_MS_MIN);
     pthread_mutex_unlock(&session->mutex);
-    return number_least(wait_ms, life_ms / 3);
+    return number_min(wait_ms, life_ms / 3);
 }
 
 /* ---- The session token ---- */
@@ -172,7 +172,7 @@ static int login_send(struct tierkv_client *client, const struct call *call, con
 /* Tries to renew the session, in a third of the time that `call` has left. */
 static void token_renew(struct tierkv_client *client, const struct call *call, uint64_t until_ms)
 {
-    const uint64_t now_ms = number_least(exchange_now_ms(), until_ms);
+    const uint64_t now_ms = number_min(exchange_now_ms(), until_ms);
     struct exchange_answer answer;
     if (login_send(client, call, "{}", now_ms + (until_ms - now_ms) / 3, &answer) != 0) {
         return;
@@ -236,8 +236,8 @@ static void refusal_store(const struct tierkv_client *client, const char *body)
     struct session *session = client->session;
     pthread_mutex_lock(&session->mutex);
     if (strstr(body, session->id_token) != NULL) {
-        const uint64_t pause_ms = number_most(2 * session->refusal.pause_ms, REFUSAL_PAUSE_MS_MIN);
-        session->refusal.pause_ms = number_least(pause_ms, REFUSAL_PAUSE_MS_MAX);
+        const uint64_t pause_ms = number_max(2 * session->refusal.pause_ms, REFUSAL_PAUSE_MS_MIN);
+        session->refusal.pause_ms = number_min(pause_ms, REFUSAL_PAUSE_MS_MAX);
         session->refusal.until_ms = exchange_now_ms() + session->refusal.pause_ms;
         memcpy(session->refusal.text, client->error_text, sizeof(session->refusal.text));
     }

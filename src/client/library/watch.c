@@ -42,7 +42,7 @@ static uint64_t poll_wait_ms(const struct watch *watch)
     if (!watch->begun || watch->was_cut) {
         return 0;
     }
-    return session_limit_wait(watch->client->session, number_least(watch->quiet_left_ms, POLL_MS));
+    return session_limit_wait(watch->client->session, number_min(watch->quiet_left_ms, POLL_MS));
 }
 
 static uint64_t quiet_ms(const struct tierkv_watch_options *options)

@@ -45,7 +45,7 @@ void preamble_encode(const struct preamble *preamble, unsigned char ret_bytes[PR
 {
     struct bytes_writer out = bytes_writer_of(ret_bytes, PREAMBLE_BYTES);
     size_t length = strnlen(preamble->address, PREAMBLE_ADDRESS_BYTES - 1);
-    const unsigned needed = number_most(preamble->version_needed, VERSION_OFFSET + VERSION_MIN);
+    const unsigned needed = number_max(preamble->version_needed, VERSION_OFFSET + VERSION_MIN);
     memset(ret_bytes, 0, PREAMBLE_BYTES);
     bytes_put(&out, MAGIC, 4);
     bytes_put(&out, needed - VERSION_OFFSET, 2);

@@ -30,19 +30,19 @@
  * interval plus this time. Catching up is more urgent, and the member may lack the keys. */
 #define LAG_MS_MAX 5000
 
-static bool frame_post(struct replica *replica, enum forward_kind kind, raft_id to, uint64_t number,
-                       const void *payload, size_t bytes)
+static bool frame_post(struct replica *replica, enum messages_kind kind, raft_id to,
+                       uint64_t number, const void *payload, size_t bytes)
 {
-    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    struct messages_batch *batch = calloc(1, sizeof(*batch));
     if (batch == NULL) {
         return false;
     }
-    forward_batch_begin(batch, kind, replica->run);
-    unsigned char *room = forward_batch_add(batch, number, bytes);
+    messages_batch_begin(batch, kind, replica->run);
+    unsigned char *room = messages_batch_add(batch, number, bytes);
     bool sent = false;
     if (room != NULL) {
         memcpy(room, payload, bytes);
-        sent = forward_batch_send(batch, &replica->driver, to);
+        sent = messages_batch_send(batch, &replica->driver, to);
     }
     free(batch);
     return sent;
@@ -55,7 +55,7 @@ static bool is_present(const struct hint_receiver *receiver, uint64_t now_ms)
     return receiver->asked_ms != 0 && now_ms - receiver->asked_ms < SILENT_MS_MAX;
 }
 
-void hint_relay_asked(struct replica *replica, const struct forward_frame *frame)
+void hint_relay_asked(struct replica *replica, const struct messages_frame *frame)
 {
     struct hint_receiver *receivers = replica->hint_relay->receivers, *place = NULL;
     const uint64_t now_ms = replica_now_ms(replica);
@@ -114,7 +114,7 @@ static void hints_send(struct replica *replica, uint64_t now_ms)
             continue;
         }
         if (is_ready(replica, receiver) &&
-            frame_post(replica, FORWARD_HINTS, receiver->id, bytes, batch, bytes)) {
+            frame_post(replica, MESSAGES_HINTS, receiver->id, bytes, batch, bytes)) {
             receiver->waits = false;
         } else {
             /* The member misses this batch. Its next request will make the engine repeat the hints.
@@ -136,14 +136,14 @@ static void hints_ask(struct replica *replica, uint64_t now_ms)
         now_ms > current_ms + replica->options.heartbeat_ms + LAG_MS_MAX) {
         relay->ask_ms = 0;
     } else if (now_ms >= relay->ask_ms || leader != relay->asked) {
-        (void)frame_post(replica, FORWARD_HINTS_WANTED, leader, relay->losses, &zeros,
+        (void)frame_post(replica, MESSAGES_HINTS_WANTED, leader, relay->losses, &zeros,
                          sizeof(zeros));
         relay->asked = leader;
         relay->ask_ms = now_ms + ASK_AGAIN_MS;
     }
 }
 
-void hint_relay_receive(struct replica *replica, const struct forward_frame *frame)
+void hint_relay_receive(struct replica *replica, const struct messages_frame *frame)
 {
     struct hint_relay *relay = replica->hint_relay;
     if (frame->from != relay->asked) {

@@ -6,8 +6,8 @@
  * So at most one small batch is queued ahead of Raft's messages, however slow the network is.
  *
  *   kind                   number of the frame                      payload
- *   FORWARD_HINTS_WANTED   how often the member has dropped hints   zeros
- *   FORWARD_HINTS          bytes of the batch                       the batch
+ *   MESSAGES_HINTS_WANTED   how often the member has dropped hints   zeros
+ *   MESSAGES_HINTS          bytes of the batch                       the batch
  */
 #ifndef TIERKV_CLUSTER_REPLICA_HINT_RELAY_H
 #define TIERKV_CLUSTER_REPLICA_HINT_RELAY_H
@@ -42,7 +42,7 @@ struct hint_relay {
 void hint_relay_turn(struct replica *replica);
 /* hint_relay_asked handles a member's request for hints, on the leader. hint_relay_receive handles
  * the leader's batch of hints, on the member. */
-void hint_relay_asked(struct replica *replica, const struct forward_frame *frame);
-void hint_relay_receive(struct replica *replica, const struct forward_frame *frame);
+void hint_relay_asked(struct replica *replica, const struct messages_frame *frame);
+void hint_relay_receive(struct replica *replica, const struct messages_frame *frame);
 
 #endif

@@ -589,7 +589,7 @@ const struct driver_callbacks replica_loop_driver_callbacks = {
 static void message_received(void *context, struct raft_message *message)
 {
     struct replica *replica = context;
-    if (forward_receive(replica, message)) {
+    if (messages_receive(replica, message)) {
         return;
     }
     catch_up_received(replica, message);
@@ -658,7 +658,7 @@ static void writes_turn(struct replica *replica)
     write_turn(replica);
     wire_cork(replica->wire, true);
     const bool responds = replica->server->done != NULL;
-    forward_turn(replica);
+    messages_turn(replica);
     wire_cork(replica->wire, responds && batcher->lingers_until_ms != 0);
     session_orphans_turn(replica);
     write_pump(replica);

@@ -630,7 +630,7 @@ bool replica_was_member(const struct replica *replica)
     return replica->was_member;
 }
 
-struct naming_registry *replica_naming(const struct replica *replica)
+struct catalog_registry *replica_naming(const struct replica *replica)
 {
     return state_naming(replica->state);
 }

@@ -49,14 +49,14 @@ struct checker {
      * catalog's checks change. */
     uint64_t stamp;
     uint64_t members_ms;
-    /* Sorted like the catalog's index NAMING_CHECKS: by node, then by check id. */
+    /* Sorted like the catalog's index CATALOG_CHECKS: by node, then by check id. */
     struct task **tasks;
     size_t n_tasks, next;
 };
 
 /* ---- Keeping one task for each check, and advancing the tasks ---- */
 
-static int check_compare(const struct naming_item *a, const struct naming_item *b)
+static int check_compare(const struct catalog_item *a, const struct catalog_item *b)
 {
     const int order = strcasecmp(a->node, b->node);
     return order != 0 ? order : strcasecmp(a->id, b->id);
@@ -66,7 +66,7 @@ static int check_compare(const struct naming_item *a, const struct naming_item *
  * through the old, sorted task list, and drops the tasks that it skips, whose checks are gone or
  * redefined. */
 static struct task *find_or_create_task(struct checker *checker, size_t *at,
-                                        const struct naming_item *check)
+                                        const struct catalog_item *check)
 {
     while (*at < checker->n_tasks) {
         struct task *task = checker->tasks[*at];
@@ -98,20 +98,20 @@ static void tasks_replace(struct checker *checker, size_t at, struct task **task
  * next turn tries again. */
 static void sync_tasks_with_catalog(struct checker *checker)
 {
-    struct naming_registry *registry = replica_naming(checker->shared.replica);
-    const uint64_t stamp = naming_registry_stamp(registry, naming_topic(NAMING_OF_CHECKS, ""));
+    struct catalog_registry *registry = replica_naming(checker->shared.replica);
+    const uint64_t stamp = catalog_registry_stamp(registry, catalog_topic(CATALOG_OF_CHECKS, ""));
     if (stamp == checker->stamp) {
         return;
     }
-    struct naming_catalog catalog;
-    struct naming_cursor cursor;
+    struct catalog catalog;
+    struct catalog_cursor cursor;
     size_t n = 0, at = 0;
-    naming_registry_read(registry, &catalog);
-    naming_seek(&catalog, NAMING_CHECKS, NULL, NULL, &cursor);
-    struct task **tasks = malloc((naming_items_max(&catalog) + 1) * sizeof(struct task *));
+    catalog_registry_read(registry, &catalog);
+    catalog_seek(&catalog, CATALOG_CHECKS, NULL, NULL, &cursor);
+    struct task **tasks = malloc((catalog_items_max(&catalog) + 1) * sizeof(struct task *));
     if (tasks != NULL) {
-        for (const struct naming_item *check; (check = naming_next(&cursor)) != NULL;) {
-            if ((check->flags & NAMING_PROBED) == 0) {
+        for (const struct catalog_item *check; (check = catalog_next(&cursor)) != NULL;) {
+            if ((check->flags & CATALOG_PROBED) == 0) {
                 continue;
             }
             tasks[n] = find_or_create_task(checker, &at, check);
@@ -120,7 +120,7 @@ static void sync_tasks_with_catalog(struct checker *checker)
         tasks_replace(checker, at, tasks, n);
         checker->stamp = stamp;
     }
-    naming_catalog_free(&catalog);
+    catalog_free(&catalog);
 }
 
 /* Lets each task evaluate its results, and start a run if one is due. For fairness, the next turn
@@ -169,18 +169,18 @@ static void members_turn(struct checker *checker)
 {
     struct replica *replica = checker->shared.replica;
     struct replica_status status;
-    struct naming_catalog catalog;
+    struct catalog catalog;
     checker->members_ms = checker->turned_ms + MEMBERS_MS;
     replica_status(replica, &status);
     if (!status.leads || status.version != checker->shared.version) {
         return;
     }
-    naming_registry_read(replica_naming(replica), &catalog);
+    catalog_registry_read(replica_naming(replica), &catalog);
     struct replica_operation *operation =
         report_members(&catalog, &status, checker->turned_ms - checker->shared.inquiries.listens_ms,
                        checker->down_ms);
     checker->writes_members = report_submit(replica, operation, checker->shared.inbox, NULL);
-    naming_catalog_free(&catalog);
+    catalog_free(&catalog);
 }
 
 /* Resets the checker's state if this node's leadership has changed. */

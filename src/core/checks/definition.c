@@ -45,7 +45,7 @@ json_t *check_definition_read(const char *text, struct check_definition *ret_def
     return root;
 }
 
-json_int_t check_fingerprint(const struct naming_item *check)
+json_int_t check_fingerprint(const struct catalog_item *check)
 {
     const uint64_t seed = XXH3_64bits(check->type, strlen(check->type));
     return (json_int_t)(XXH3_64bits_withSeed(check->details, strlen(check->details), seed) >> 1);
@@ -57,22 +57,22 @@ struct check_streak check_streak_first(const struct check_definition *definition
                                  .failures = definition->failures_before_critical};
 }
 
-enum naming_status check_streak_add(struct check_streak *streak,
-                                    const struct check_definition *definition,
-                                    enum naming_status status, enum naming_status result)
+enum catalog_status check_streak_add(struct check_streak *streak,
+                                     const struct check_definition *definition,
+                                     enum catalog_status status, enum catalog_status result)
 {
-    if (result != NAMING_CRITICAL) {
+    if (result != CATALOG_CRITICAL) {
         *streak = (struct check_streak){.successes = streak->successes + 1, .is_whole = true};
         return streak->successes >= definition->successes_before_passing ? result : status;
     }
     streak->successes = 0;
     if (++streak->failures >= definition->failures_before_critical) {
-        return NAMING_CRITICAL;
+        return CATALOG_CRITICAL;
     }
     /* A new leader counts failures from zero. That low count must not improve a critical check to a
      * warning. */
-    return (status == NAMING_PASSING || streak->is_whole) &&
+    return (status == CATALOG_PASSING || streak->is_whole) &&
                    streak->failures >= definition->failures_before_warning
-               ? NAMING_WARNING
+               ? CATALOG_WARNING
                : status;
 }

@@ -53,7 +53,7 @@ char *check_definition_write(const struct check_definition *definition);
 json_t *check_definition_read(const char *text, struct check_definition *ret_definition);
 /* Returns a non-negative hash of the check's type and definition. Two nodes compare it to make sure
  * that they run the same check. */
-json_int_t check_fingerprint(const struct naming_item *check);
+json_int_t check_fingerprint(const struct catalog_item *check);
 
 /* Counts the consecutive successes or failures of a check. If the check already has results, a new
  * leader starts both counts at zero. */
@@ -69,8 +69,8 @@ struct check_streak {
 struct check_streak check_streak_first(const struct check_definition *definition);
 /* Counts a result, and returns the status that the check then has. As in Consul, a warning is a
  * success. */
-enum naming_status check_streak_add(struct check_streak *streak,
-                                    const struct check_definition *definition,
-                                    enum naming_status status, enum naming_status result);
+enum catalog_status check_streak_add(struct check_streak *streak,
+                                     const struct check_definition *definition,
+                                     enum catalog_status status, enum catalog_status result);
 
 #endif

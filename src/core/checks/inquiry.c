@@ -88,14 +88,14 @@ static bool seat_is_down(const struct inquiries *inquiries, size_t seat)
 /* ---- Opening, closing and deciding one inquiry ---- */
 
 void inquiry_open(struct inquiries *inquiries, struct inquiry *inquiry,
-                  const struct naming_item *check)
+                  const struct catalog_item *check)
 {
     if (inquiry->check != NULL) {
         return;
     }
     update_seats(inquiries);
-    *inquiry = (struct inquiry){.check = naming_item_retain(check),
-                                .result = NAMING_CRITICAL,
+    *inquiry = (struct inquiry){.check = catalog_item_retain(check),
+                                .result = CATALOG_CRITICAL,
                                 .voter = inquiry->voter,
                                 .previous = inquiries->last,
                                 .ticket = ++inquiries->ticket,
@@ -109,7 +109,7 @@ void inquiry_close(struct inquiries *inquiries, struct inquiry *inquiry)
     if (inquiry->check != NULL) {
         *(inquiry->previous != NULL ? &inquiry->previous->next : &inquiries->first) = inquiry->next;
         *(inquiry->next != NULL ? &inquiry->next->previous : &inquiries->last) = inquiry->previous;
-        naming_item_release(inquiry->check);
+        catalog_item_release(inquiry->check);
         free(inquiry->cause);
         *inquiry = (struct inquiry){.voter = inquiry->voter};
     }
@@ -117,14 +117,14 @@ void inquiry_close(struct inquiries *inquiries, struct inquiry *inquiry)
 
 static bool vote_is_open(const struct inquiry *inquiry, size_t seat)
 {
-    return inquiry->result == NAMING_CRITICAL && inquiry->seats[seat].vote <= WITNESS_TAKEN;
+    return inquiry->result == CATALOG_CRITICAL && inquiry->seats[seat].vote <= WITNESS_TAKEN;
 }
 
 enum inquiry_verdict inquiry_judge(const struct inquiries *inquiries, struct inquiry *inquiry,
                                    bool has_failed)
 {
     const uint64_t now_ms = inquiries->now_ms;
-    if (inquiry->result != NAMING_CRITICAL) {
+    if (inquiry->result != CATALOG_CRITICAL) {
         return INQUIRY_REACHED;
     }
     inquiry->n_failures = 0;
@@ -160,8 +160,8 @@ static json_t *checks_list(const struct inquiries *inquiries, size_t seat)
     size_t counts[2] = {0}, bytes = 0;
     for (const struct inquiry *inquiry = inquiries->first; inquiry != NULL;
          inquiry = inquiry->next) {
-        const struct naming_item *check = inquiry->check;
-        const bool is_urgent = check->status != NAMING_CRITICAL || *check->output == '\0';
+        const struct catalog_item *check = inquiry->check;
+        const bool is_urgent = check->status != CATALOG_CRITICAL || *check->output == '\0';
         if (!vote_is_open(inquiry, seat) || counts[is_urgent]++ >= WITNESS_CHECKS_MAX / 2) {
             continue;
         }
@@ -237,7 +237,7 @@ static void vote_take(struct inquiry *inquiry, size_t seat, uint64_t raft_id, in
     }
     inquiry->seats[seat].vote = (uint8_t)vote;
     if (vote == WITNESS_PASSING || vote == WITNESS_WARNING) {
-        inquiry->result = vote == WITNESS_PASSING ? NAMING_PASSING : NAMING_WARNING;
+        inquiry->result = vote == WITNESS_PASSING ? CATALOG_PASSING : CATALOG_WARNING;
         inquiry->voter = raft_id;
     } else if (vote != WITNESS_CRITICAL || (inquiry->cause != NULL && raft_id != inquiry->voter)) {
         return;

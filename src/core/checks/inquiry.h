@@ -27,10 +27,10 @@ enum inquiry_verdict {
 
 /* The inquiry about one check. Its owner embeds the struct, and initialises it with zeros. */
 struct inquiry {
-    const struct naming_item *check; /* NULL while the inquiry is closed */
-    enum naming_status result;       /* The best result that any voter has reported */
-    char *cause;                     /* Text that explains `result`; may be NULL */
-    size_t n_failures;               /* Number of other voters on which the check failed */
+    const struct catalog_item *check; /* NULL while the inquiry is closed */
+    enum catalog_status result;       /* The best result that any voter has reported */
+    char *cause;                      /* Text that explains `result`; may be NULL */
+    size_t n_failures;                /* Number of other voters on which the check failed */
     /* Raft id of the last voter that reached the service. It is kept when the inquiry is closed. */
     uint64_t voter;
 
@@ -76,7 +76,7 @@ const char *inquiries_voter_name(const struct inquiries *inquiries, uint64_t raf
 
 /* Open or close an inquiry. Opening an open inquiry, or closing a closed one, does nothing. */
 void inquiry_open(struct inquiries *inquiries, struct inquiry *inquiry,
-                  const struct naming_item *check);
+                  const struct catalog_item *check);
 void inquiry_close(struct inquiries *inquiries, struct inquiry *inquiry);
 /* Returns the verdict of an open inquiry from the votes so far. `has_failed` says whether the
  * leader's own run of the check has failed. */

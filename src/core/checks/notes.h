@@ -15,8 +15,8 @@
 
 /* Takes the note of a heartbeat for the stored `check`. Returns true if it is the check's first
  * note, which the caller must write at once. */
-bool notes_take(const struct naming_item *check, const struct naming_item *heartbeat);
+bool notes_take(const struct catalog_item *check, const struct catalog_item *heartbeat);
 /* Returns the notes that wait, and forgets them. The caller frees the result. */
-struct naming_catalog notes_withdraw(void);
+struct catalog notes_withdraw(void);
 
 #endif

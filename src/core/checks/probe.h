@@ -32,11 +32,11 @@ enum probe_result {
     PROBE_VOID,    /* This node ran out of sockets or memory, so the target's health is unknown. */
 };
 
-static inline enum naming_status probe_status_of(enum probe_result result)
+static inline enum catalog_status probe_status_of(enum probe_result result)
 {
-    return result == PROBE_PASSING   ? NAMING_PASSING
-           : result == PROBE_WARNING ? NAMING_WARNING
-                                     : NAMING_CRITICAL;
+    return result == PROBE_PASSING   ? CATALOG_PASSING
+           : result == PROBE_WARNING ? CATALOG_WARNING
+                                     : CATALOG_CRITICAL;
 }
 
 /* Returns the kind of probe for a check's type: "http", "tcp", or else gRPC. */

@@ -12,20 +12,21 @@
 
 /* Builds a catalog write that applies `verb` to `item`. If `node` is not NULL, the write first adds
  * that node. */
-static struct replica_operation *
-operation_new(const struct naming_item *node, enum naming_verb verb, const struct naming_item *item)
+static struct replica_operation *operation_new(const struct catalog_item *node,
+                                               enum catalog_verb verb,
+                                               const struct catalog_item *item)
 {
-    const char verbs[] = {NAMING_ADD, (char)verb};
-    const size_t node_bytes = node != NULL ? naming_item_size(node) : 0;
-    const size_t item_bytes = naming_item_size(item);
+    const char verbs[] = {CATALOG_ADD, (char)verb};
+    const size_t node_bytes = node != NULL ? catalog_item_size(node) : 0;
+    const size_t item_bytes = catalog_item_size(item);
     char *bytes = malloc(node_bytes + item_bytes);
     if (bytes == NULL) {
         return NULL;
     }
     if (node != NULL) {
-        naming_item_encode(node, bytes);
+        catalog_item_encode(node, bytes);
     }
-    naming_item_encode(item, bytes + node_bytes);
+    catalog_item_encode(item, bytes + node_bytes);
     const struct kv_change steps[] = {
         {.type = KV_CHANGE_PUT, .key = {verbs, 1}, .value = {bytes, node_bytes}},
         {.type = KV_CHANGE_DELETE,
@@ -37,16 +38,16 @@ operation_new(const struct naming_item *node, enum naming_verb verb, const struc
     return operation;
 }
 
-struct replica_operation *report_result(const struct naming_item *check, enum naming_status status,
-                                        const char *output)
+struct replica_operation *report_result(const struct catalog_item *check,
+                                        enum catalog_status status, const char *output)
 {
-    const struct naming_item result = {.kind = NAMING_CHECK,
-                                       .node = check->node,
-                                       .id = check->id,
-                                       .status = status,
-                                       .output = output,
-                                       .modified = check->modified};
-    return operation_new(NULL, NAMING_RESULT, &result);
+    const struct catalog_item result = {.kind = CATALOG_CHECK,
+                                        .node = check->node,
+                                        .id = check->id,
+                                        .status = status,
+                                        .output = output,
+                                        .modified = check->modified};
+    return operation_new(NULL, CATALOG_RESULT, &result);
 }
 
 bool report_submit(struct replica *replica, struct replica_operation *write, struct inbox *inbox,
@@ -69,18 +70,18 @@ bool report_submit(struct replica *replica, struct replica_operation *write, str
 #define WRITE_NOTES_MAX 128
 
 /* Fills `steps` with the next notes that would change the catalog. Returns their number. */
-static size_t steps_fill(struct naming_cursor *notes, const struct naming_catalog *catalog,
+static size_t steps_fill(struct catalog_cursor *notes, const struct catalog *catalog,
                          struct kv_change steps[static WRITE_NOTES_MAX])
 {
-    static const char verb = NAMING_RESULT;
-    const struct naming_item *note;
+    static const char verb = CATALOG_RESULT;
+    const struct catalog_item *note;
     size_t n = 0;
 
-    while (n < WRITE_NOTES_MAX && (note = naming_next(notes)) != NULL) {
-        if (naming_note_applies(naming_find_same(catalog, note), note)) {
+    while (n < WRITE_NOTES_MAX && (note = catalog_next(notes)) != NULL) {
+        if (catalog_note_applies(catalog_find_same(catalog, note), note)) {
             struct kv_change *step = &steps[n++];
             *step = (struct kv_change){.type = KV_CHANGE_DELETE, .key = {&verb, 1}};
-            step->value.at = naming_item_bytes(note, &step->value.n);
+            step->value.at = catalog_item_bytes(note, &step->value.n);
         }
     }
     return n;
@@ -89,13 +90,13 @@ static size_t steps_fill(struct naming_cursor *notes, const struct naming_catalo
 bool report_notes(struct replica *replica, struct inbox *inbox)
 {
     struct kv_change steps[WRITE_NOTES_MAX];
-    struct naming_catalog catalog;
-    struct naming_cursor cursor;
+    struct catalog catalog;
+    struct catalog_cursor cursor;
     bool has_written = false;
 
-    struct naming_catalog notes = notes_withdraw();
-    naming_registry_read(replica_naming(replica), &catalog);
-    naming_seek(&notes, NAMING_CHECKS, NULL, NULL, &cursor);
+    struct catalog notes = notes_withdraw();
+    catalog_registry_read(replica_naming(replica), &catalog);
+    catalog_seek(&notes, CATALOG_CHECKS, NULL, NULL, &cursor);
     for (size_t n = WRITE_NOTES_MAX;
          n == WRITE_NOTES_MAX && (n = steps_fill(&cursor, &catalog, steps)) > 0;) {
         struct replica_operation *write = kv_catalog_operation(steps, n);
@@ -104,8 +105,8 @@ bool report_notes(struct replica *replica, struct inbox *inbox)
         }
         has_written |= report_submit(replica, write, inbox, NULL);
     }
-    naming_catalog_free(&catalog);
-    naming_catalog_free(&notes);
+    catalog_free(&catalog);
+    catalog_free(&notes);
     return has_written;
 }
 
@@ -124,33 +125,34 @@ static bool is_silent(const struct replica_status *status, const char *name, uin
 
 /* Builds the write that marks a cluster member as down, by storing a critical check for it. In the
  * service catalog, a check belongs to a node record, so the write also stores that record. The flag
- * NAMING_OF_AGENT makes the record disappear with its last check or service. */
-static struct replica_operation *down_report(const struct naming_catalog *catalog,
-                                             const struct naming_item *check)
+ * CATALOG_OF_AGENT makes the record disappear with its last check or service. */
+static struct replica_operation *down_report(const struct catalog *catalog,
+                                             const struct catalog_item *check)
 {
-    struct naming_item node = *naming_find(catalog, NAMING_NODES, check->node, NULL), down = *check;
-    node.flags |= NAMING_OF_AGENT;
-    down.flags |= NAMING_MEMBER_DOWN;
-    down.status = NAMING_CRITICAL;
+    struct catalog_item node = *catalog_find(catalog, CATALOG_NODES, check->node, NULL),
+                        down = *check;
+    node.flags |= CATALOG_OF_AGENT;
+    down.flags |= CATALOG_MEMBER_DOWN;
+    down.status = CATALOG_CRITICAL;
     down.output = "Agent not live or unreachable";
-    return operation_new(&node, NAMING_PROBE, &down);
+    return operation_new(&node, CATALOG_PROBE, &down);
 }
 
-struct replica_operation *report_members(const struct naming_catalog *catalog,
+struct replica_operation *report_members(const struct catalog *catalog,
                                          const struct replica_status *status, uint64_t listened_ms,
                                          uint64_t down_ms)
 {
-    struct naming_cursor cursor;
-    naming_seek(catalog, NAMING_CHECKS_BY_ID, NAMING_MEMBER_CHECK, NULL, &cursor);
-    for (const struct naming_item *check; (check = naming_next(&cursor)) != NULL;) {
-        const bool was_down = (check->flags & NAMING_MEMBER_DOWN) != 0;
+    struct catalog_cursor cursor;
+    catalog_seek(catalog, CATALOG_CHECKS_BY_ID, CATALOG_MEMBER_CHECK, NULL, &cursor);
+    for (const struct catalog_item *check; (check = catalog_next(&cursor)) != NULL;) {
+        const bool was_down = (check->flags & CATALOG_MEMBER_DOWN) != 0;
         const bool is_down =
             is_silent(status, check->node, down_ms) && (was_down || listened_ms >= down_ms);
         if (is_down && !was_down) {
             return down_report(catalog, check);
         }
         if (was_down && !is_down) {
-            return operation_new(NULL, NAMING_REMOVE, check);
+            return operation_new(NULL, CATALOG_REMOVE, check);
         }
     }
     return NULL;

@@ -8,8 +8,8 @@
 
 /* Builds a write that sets the check's status and output. The write has no effect if the check has
  * been modified in the meantime. */
-struct replica_operation *report_result(const struct naming_item *check, enum naming_status status,
-                                        const char *output);
+struct replica_operation *report_result(const struct catalog_item *check,
+                                        enum catalog_status status, const char *output);
 
 /* Builds a write that corrects the recorded health of one member. Returns NULL if all members are
  * recorded correctly.
@@ -21,7 +21,7 @@ struct replica_operation *report_result(const struct naming_item *check, enum na
  * the members. A member is down after `down_ms` of silence, and stays down until a leader hears
  * from it.
  */
-struct replica_operation *report_members(const struct naming_catalog *catalog,
+struct replica_operation *report_members(const struct catalog *catalog,
                                          const struct replica_status *status, uint64_t listened_ms,
                                          uint64_t down_ms);
 

@@ -129,7 +129,7 @@ rule_of(const struct runs *runs, const struct check_definition *definition, cons
                                       .refuses_loopback = is_away && leader_host != NULL};
 }
 
-bool run_begin(struct runs *runs, struct run *run, const struct naming_item *check,
+bool run_begin(struct runs *runs, struct run *run, const struct catalog_item *check,
                const char *leader_host)
 {
     assert(run->place == NULL && runs->n < runs->n_max);

@@ -44,7 +44,7 @@ bool runs_are_idle(const struct runs *runs);
 /* Starts a run of `check`, and copies the data that it needs. A place must be free. `leader_host`
  * is NULL unless this node runs the check at the leader's request. Returns false if out of memory.
  */
-bool run_begin(struct runs *runs, struct run *run, const struct naming_item *check,
+bool run_begin(struct runs *runs, struct run *run, const struct catalog_item *check,
                const char *leader_host);
 /* Returns whether the run has connected to its target. The run must be in progress. */
 bool run_is_connected(const struct run *run);

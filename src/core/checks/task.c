@@ -37,7 +37,7 @@
 struct task {
     struct run run; /* Must be first: task_run_ended() casts the run to its task */
     struct task_context *context;
-    const struct naming_item *check; /* NULL after task_drop() */
+    const struct catalog_item *check; /* NULL after task_drop() */
     struct check_definition definition;
     json_t *texts; /* Owns the strings of `definition` */
     struct check_streak streak;
@@ -62,7 +62,7 @@ struct task {
 
 static void task_schedule(struct task *task, uint64_t now_ms)
 {
-    const struct naming_item *check = task->check;
+    const struct catalog_item *check = task->check;
     const uint64_t interval_ms = task->definition.interval_ms;
     const uint64_t phase = XXH3_64bits_withSeed(check->id, strlen(check->id), check->created) >> 8;
     task->due_ms =
@@ -92,12 +92,12 @@ static void run_give_up(struct task *task, uint64_t now_ms)
 
 /* Counts a result `n` times, and closes the inquiry. Writes the check's status to the catalog if
  * the status has changed, if this is the first result, or from time to time for a new output. */
-static void result_count(struct task *task, enum naming_status result, uint64_t n,
+static void result_count(struct task *task, enum catalog_status result, uint64_t n,
                          const char *cause)
 {
     struct task_context *context = task->context;
-    const struct naming_item *check = task->check;
-    enum naming_status status = check->status;
+    const struct catalog_item *check = task->check;
+    enum catalog_status status = check->status;
     for (uint64_t i = 0; i < n; i++) {
         status = check_streak_add(&task->streak, &task->definition, status, result);
     }
@@ -105,10 +105,10 @@ static void result_count(struct task *task, enum naming_status result, uint64_t 
     char output[CHECK_OUTPUT_BYTES_MAX + 1];
     probe_output(probe_kind_of(check->type), &task->definition, cause, output);
     const uint64_t now_ms = clock_now_ms();
-    const bool passes = status == NAMING_PASSING;
+    const bool passes = status == CATALOG_PASSING;
     /* A blind leader's output names the voter that was first, which varies from run to run. */
     const bool explains_status =
-        passes ? result == NAMING_PASSING && !task->is_blind : result != NAMING_PASSING;
+        passes ? result == CATALOG_PASSING && !task->is_blind : result != CATALOG_PASSING;
     bool writes = status != check->status || (*check->output == '\0' && !task->has_written);
     if (status != check->status) {
         task->output_ms = 0;
@@ -179,7 +179,7 @@ void task_judge(struct task *task, uint64_t now_ms)
         if (!has_failed && task->context->is_crowded) {
             run_give_up(task, now_ms);
         }
-        result_count(task, NAMING_CRITICAL, has_failed ? task->n_failures : 1,
+        result_count(task, CATALOG_CRITICAL, has_failed ? task->n_failures : 1,
                      cause != NULL ? cause : "no connection");
     } else if (!runs || now_ms >= task->ask_ms) {
         task_inquiry_close(task);
@@ -210,7 +210,7 @@ static void task_run_ended(struct run *run, enum probe_result result, const char
     }
     if (result == PROBE_VOID) {
         inquiry_open(&task->context->inquiries, &task->inquiry, task->check);
-    } else if (probe_status_of(result) == NAMING_CRITICAL) {
+    } else if (probe_status_of(result) == CATALOG_CRITICAL) {
         if (!task->has_counted) {
             failure_take(task, cause);
         }
@@ -263,7 +263,7 @@ bool task_turn(struct task *task, uint64_t now_ms)
 
 /* ---- Creating, updating and freeing a task ---- */
 
-struct task *task_new(struct task_context *context, const struct naming_item *check)
+struct task *task_new(struct task_context *context, const struct catalog_item *check)
 {
     struct task *task = calloc(1, sizeof(*task));
     if (task == NULL ||
@@ -273,7 +273,7 @@ struct task *task_new(struct task_context *context, const struct naming_item *ch
     }
     task->run.ended = task_run_ended;
     task->context = context;
-    task->check = naming_item_retain(check);
+    task->check = catalog_item_retain(check);
     if (*check->output == '\0') {
         task->streak = check_streak_first(&task->definition);
         task->due_ms = clock_now_ms();
@@ -287,7 +287,7 @@ void task_drop(struct task *task)
 {
     run_forget(task->context->runs, &task->run);
     task_inquiry_close(task);
-    naming_item_release(task->check);
+    catalog_item_release(task->check);
     task->check = NULL;
     if (!task->is_writing) {
         json_decref(task->texts);
@@ -295,14 +295,14 @@ void task_drop(struct task *task)
     }
 }
 
-const struct naming_item *task_check(const struct task *task)
+const struct catalog_item *task_check(const struct task *task)
 {
     return task->check;
 }
 
-bool task_update(struct task *task, const struct naming_item *check)
+bool task_update(struct task *task, const struct catalog_item *check)
 {
-    const struct naming_item *before = task->check;
+    const struct catalog_item *before = task->check;
     if (before == check) {
         return true;
     }
@@ -310,8 +310,8 @@ bool task_update(struct task *task, const struct naming_item *check)
         strcmp(before->details, check->details) != 0) {
         return false;
     }
-    task->check = naming_item_retain(check);
-    naming_item_release(before);
+    task->check = catalog_item_retain(check);
+    catalog_item_release(before);
     return true;
 }
 

@@ -11,7 +11,7 @@
  * during an inquiry.
  *
  * The first result, each result that changes the status, and now and then a changed output, is
- * written as a NAMING_RESULT. Such a write is never forwarded, so a deposed leader writes nothing.
+ * written as a CATALOG_RESULT. Such a write is never forwarded, so a deposed leader writes nothing.
  * If this node cannot carry out a run or a write, the next run tries again.
  *
  * Only the checker's thread may call these functions.
@@ -42,13 +42,13 @@ struct task;
 
 /* Creates a task, which takes a reference to `check`. Returns NULL if out of memory, or if the
  * check has no valid definition. */
-struct task *task_new(struct task_context *context, const struct naming_item *check);
+struct task *task_new(struct task_context *context, const struct catalog_item *check);
 /* Frees the task. If a write is in flight, freeing is deferred until task_write_returned(). */
 void task_drop(struct task *task);
-const struct naming_item *task_check(const struct task *task);
+const struct catalog_item *task_check(const struct task *task);
 /* Switches the task to a newer version of its check. Returns false if the check was recreated or
  * its definition has changed; it then needs a new task. */
-bool task_update(struct task *task, const struct naming_item *check);
+bool task_update(struct task *task, const struct catalog_item *check);
 
 /* Acts on the other voters' answers, which may stop the task's run and free its slot. Call it
  * several times a second. */

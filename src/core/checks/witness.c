@@ -24,7 +24,7 @@
 struct witness_errand {
     struct run run; /* Must be first: errand_ended() casts the run to its errand */
     json_int_t ticket;
-    const struct naming_item *check;
+    const struct catalog_item *check;
     bool is_urgent, waits;
     enum witness_vote vote;
     char cause[CAUSE_BYTES_MAX + 1];
@@ -53,7 +53,7 @@ static void errand_ended(struct run *run, enum probe_result result, const char *
 /* Creates an errand for one entry of a question. Returns NULL if the local catalog has no check
  * with that name and definition, or if out of memory. */
 static struct witness_errand *errand_new(struct witness *witness, json_t *entry,
-                                         const struct naming_catalog *catalog)
+                                         const struct catalog *catalog)
 {
     json_int_t ticket, fingerprint;
     int is_urgent;
@@ -61,8 +61,8 @@ static struct witness_errand *errand_new(struct witness *witness, json_t *entry,
     if (json_unpack(entry, "[IbssI]", &ticket, &is_urgent, &node, &id, &fingerprint) != 0) {
         return NULL;
     }
-    const struct naming_item *check = naming_find(catalog, NAMING_CHECKS, node, id);
-    if (check == NULL || (check->flags & NAMING_PROBED) == 0 ||
+    const struct catalog_item *check = catalog_find(catalog, CATALOG_CHECKS, node, id);
+    if (check == NULL || (check->flags & CATALOG_PROBED) == 0 ||
         check_fingerprint(check) != fingerprint) {
         return NULL;
     }
@@ -70,7 +70,7 @@ static struct witness_errand *errand_new(struct witness *witness, json_t *entry,
     if (errand != NULL) {
         *errand = (struct witness_errand){.run.ended = errand_ended,
                                           .ticket = ticket,
-                                          .check = naming_item_retain(check),
+                                          .check = catalog_item_retain(check),
                                           .is_urgent = is_urgent != 0,
                                           .waits = true,
                                           .vote = WITNESS_TAKEN};
@@ -83,7 +83,7 @@ static void errand_free(struct witness *witness, struct witness_errand *errand)
 {
     witness->n_waiting -= errand->waits;
     run_forget(witness->runs, &errand->run);
-    naming_item_release(errand->check);
+    catalog_item_release(errand->check);
     free(errand);
 }
 
@@ -156,14 +156,14 @@ static void note_asking_leader(struct witness *witness, json_int_t run, const ch
  * out, votes are omitted, and the leader asks again. */
 static void checks_take(struct witness *witness, const json_t *checks, json_t *answer)
 {
-    struct naming_catalog catalog;
+    struct catalog catalog;
     size_t n = 0, at = 0, bytes = 0;
     struct witness_errand **errands =
         malloc((json_array_size(checks) + 1) * sizeof(struct witness_errand *));
     if (errands == NULL) {
         return;
     }
-    naming_registry_read(replica_naming(witness->replica), &catalog);
+    catalog_registry_read(replica_naming(witness->replica), &catalog);
     for (size_t i = 0; i < json_array_size(checks); i++) {
         json_t *entry = json_array_get(checks, i);
         const bool is_named = json_is_array(entry);
@@ -183,7 +183,7 @@ static void checks_take(struct witness *witness, const json_t *checks, json_t *a
             bytes += strlen(errand->cause);
         }
     }
-    naming_catalog_free(&catalog);
+    catalog_free(&catalog);
     errands_replace(witness, at, errands, n);
 }
 

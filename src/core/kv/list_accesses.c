@@ -90,7 +90,7 @@ static bool lookups_take(size_t n, uint64_t now_ms)
         draws++;
         return XXH3_64bits(&draws, sizeof(draws)) % LOOKUP_STRIDE == 0;
     }
-    paid = number_most(paid, now_ms * LOOKUPS_PER_MS) + n;
+    paid = number_max(paid, now_ms * LOOKUPS_PER_MS) + n;
     return true;
 }
 
@@ -147,8 +147,8 @@ static struct list_limits limits_of(const struct kv_call *call)
     const uint64_t hot = tiers_reader_budget(call->reader, TIERS_TIER_HOT);
     const uint64_t warm = tiers_reader_budget(call->reader, TIERS_TIER_WARM);
 
-    return (struct list_limits){.short_bytes = number_least(hot, warm) / SHORT_PART,
-                                .folder_bytes = number_most(warm - warm / 4, hot / 2)};
+    return (struct list_limits){.short_bytes = number_min(hot, warm) / SHORT_PART,
+                                .folder_bytes = number_max(warm - warm / 4, hot / 2)};
 }
 
 static struct list_part part_of(const struct list_accesses_answer *answer)
@@ -328,7 +328,7 @@ static enum access_list_effect effect_of(const struct batch *batch, bool is_cold
 
 static void keys_touch(struct kv_call *call, const struct kv_page *page, struct sample *sample)
 {
-    const size_t first = sample->next, end = number_least(first + STEP_KEYS_MAX, page->n_keys);
+    const size_t first = sample->next, end = number_min(first + STEP_KEYS_MAX, page->n_keys);
     const size_t n_visited = call->trace != NULL ? page->n_keys : end;
     const char *at = (const char *)(sample + 1);
     struct batch batch = {.reader = call->reader,

@@ -61,7 +61,7 @@ struct list_mark list_mark_of(struct kv_bytes key, struct kv_bytes to)
     }
     struct list_mark mark = {{(unsigned char)(shared >> 8), (unsigned char)shared}};
     if (shared < key.n) {
-        memcpy(mark.bytes + 2, key.at + shared, number_least(key.n - shared, sizeof(mark) - 2));
+        memcpy(mark.bytes + 2, key.at + shared, number_min(key.n - shared, sizeof(mark) - 2));
     }
     return mark;
 }
@@ -94,7 +94,7 @@ static bool entry_measure(struct entry *entry, const struct list_part *part)
     if (!entry->has_ended && !part->more) {
         /* Update the estimate of the list's size. If the list was read in several pages, this table
          * may not have seen all of them, so the estimate then shrinks by at most half. */
-        entry->whole_bytes = number_most(entry->pass_bytes, begins ? 0 : entry->whole_bytes / 2);
+        entry->whole_bytes = number_max(entry->pass_bytes, begins ? 0 : entry->whole_bytes / 2);
         entry->has_ended = true;
     }
     return is_repeated;
@@ -131,8 +131,8 @@ bool list_sizes_note(struct list_sizes *sizes, const struct list_part *part,
         }
         entry->used = ++sizes->uses[set];
         const bool is_repeated = entry_measure(entry, part);
-        const uint64_t bytes = number_most(number_most(entry->pass_bytes, entry->whole_bytes),
-                                           part->bytes + part->rest_bytes);
+        const uint64_t bytes = number_max(number_max(entry->pass_bytes, entry->whole_bytes),
+                                          part->bytes + part->rest_bytes);
         is_folder =
             is_repeated && bytes <= (part->is_unbounded ? limits.short_bytes : limits.folder_bytes);
     }

@@ -398,8 +398,8 @@ static enum kv_step page_encode(struct kv_call *call)
     struct text text = {0};
 
     /* Reserve the estimated size at once, because a growing buffer would be copied many times. */
-    (void)text_room(&text, 1 + number_least(call->fetch.bytes / 3 * 4 + page->n * ROW_SYNTAX_BYTES,
-                                            BLOB_PART_BYTES));
+    (void)text_room(&text, 1 + number_min(call->fetch.bytes / 3 * 4 + page->n * ROW_SYNTAX_BYTES,
+                                          BLOB_PART_BYTES));
     for (; listing->encoded < page->n && (text.n < BLOB_PART_BYTES || call->fetch.borrows_page) &&
            !text.failed;
          listing->encoded++) {

@@ -432,7 +432,7 @@ static enum kv_step changed_rows_ask(struct kv_call *call)
 {
     struct rebase *rebase = &call->rebase;
     const struct kv_row *rows = rebase->rows->rows;
-    size_t first = 0, end = number_least(rebase->rows->n, rebase->keep);
+    size_t first = 0, end = number_min(rebase->rows->n, rebase->keep);
 
     while (first < end && rows[first].mod_revision <= rebase->after) {
         first++;

@@ -35,8 +35,8 @@ static struct kv_bytes excerpt_make(struct arena *arena, const struct tiers_row 
 {
     const char *value = row->value;
     const size_t match_end = row->match_at + match_len;
-    size_t from = row->match_at - number_least(row->match_at, BEFORE_BYTES);
-    size_t to = number_least(match_end + BEHIND_BYTES, row->value_len);
+    size_t from = row->match_at - number_min(row->match_at, BEFORE_BYTES);
+    size_t to = number_min(match_end + BEHIND_BYTES, row->value_len);
 
     while (from < row->match_at && is_inside_character(value[from])) {
         from++;

@@ -122,7 +122,7 @@ static enum kv_step deletes_taken(struct kv_call *call)
     if (found->upto <= found->after) {
         return deletes_missed(call);
     }
-    gap->upto = number_least(gap->upto, found->upto);
+    gap->upto = number_min(gap->upto, found->upto);
     for (size_t i = 0; i < found->n; i++) {
         const struct history_change *change = &found->changes[i];
         struct kv_row row = {.key = {change->key, change->key_len},

@@ -147,8 +147,8 @@ static void caller_charge(struct caller *caller, bool all_sleep)
     if (is_in_call(crossings)) {
         const uint64_t allowed_us = (n_returns - caller->n_returns) * CALL_US;
         caller->charged_us +=
-            all_sleep ? look_us : number_least(computed_us - caller->computed_us, look_us);
-        caller->charged_us -= number_least(allowed_us, caller->charged_us);
+            all_sleep ? look_us : number_min(computed_us - caller->computed_us, look_us);
+        caller->charged_us -= number_min(allowed_us, caller->charged_us);
     } else {
         caller->charged_us = 0;
     }

@@ -34,10 +34,11 @@ static enum host_counts_state poll_judge(const struct watcher_description *descr
 {
     const struct watcher_delivery_report *report = description->delivery;
     /* Skip watchers that send no report, and polls for the plan of a staged rollout (keys below
-     * FORM_STAGE). A host may poll for the plan on one node and for its keys on another, and must
+     * DOCUMENT_STAGE). A host may poll for the plan on one node and for its keys on another, and must
      * not be counted on both nodes. */
-    if (report == NULL || (description->keys.from_len >= FORM_STAGE_BYTES &&
-                           memcmp(description->keys.from, FORM_STAGE, FORM_STAGE_BYTES) == 0)) {
+    if (report == NULL ||
+        (description->keys.from_len >= DOCUMENT_STAGE_BYTES &&
+         memcmp(description->keys.from, DOCUMENT_STAGE, DOCUMENT_STAGE_BYTES) == 0)) {
         return HOST_COUNTS_STATES;
     }
     const bool has_ended = report->read == 0 && report->applied == 0 && *report->failure != '\0';

@@ -59,8 +59,7 @@ static bool is_latin1(const char *bytes, size_t n)
     const unsigned char *byte = (const unsigned char *)bytes;
 
     for (size_t i = 0; i < n; i++) {
-        if (byte[i] == 0 ||
-            (byte[i] >= 0x80 && utf8_prefix(bytes + i, number_least(n - i, 4)) > 0)) {
+        if (byte[i] == 0 || (byte[i] >= 0x80 && utf8_prefix(bytes + i, number_min(n - i, 4)) > 0)) {
             return false;
         }
     }

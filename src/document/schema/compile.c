@@ -26,7 +26,7 @@ struct identity {
 };
 
 struct compiler {
-    struct form_schema *result;
+    struct document_schema *result;
     struct walk walk;
     struct schema **last;   /* Where to append to the list of all compiled schemas */
     void *by_node, *by_uri; /* tsearch() trees that find a schema by its node, or by its URI */
@@ -427,7 +427,7 @@ static void free_nothing(void *entry)
 /* Checks the keywords, compiles the subschemas, resolves each $ref, and rejects cycles. */
 static bool run_passes(struct compiler *compiler)
 {
-    struct form_schema *schema = compiler->result;
+    struct document_schema *schema = compiler->result;
     const struct walk_spot root = {&schema->tree.open[0], NULL};
 
     schema->ref_has_siblings = is_later_draft(root.node);
@@ -453,7 +453,7 @@ static bool run_passes(struct compiler *compiler)
     return true;
 }
 
-bool schema_compile(struct form_schema *schema)
+bool schema_compile(struct document_schema *schema)
 {
     struct compiler compiler = {schema, {.tree = &schema->tree}, &schema->root, NULL, NULL};
     const bool ok = run_passes(&compiler);

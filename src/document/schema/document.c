@@ -19,26 +19,26 @@ static const struct {
     const char *name;
     tree_reader *read;
 } syntaxes[] = {
-    [FORM_NONE] = {"none", NULL},
-    [FORM_JSON] = {"json", tree_read_json},
-    [FORM_YAML] = {"yaml", tree_read_yaml},
-    [FORM_PROPERTIES] = {"properties", tree_read_properties},
-    [FORM_ENV] = {"env", tree_read_env},
+    [DOCUMENT_NONE] = {"none", NULL},
+    [DOCUMENT_JSON] = {"json", tree_read_json},
+    [DOCUMENT_YAML] = {"yaml", tree_read_yaml},
+    [DOCUMENT_PROPERTIES] = {"properties", tree_read_properties},
+    [DOCUMENT_ENV] = {"env", tree_read_env},
 };
 
-enum form_syntax form_syntax_named(const char *name)
+enum document_syntax document_syntax_named(const char *name)
 {
-    for (enum form_syntax syntax = FORM_JSON; syntax <= FORM_ENV; syntax++) {
+    for (enum document_syntax syntax = DOCUMENT_JSON; syntax <= DOCUMENT_ENV; syntax++) {
         if (strcmp(name, syntaxes[syntax].name) == 0) {
             return syntax;
         }
     }
-    return FORM_NONE;
+    return DOCUMENT_NONE;
 }
 
-const char *form_syntax_name(enum form_syntax syntax)
+const char *document_syntax_name(enum document_syntax syntax)
 {
-    assert(syntax <= FORM_ENV);
+    assert(syntax <= DOCUMENT_ENV);
     return syntaxes[syntax].name;
 }
 
@@ -49,12 +49,12 @@ static bool size_check(struct tree *tree, size_t n)
 
 bool tree_read_text(struct tree *tree, const char *bytes, size_t n)
 {
-    assert(tree->syntax != FORM_NONE && tree->syntax <= FORM_ENV);
+    assert(tree->syntax != DOCUMENT_NONE && tree->syntax <= DOCUMENT_ENV);
     return size_check(tree, n) && syntaxes[tree->syntax].read(tree, n > 0 ? bytes : "", n);
 }
 
 /* Parses and compiles a schema. Copies the text first, because the result points into it. */
-static bool load_schema(struct form_schema *schema, const char *text, size_t n)
+static bool load_schema(struct document_schema *schema, const char *text, size_t n)
 {
     struct tree *tree = &schema->tree;
 
@@ -68,49 +68,51 @@ static bool load_schema(struct form_schema *schema, const char *text, size_t n)
     return schema_compile(schema);
 }
 
-static enum form_result schema_new(const char *text, size_t n, bool is_hurried,
-                                   struct form_schema **ret_schema, struct form_fault *ret_fault)
+static enum document_result schema_new(const char *text, size_t n, bool is_hurried,
+                                       struct document_schema **ret_schema,
+                                       struct document_fault *ret_fault)
 {
-    struct form_schema *schema = calloc(1, sizeof(*schema));
+    struct document_schema *schema = calloc(1, sizeof(*schema));
 
     if (schema == NULL) {
         tree_fail_memory(&(struct tree){.fault = ret_fault});
-        return FORM_NO_MEMORY;
+        return DOCUMENT_NO_MEMORY;
     }
     struct tree *tree = &schema->tree;
     tree->fault = ret_fault;
     schema->patterns.is_hurried = is_hurried;
     if (!load_schema(schema, text, n)) {
-        const enum form_result result = tree_failure(tree);
-        form_schema_free(schema);
+        const enum document_result result = tree_failure(tree);
+        document_schema_free(schema);
         return result;
     }
     tree->fault = NULL;
     *ret_schema = schema;
-    return FORM_FITS;
+    return DOCUMENT_FITS;
 }
 
-enum form_result form_schema_new(const char *text, size_t n, struct form_schema **ret_schema,
-                                 struct form_fault *ret_fault)
+enum document_result document_schema_new(const char *text, size_t n,
+                                         struct document_schema **ret_schema,
+                                         struct document_fault *ret_fault)
 {
     return schema_new(text, n, false, ret_schema, ret_fault);
 }
 
-enum form_result form_schema_new_quickly(const char *text, size_t n,
-                                         struct form_schema **ret_schema,
-                                         struct form_fault *ret_fault)
+enum document_result document_schema_new_quickly(const char *text, size_t n,
+                                                 struct document_schema **ret_schema,
+                                                 struct document_fault *ret_fault)
 {
     return schema_new(text, n, true, ret_schema, ret_fault);
 }
 
-size_t form_schema_bytes(const struct form_schema *schema)
+size_t document_schema_bytes(const struct document_schema *schema)
 {
     const struct tree *tree = &schema->tree;
 
     return tree->blocks_bytes + tree->open_capacity * sizeof(*tree->open) + schema->patterns.bytes;
 }
 
-void form_schema_free(struct form_schema *schema)
+void document_schema_free(struct document_schema *schema)
 {
     if (schema != NULL) {
         patterns_free(&schema->patterns);
@@ -119,15 +121,15 @@ void form_schema_free(struct form_schema *schema)
     }
 }
 
-void form_doubt(enum form_syntax syntax, const void *value, size_t n, form_tell *tell)
+void document_doubt(enum document_syntax syntax, const void *value, size_t n, document_tell *tell)
 {
-    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = syntax, .tell = tell};
+    struct tree tree = {.fault = &(struct document_fault){0}, .syntax = syntax, .tell = tell};
 
     (void)tree_read_text(&tree, value, n);
     tree_free(&tree);
 }
 
-bool form_known_accepts(struct form_known *known, const struct form_fault *fault)
+bool document_known_accepts(struct document_known *known, const struct document_fault *fault)
 {
     char line[sizeof(fault->pointer) + sizeof(fault->message) + 3];
 
@@ -146,23 +148,25 @@ bool form_known_accepts(struct form_known *known, const struct form_fault *fault
     return true;
 }
 
-enum form_result form_check(enum form_syntax syntax, const struct form_schema *schema,
-                            const void *value, size_t n, struct form_fault *ret_fault)
+enum document_result document_text_check(enum document_syntax syntax,
+                                         const struct document_schema *schema, const void *value,
+                                         size_t n, struct document_fault *ret_fault)
 {
-    return form_check_beyond(syntax, schema, NULL, value, n, ret_fault);
+    return document_text_check_beyond(syntax, schema, NULL, value, n, ret_fault);
 }
 
-enum form_result form_check_beyond(enum form_syntax syntax, const struct form_schema *schema,
-                                   struct form_known *known, const void *value, size_t n,
-                                   struct form_fault *ret_fault)
+enum document_result document_text_check_beyond(enum document_syntax syntax,
+                                                const struct document_schema *schema,
+                                                struct document_known *known, const void *value,
+                                                size_t n, struct document_fault *ret_fault)
 {
     struct tree tree = {.fault = ret_fault, .known = known, .syntax = syntax};
 
-    if (syntax == FORM_NONE) {
-        return FORM_FITS;
+    if (syntax == DOCUMENT_NONE) {
+        return DOCUMENT_FITS;
     }
     const bool fits =
         tree_read_text(&tree, value, n) && (schema == NULL || schema_validate(schema, &tree));
     tree_free(&tree);
-    return fits ? FORM_FITS : tree_failure(&tree);
+    return fits ? DOCUMENT_FITS : tree_failure(&tree);
 }

@@ -58,7 +58,7 @@ static bool document_push(struct tree *tree, const struct settings *settings, si
         const struct tree_node node = {
             .kind = TREE_STRING,
             .also = tree_other_kind(setting->value, setting->value_len),
-            .is_text = tree->syntax == FORM_ENV && !settings_format_has_references(setting),
+            .is_text = tree->syntax == DOCUMENT_ENV && !settings_format_has_references(setting),
             .name = tree_copy(tree, setting->name + skip, setting->name_len - skip),
             .name_len = (uint32_t)(setting->name_len - skip),
             .text = tree_copy(tree, setting->value, setting->value_len),

@@ -105,7 +105,7 @@ static bool members_read(struct reader *reader, struct tree_node *node, size_t d
     if (tree_close(reader->tree, first, node)) {
         return true;
     }
-    const struct form_fault fault = *reader->tree->fault;
+    const struct document_fault fault = *reader->tree->fault;
     return !reader->tree->is_out_of_memory && fail_at(reader, fault.column, fault.message);
 }
 

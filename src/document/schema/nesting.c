@@ -72,7 +72,7 @@ static int by_name(const void *left, const void *right)
     return tree_name_order(left, right);
 }
 
-static void *room_take(struct walk *walk, struct tree *room, size_t n, size_t size)
+static void *reservation_take(struct walk *walk, struct tree *room, size_t n, size_t size)
 {
     void *taken = NULL;
 
@@ -88,7 +88,7 @@ static void *room_take(struct walk *walk, struct tree *room, size_t n, size_t si
 static bool object_fill(struct walk *walk, struct tree *room, const struct piece *pieces,
                         struct tree_node *object)
 {
-    struct tree_node *members = room_take(walk, room, object->n, sizeof(*members));
+    struct tree_node *members = reservation_take(walk, room, object->n, sizeof(*members));
 
     if (members == NULL) {
         return false;
@@ -110,7 +110,7 @@ static bool heads_join(struct walk *walk, struct tree *room, struct piece *piece
                        struct tree_node *parent, size_t depth)
 {
     const size_t n = parent->n;
-    struct tree_node *members = room_take(walk, room, n, sizeof(*members));
+    struct tree_node *members = reservation_take(walk, room, n, sizeof(*members));
     bool ok = members != NULL && (depth < TREE_DEPTH_MAX || walk_stop(walk, TREE_TOO_DEEP));
 
     qsort(pieces, n, sizeof(*pieces), by_head);
@@ -196,7 +196,7 @@ static size_t head_length(struct walk *walk, const struct schema *schema,
 bool nesting_group(struct walk *walk, const struct schema *schema, struct tree *room,
                    struct tree_node *object)
 {
-    struct piece *pieces = room_take(walk, room, object->n, sizeof(*pieces));
+    struct piece *pieces = reservation_take(walk, room, object->n, sizeof(*pieces));
 
     for (size_t i = 0; pieces != NULL && i < object->n; i++) {
         pieces[i].rest = object->members[i];
@@ -217,7 +217,7 @@ static bool list_split(struct walk *walk, struct tree *room, const char *at, con
     for (const char *c = at; c < end; c++) {
         list->n += *c == ',';
     }
-    struct tree_node *items = room_take(walk, room, list->n, sizeof(*items));
+    struct tree_node *items = reservation_take(walk, room, list->n, sizeof(*items));
 
     for (size_t i = 0; items != NULL && i < list->n; i++) {
         const char *comma = memchr(at, ',', (size_t)(end - at)),

@@ -200,7 +200,7 @@ static size_t item_reach(const char *item, size_t n, size_t left)
         return left;
     }
     const char *brace = memrchr(item, '{', n);
-    return brace != NULL ? number_least(strtoul(brace + 1, NULL, 10), left) : 0;
+    return brace != NULL ? number_min(strtoul(brace + 1, NULL, 10), left) : 0;
 }
 
 /* The callback that PCRE2 invokes before each item of the pattern. Charges the work budget for the

@@ -99,7 +99,7 @@ static uint64_t range_bound(const char *at)
     while (is_one_of(*at, " \t") || is_escape(at, "QE")) {
         at += *at == '\\' ? 2 : 1;
     }
-    return number_least(code_point_bound(at), PATTERN_COST_CODE_POINTS);
+    return number_min(code_point_bound(at), PATTERN_COST_CODE_POINTS);
 }
 
 struct pattern_cost pattern_cost_of(const char *source, size_t n)
@@ -148,7 +148,7 @@ static uint64_t indicators_ns(const char *text, size_t n)
 
 uint64_t pattern_cost_text_ns(const struct pattern_cost *cost, const char *text, size_t n)
 {
-    const uint64_t ns = cost->n_branches * number_least(cost->lookbehind, n) * STEP_BACK_NS;
+    const uint64_t ns = cost->n_branches * number_min(cost->lookbehind, n) * STEP_BACK_NS;
 
     return cost->has_graphemes ? ns + indicators_ns(text, n) : ns;
 }
@@ -159,5 +159,5 @@ uint64_t pattern_cost_item_ns(const struct pattern_cost *cost, const char *item,
     if (item[0] != '[') {
         return 0;
     }
-    return number_least(n * cost->class_growth, cost->compiled_bytes) * left * CLASS_NS;
+    return number_min(n * cost->class_growth, cost->compiled_bytes) * left * CLASS_NS;
 }

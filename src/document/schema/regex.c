@@ -17,7 +17,7 @@
 
 struct regexes {
     struct patterns patterns;
-    struct form_fault fault;
+    struct document_fault fault;
     struct tree tree;
     struct walk walk;
     bool is_timed;     /* The thread's timer runs */
@@ -78,7 +78,7 @@ bool regexes_match(struct regexes *regexes, const struct pattern *pattern, const
                    size_t *steps_left)
 {
     struct walk *walk = &regexes->walk;
-    const size_t before = WALK_STEPS_MAX - number_least(*steps_left, WALK_STEPS_MAX);
+    const size_t before = WALK_STEPS_MAX - number_min(*steps_left, WALK_STEPS_MAX);
     walk->n_steps = before;
     walk->is_stopped = false;
     if (!regexes->is_timed) {

@@ -6,7 +6,7 @@
  * db. *Format flags* ("hints") are the key flags in which `tierkv import` records a field's type
  * and nesting.
  *
- * form_rule_check() takes these steps:
+ * document_rule_check() takes these steps:
  * 1. Look at the format flags and the schema, to see whether the key can be a field.
  * 2. If it can, validate it as a document that has nothing but the objects on its path, such as
  *    {"db": {"port": VALUE}}. A key does not say which type its text has. Without format flags, it
@@ -54,19 +54,19 @@
 
 /* ---- Checking a whole document ---- */
 
-static bool start_check(struct tree *tree, const struct form_key *key)
+static bool start_check(struct tree *tree, const struct document_key *key)
 {
     if (utf8_mark_bytes(key->value, key->value_len) > 0) {
         return tree_fail(tree, 1, 1,
                          "a byte-order mark comes first, and many parsers refuse it; save the file "
                          "as UTF-8 without one");
     }
-    return !tree_may_be_of_spring(tree) || form_key_has_hint(key) ||
+    return !tree_may_be_of_spring(tree) || document_key_has_hint(key) ||
            !syntax_is_web_page(key->value, key->value_len) ||
            tree_fail(tree, 1, 0, SYNTAX_WEB_PAGE);
 }
 
-static bool document_fits(const struct form_rule *rule, const struct form_key *key,
+static bool document_fits(const struct document_rule *rule, const struct document_key *key,
                           struct tree *tree)
 {
     return start_check(tree, key) && tree_read_text(tree, key->value, key->value_len) &&
@@ -75,7 +75,7 @@ static bool document_fits(const struct form_rule *rule, const struct form_key *k
 
 /* ---- Telling fields from files, by format flags, schema and value ---- */
 
-size_t form_rule_folder(const struct form_rule *rule, const char *key, size_t key_len)
+size_t document_rule_folder(const struct document_rule *rule, const char *key, size_t key_len)
 {
     const size_t n = strlen(rule->prefix);
 
@@ -94,7 +94,7 @@ size_t form_rule_folder(const struct form_rule *rule, const char *key, size_t ke
     return n < key_len && key[n] == '/' ? n + 1 : SIZE_MAX;
 }
 
-bool form_rule_may_name(const char *schema, const char *path, size_t n)
+bool document_rule_may_name(const char *schema, const char *path, size_t n)
 {
     size_t word = 0;
 
@@ -105,7 +105,7 @@ bool form_rule_may_name(const char *schema, const char *path, size_t n)
            strstr(schema, keywords[KEYWORD_PATTERN_PROPERTIES].name) != NULL;
 }
 
-static bool has_suffix(const struct form_rule *rule, const struct form_key *key)
+static bool has_suffix(const struct document_rule *rule, const struct document_key *key)
 {
     const size_t n = strlen(rule->suffix);
 
@@ -115,10 +115,10 @@ static bool has_suffix(const struct form_rule *rule, const struct form_key *key)
 /* Stores the key's path in ret_path->name. If a file had several documents, the keys of document N
  * (from 2 on) have an extra path segment "---N/", which is skipped. Returns false if the key has no
  * path, or the path is not UTF-8. */
-static bool path_find(const struct form_rule *rule, const struct form_key *key,
+static bool path_find(const struct document_rule *rule, const struct document_key *key,
                       struct tree_node *ret_path)
 {
-    size_t at = form_rule_folder(rule, key->key, key->key_len);
+    size_t at = document_rule_folder(rule, key->key, key->key_len);
 
     if (at >= key->key_len || utf8_prefix(key->key + at, key->key_len - at) < key->key_len - at) {
         return false;
@@ -245,9 +245,9 @@ static bool declares_path(struct walk *walk, const struct schema_clause *clause,
     return does;
 }
 
-static bool is_map_entry(const struct form_rule *rule, const struct form_key *key)
+static bool is_map_entry(const struct document_rule *rule, const struct document_key *key)
 {
-    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct tree tree = {.fault = &(struct document_fault){0}, .syntax = rule->syntax};
     struct walk walk = {.tree = &tree};
     struct tree_node path;
 
@@ -262,9 +262,9 @@ static bool is_map_entry(const struct form_rule *rule, const struct form_key *ke
 
 /* Returns whether a line of the value sets a top-level property of the schema. This also recognizes
  * a document that has a syntax error. */
-static bool resembles_document(const struct form_rule *rule, const struct form_key *key)
+static bool resembles_document(const struct document_rule *rule, const struct document_key *key)
 {
-    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct tree tree = {.fault = &(struct document_fault){0}, .syntax = rule->syntax};
     struct walk walk = {.tree = &tree};
     const size_t n = key->value_len < HEAD_BYTES_MAX ? key->value_len : HEAD_BYTES_MAX;
     bool does = false;
@@ -285,7 +285,7 @@ static bool resembles_document(const struct form_rule *rule, const struct form_k
 /* Guesses from the text whether the key is a field; used when nothing else decides. The test is
  * looser if the schema allows arbitrary names with single values at this path, as by
  * additionalProperties: the text may then also be empty, or have several lines. */
-static bool resembles_field(const struct form_rule *rule, const struct form_key *key)
+static bool resembles_field(const struct document_rule *rule, const struct document_key *key)
 {
     return value_heuristics_is_value(rule, key) ||
            (is_map_entry(rule, key) && !value_heuristics_is_file(rule, key) &&
@@ -319,11 +319,12 @@ static bool may_be_object(const struct tree *tree, const char *value, size_t n)
 enum whole { WHOLE_NOT, WHOLE_FITS, WHOLE_NAMED };
 
 /* Parses and validates the value as a whole document, ignoring a byte-order mark. */
-static enum whole check_as_document(const struct form_rule *rule, const struct form_key *key)
+static enum whole check_as_document(const struct document_rule *rule,
+                                    const struct document_key *key)
 {
-    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct tree tree = {.fault = &(struct document_fault){0}, .syntax = rule->syntax};
     struct walk walk = {.tree = &tree};
-    struct form_key bare = *key;
+    struct document_key bare = *key;
     if (utf8_mark_bytes(key->value, key->value_len) > 0) {
         bare.value += strlen(SYNTAX_BOM);
         bare.value_len -= strlen(SYNTAX_BOM);
@@ -358,9 +359,9 @@ static bool may_name_member(struct walk *walk, const struct schema_clause *claus
 /* Returns whether the value is a valid document with a member that the schema names. To save time,
  * a short value is parsed only if it may contain one of the schema's property names. A value with a
  * backslash is always parsed, because a name may be written with escapes. */
-static bool is_recognized_document(const struct form_rule *rule, const struct form_key *key)
+static bool is_recognized_document(const struct document_rule *rule, const struct document_key *key)
 {
-    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct tree tree = {.fault = &(struct document_fault){0}, .syntax = rule->syntax};
     const struct tree_node value = {.text = key->value, .n = (uint32_t)key->value_len};
     const bool may_be = value.n > HEAD_BYTES_MAX || memchr(value.text, '\\', value.n) != NULL ||
                         shorthand_describes(&(struct walk){.tree = &tree}, rule->schema->root,
@@ -371,9 +372,9 @@ static bool is_recognized_document(const struct form_rule *rule, const struct fo
 
 /* Returns whether the schema expects an object, but the value is a single line that was clearly not
  * meant as an object. */
-static bool is_plain_value(const struct form_rule *rule, const struct form_key *key)
+static bool is_plain_value(const struct document_rule *rule, const struct document_key *key)
 {
-    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct tree tree = {.fault = &(struct document_fault){0}, .syntax = rule->syntax};
     const size_t n = key->value_len;
     const bool is_plain =
         n > 0 && memchr(key->value, '\n', n - 1) == NULL &&
@@ -383,7 +384,7 @@ static bool is_plain_value(const struct form_rule *rule, const struct form_key *
              ? memchr(key->value, '=', n) == NULL && memmem(key->value, n, ": ", 2) == NULL
          : tree.fault->has_pointer
              ? tree.open[0].kind != TREE_OBJECT
-             : rule->syntax == FORM_JSON && memchr(key->value, '{', n) == NULL);
+             : rule->syntax == DOCUMENT_JSON && memchr(key->value, '{', n) == NULL);
 
     tree_free(&tree);
     return is_plain;
@@ -401,15 +402,15 @@ enum claim {
 
 /* Classifies a key by the rule, the schema and its format flags, without parsing its value. Returns
  * CLAIM_HINT if the format flags show that the key is a field. */
-static enum claim classify_key(const struct form_rule *rule, const struct form_key *key)
+static enum claim classify_key(const struct document_rule *rule, const struct document_key *key)
 {
-    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct tree tree = {.fault = &(struct document_fault){0}, .syntax = rule->syntax};
     struct walk walk = {.tree = &tree};
     struct tree_node path;
-    const bool is_for_files = *rule->suffix != '\0', has_hint = form_key_has_hint(key);
+    const bool is_for_files = *rule->suffix != '\0', has_hint = document_key_has_hint(key);
 
     if (rule->schema == NULL || (is_for_files && has_suffix(rule, key)) ||
-        (rule->takes_files && !has_hint) || form_key_is_marker(key) ||
+        (rule->takes_files && !has_hint) || document_key_is_marker(key) ||
         !path_find(rule, key, &path)) {
         return CLAIM_FILE;
     }
@@ -434,9 +435,9 @@ static enum claim classify_key(const struct form_rule *rule, const struct form_k
     return claim;
 }
 
-bool form_rule_names(const struct form_rule *rule, const struct form_key *key)
+bool document_rule_names(const struct document_rule *rule, const struct document_key *key)
 {
-    return classify_key(rule, &(struct form_key){.key = key->key, .key_len = key->key_len}) !=
+    return classify_key(rule, &(struct document_key){.key = key->key, .key_len = key->key_len}) !=
            CLAIM_FILE;
 }
 
@@ -522,9 +523,9 @@ static bool path_fits(struct walk *walk, const struct schema *schema, struct pat
     return fits;
 }
 
-static bool has_shape(const struct form_key *key, uint32_t shape)
+static bool has_shape(const struct document_key *key, uint32_t shape)
 {
-    return form_key_has_hint(key) && (key->flags & shape) != 0;
+    return document_key_has_hint(key) && (key->flags & shape) != 0;
 }
 
 /* Tries to parse a field's text as a number, a boolean, null, an array or {}. Returns false if the
@@ -534,7 +535,7 @@ static bool has_shape(const struct form_key *key, uint32_t shape)
  * the value was unquoted. YAML's spellings of numbers also need a rule for YAML, because JSON lacks
  * them.
  */
-static bool typed_read(struct tree *tree, const struct form_key *key,
+static bool typed_read(struct tree *tree, const struct document_key *key,
                        const struct tree_node *string, struct tree_node *ret_node)
 {
     const char *text = string->text;
@@ -546,8 +547,8 @@ static bool typed_read(struct tree *tree, const struct form_key *key,
         if (text[i] == '\0' || strchr(SYNTAX_DIGITS SYNTAX_LETTERS "+-.~", text[i]) == NULL) {
             return false;
         }
-        is_yaml =
-            is_yaml && (tree->syntax == FORM_YAML || strchr(SYNTAX_DIGITS ".", text[i]) == NULL);
+        is_yaml = is_yaml &&
+                  (tree->syntax == DOCUMENT_YAML || strchr(SYNTAX_DIGITS ".", text[i]) == NULL);
     }
     if (tree_is_flat(tree) || text_begins(text, n, "--") || text_begins(text, n, "..")) {
         return false;
@@ -563,22 +564,22 @@ static bool typed_read(struct tree *tree, const struct form_key *key,
 /* Validates the key as a field; this is the only place that decides a field's type. Tries the text
  * as a typed value first, and then as a string. On success stores the accepted interpretation in
  * *ret_reading, unless that is NULL. */
-static bool setting_fits(const struct form_rule *rule, const struct form_key *key,
-                         struct walk *walk, struct form_reading *ret_reading)
+static bool setting_fits(const struct document_rule *rule, const struct document_key *key,
+                         struct walk *walk, struct document_reading *ret_reading)
 {
     struct tree *tree = walk->tree;
     const struct schema *root = rule->schema->root;
     const char *text = key->value_len > 0 ? key->value : "";
     const size_t n = key->value_len;
     const bool refers =
-        key->flags >> 46 == FORM_HINT_WIDE >> 46 && has_shape(key, SETTING_REFERENCES);
+        key->flags >> 46 == DOCUMENT_HINT_WIDE >> 46 && has_shape(key, SETTING_REFERENCES);
     const struct tree_node string = {.kind = TREE_STRING,
                                      .text = text,
                                      .n = (uint32_t)n,
-                                     .is_text = rule->syntax == FORM_ENV && !refers,
+                                     .is_text = rule->syntax == DOCUMENT_ENV && !refers,
                                      .also = tree_is_flat(tree) ? tree_other_kind(text, n) : 0};
     struct tree_node whole = {.name = ""}, typed;
-    struct form_reading reading = {.type = FORM_AS_STRING};
+    struct document_reading reading = {.type = DOCUMENT_AS_STRING};
     struct path path;
     bool fits;
 
@@ -590,9 +591,9 @@ static bool setting_fits(const struct form_rule *rule, const struct form_key *ke
                format_flags_slashes_of_key(key->flags, key->key, key->key_len));
     if (!typed_read(tree, key, &string, &typed)) {
         /* The text can only be a string. If it looks like a list, it must be quoted when the field
-         * is written to a file (FORM_AS_STRING). Other texts are written as usual, so an unquoted
+         * is written to a file (DOCUMENT_AS_STRING). Other texts are written as usual, so an unquoted
          * word such as `no` stays unquoted. */
-        reading.type = text_begins(text, n, "[") ? FORM_AS_STRING : FORM_AS_USUAL;
+        reading.type = text_begins(text, n, "[") ? DOCUMENT_AS_STRING : DOCUMENT_AS_USUAL;
         fits =
             !tree->is_out_of_memory && path_fits(walk, root, path, string, &reading.inner_slashes);
     } else if ((fits = path_fits(walk, root, path, typed, &reading.inner_slashes))) {
@@ -600,8 +601,8 @@ static bool setting_fits(const struct form_rule *rule, const struct form_key *ke
         walk->n_trials++;
         reading.type = ret_reading != NULL && path_fits(walk, root, path, string, &slashes) &&
                                slashes == reading.inner_slashes
-                           ? FORM_AS_USUAL
-                           : FORM_AS_TYPED;
+                           ? DOCUMENT_AS_USUAL
+                           : DOCUMENT_AS_TYPED;
     } else {
         /* Retry as a string only if the value was quoted, or has failed on type, const or enum. For
          * example, 0 must not pass as a string after it has failed `minimum`. */
@@ -619,9 +620,9 @@ static bool setting_fits(const struct form_rule *rule, const struct form_key *ke
 
 /* ---- Telling fields from files, by the stored keys ---- */
 
-static bool fits_as_setting(const struct form_rule *rule, const struct form_key *key)
+static bool fits_as_setting(const struct document_rule *rule, const struct document_key *key)
 {
-    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct tree tree = {.fault = &(struct document_fault){0}, .syntax = rule->syntax};
     struct walk walk = {.tree = &tree};
     const bool fits = setting_fits(rule, key, &walk, NULL);
 
@@ -630,56 +631,59 @@ static bool fits_as_setting(const struct form_rule *rule, const struct form_key 
     return fits;
 }
 
-static bool is_covered(const struct form_rule *rule, const struct form_key *key)
+static bool is_covered(const struct document_rule *rule, const struct document_key *key)
 {
-    return *rule->suffix != '\0' ? has_suffix(rule, key) : !form_key_is_marker(key);
+    return *rule->suffix != '\0' ? has_suffix(rule, key) : !document_key_is_marker(key);
 }
 
-enum form_kind form_rule_shown_kind(const struct form_rule *rule, const struct form_key *key)
+enum document_kind document_rule_shown_kind(const struct document_rule *rule,
+                                            const struct document_key *key)
 {
     const enum claim claim = classify_key(rule, key);
 
     if (claim == CLAIM_FILE) {
-        return is_covered(rule, key) ? FORM_FILE : FORM_UNKNOWN;
+        return is_covered(rule, key) ? DOCUMENT_FILE : DOCUMENT_UNKNOWN;
     }
     if (claim == CLAIM_HINT) {
-        return FORM_SETTING;
+        return DOCUMENT_SETTING;
     }
     if (key->value == NULL) {
-        return FORM_UNKNOWN;
+        return DOCUMENT_UNKNOWN;
     }
     if (is_recognized_document(rule, key)) {
-        return FORM_FILE;
+        return DOCUMENT_FILE;
     }
-    return claim == CLAIM_VALUE && !resembles_document(rule, key) ? FORM_SETTING : FORM_UNKNOWN;
+    return claim == CLAIM_VALUE && !resembles_document(rule, key) ? DOCUMENT_SETTING
+                                                                  : DOCUMENT_UNKNOWN;
 }
 
 /* Decides whether a key that is already stored is a field or a file. Its format flags may be
  * missing, because a write through most APIs drops them. But if the value is valid only as a field,
  * or only as a file, then it is taken to be of that kind. */
-enum form_kind form_rule_own_kind(const struct form_rule *rule, const struct form_key *key)
+enum document_kind document_rule_own_kind(const struct document_rule *rule,
+                                          const struct document_key *key)
 {
-    const enum form_kind shown = form_rule_shown_kind(rule, key);
+    const enum document_kind shown = document_rule_shown_kind(rule, key);
 
-    if (shown != FORM_UNKNOWN || key->value == NULL || form_key_is_marker(key)) {
+    if (shown != DOCUMENT_UNKNOWN || key->value == NULL || document_key_is_marker(key)) {
         return shown;
     }
     const bool may_be_file = *rule->suffix != '\0' || check_as_document(rule, key) != WHOLE_NOT;
     if (!fits_as_setting(rule, key)) {
-        return may_be_file ? FORM_FILE : FORM_UNKNOWN;
+        return may_be_file ? DOCUMENT_FILE : DOCUMENT_UNKNOWN;
     }
     /* The value must also look like a field: it could be a broken file that was stored before the
      * rule existed. */
-    return !may_be_file && resembles_field(rule, key) ? FORM_SETTING : FORM_UNKNOWN;
+    return !may_be_file && resembles_field(rule, key) ? DOCUMENT_SETTING : DOCUMENT_UNKNOWN;
 }
 
-bool form_rule_is_plain(const struct form_rule *rule, const struct form_key *key)
+bool document_rule_is_plain(const struct document_rule *rule, const struct document_key *key)
 {
     return !value_heuristics_is_file(rule, key) && !resembles_document(rule, key) &&
            check_as_document(rule, key) == WHOLE_NOT;
 }
 
-bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key)
+bool document_rule_is_setting(const struct document_rule *rule, const struct document_key *key)
 {
     const enum claim claim = classify_key(rule, key);
 
@@ -692,11 +696,11 @@ bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *k
     return claim == CLAIM_VALUE || fits_as_setting(rule, key);
 }
 
-static enum form_kind store_ask(const struct form_rule *rule, const struct form_key *key,
-                                bool of_neighbours)
+static enum document_kind store_ask(const struct document_rule *rule,
+                                    const struct document_key *key, bool of_neighbours)
 {
     if (rule->store_ask == NULL) {
-        return FORM_UNKNOWN;
+        return DOCUMENT_UNKNOWN;
     }
     return rule->store_ask(rule, key, of_neighbours);
 }
@@ -709,26 +713,29 @@ static enum form_kind store_ask(const struct form_rule *rule, const struct form_
  * too. If exactly one of the two values looks like a file, the neighbouring keys decide, because a
  * field may look like a file by chance.
  */
-static enum form_kind declared_kind_decide(const struct form_rule *rule, const struct form_key *key)
+static enum document_kind declared_kind_decide(const struct document_rule *rule,
+                                               const struct document_key *key)
 {
-    const enum form_kind own = store_ask(rule, key, false);
+    const enum document_kind own = store_ask(rule, key, false);
 
-    if (own == FORM_SETTING) {
-        return FORM_SETTING;
+    if (own == DOCUMENT_SETTING) {
+        return DOCUMENT_SETTING;
     }
     if (resembles_document(rule, key)) {
-        return own == FORM_FILE || store_ask(rule, key, true) == FORM_FILE ? FORM_FILE
-                                                                           : FORM_SETTING;
+        return own == DOCUMENT_FILE || store_ask(rule, key, true) == DOCUMENT_FILE
+                   ? DOCUMENT_FILE
+                   : DOCUMENT_SETTING;
     }
-    return own == FORM_FILE && store_ask(rule, key, true) != FORM_SETTING ? FORM_FILE
-                                                                          : FORM_SETTING;
+    return own == DOCUMENT_FILE && store_ask(rule, key, true) != DOCUMENT_SETTING
+               ? DOCUMENT_FILE
+               : DOCUMENT_SETTING;
 }
 
 /* Decides whether a key with CLAIM_VALUE or CLAIM_SECTION is a field or a file. `fits` tells
- * whether the value is valid as a field. Returns FORM_UNKNOWN if the key passes the rule either
+ * whether the value is valid as a field. Returns DOCUMENT_UNKNOWN if the key passes the rule either
  * way. */
-static enum form_kind kind_decide(const struct form_rule *rule, const struct form_key *key,
-                                  enum claim claim, bool fits)
+static enum document_kind kind_decide(const struct document_rule *rule,
+                                      const struct document_key *key, enum claim claim, bool fits)
 {
     const enum whole whole = check_as_document(rule, key);
 
@@ -736,37 +743,37 @@ static enum form_kind kind_decide(const struct form_rule *rule, const struct for
         if (fits && *rule->suffix == '\0') {
             return declared_kind_decide(rule, key);
         }
-        return FORM_SETTING;
+        return DOCUMENT_SETTING;
     }
     if (fits && whole != WHOLE_NOT && utf8_mark_bytes(key->value, key->value_len) > 0) {
-        return FORM_FILE;
+        return DOCUMENT_FILE;
     }
     if (fits && (whole != WHOLE_NOT || *rule->suffix != '\0')) {
-        return FORM_UNKNOWN;
+        return DOCUMENT_UNKNOWN;
     }
-    enum form_kind kind = store_ask(rule, key, false);
-    if (kind != FORM_UNKNOWN) {
+    enum document_kind kind = store_ask(rule, key, false);
+    if (kind != DOCUMENT_UNKNOWN) {
         return kind;
     }
     if (claim == CLAIM_SECTION && whole == WHOLE_NAMED) {
-        return FORM_FILE;
+        return DOCUMENT_FILE;
     }
     kind = store_ask(rule, key, true);
-    if (kind != FORM_UNKNOWN) {
+    if (kind != DOCUMENT_UNKNOWN) {
         return kind;
     }
     if (claim == CLAIM_VALUE || (whole == WHOLE_NOT && resembles_field(rule, key))) {
-        return FORM_SETTING;
+        return DOCUMENT_SETTING;
     }
     /* Suppose that the rule has no suffix, and the value is neither a valid field nor a valid
      * document with an object at its root. Then classify it as a field, so that the check rejects
      * it. If it were classified as a file, it could pass, because a schema without `type` accepts
      * any value that is not an object. */
-    return whole == WHOLE_NOT && !fits && *rule->suffix == '\0' ? FORM_SETTING : FORM_FILE;
+    return whole == WHOLE_NOT && !fits && *rule->suffix == '\0' ? DOCUMENT_SETTING : DOCUMENT_FILE;
 }
 
-bool form_rule_finds_field(const struct form_rule *rule, const struct form_key *key,
-                           bool is_into_section)
+bool document_rule_finds_field(const struct document_rule *rule, const struct document_key *key,
+                               bool is_into_section)
 {
     const enum claim claim = classify_key(rule, key);
 
@@ -775,25 +782,26 @@ bool form_rule_finds_field(const struct form_rule *rule, const struct form_key *
         return false;
     }
     if (claim == CLAIM_VALUE || is_map_entry(rule, key)) {
-        return kind_decide(rule, key, claim, true) == FORM_SETTING;
+        return kind_decide(rule, key, claim, true) == DOCUMENT_SETTING;
     }
-    const enum form_kind own = store_ask(rule, key, false);
-    if (own != FORM_UNKNOWN) {
-        return own == FORM_SETTING;
+    const enum document_kind own = store_ask(rule, key, false);
+    if (own != DOCUMENT_UNKNOWN) {
+        return own == DOCUMENT_SETTING;
     }
     return is_into_section && !value_heuristics_is_file(rule, key) &&
-           !resembles_document(rule, key) && store_ask(rule, key, true) == FORM_SETTING;
+           !resembles_document(rule, key) && store_ask(rule, key, true) == DOCUMENT_SETTING;
 }
 
 /* ---- Checking a key against a rule, and reporting how a valid field was interpreted ---- */
 
-struct form_reading form_rule_reading(const struct form_rule *rule, const struct form_key *key)
+struct document_reading document_rule_reading(const struct document_rule *rule,
+                                              const struct document_key *key)
 {
-    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct tree tree = {.fault = &(struct document_fault){0}, .syntax = rule->syntax};
     struct walk walk = {.tree = &tree};
-    struct form_reading reading = {0};
+    struct document_reading reading = {0};
 
-    if (!tree_is_flat(&tree) && form_rule_is_setting(rule, key)) {
+    if (!tree_is_flat(&tree) && document_rule_is_setting(rule, key)) {
         (void)setting_fits(rule, key, &walk, &reading);
     }
     pattern_matcher_free(walk.matcher);
@@ -801,48 +809,51 @@ struct form_reading form_rule_reading(const struct form_rule *rule, const struct
     return reading;
 }
 
-enum form_result form_rule_check(const struct form_rule *rule, const struct form_key *key,
-                                 struct form_fault *ret_fault)
+enum document_result document_rule_check(const struct document_rule *rule,
+                                         const struct document_key *key,
+                                         struct document_fault *ret_fault)
 {
     struct tree tree = {.fault = ret_fault, .syntax = rule->syntax};
     struct walk walk = {.tree = &tree};
     const enum claim claim = classify_key(rule, key);
     bool fits = claim != CLAIM_FILE && setting_fits(rule, key, &walk, NULL);
-    const bool is_file = claim == CLAIM_FILE || (claim != CLAIM_HINT && !tree.is_out_of_memory &&
-                                                 kind_decide(rule, key, claim, fits) == FORM_FILE);
+    const bool is_file =
+        claim == CLAIM_FILE || (claim != CLAIM_HINT && !tree.is_out_of_memory &&
+                                kind_decide(rule, key, claim, fits) == DOCUMENT_FILE);
 
     if (is_file && claim != CLAIM_FILE) {
         tree_free(&tree);
-        *ret_fault = (struct form_fault){0};
+        *ret_fault = (struct document_fault){0};
         tree = (struct tree){.fault = ret_fault, .syntax = rule->syntax};
     }
     if (is_file) {
         tree.known = rule->known;
         fits = !is_covered(rule, key) || document_fits(rule, key, &tree);
     }
-    fits = fits || (!tree.is_out_of_memory && form_known_accepts(rule->known, ret_fault));
+    fits = fits || (!tree.is_out_of_memory && document_known_accepts(rule->known, ret_fault));
     /* A single value that has failed as a document was probably meant as a field. Say so in the
      * message. */
     if (!fits && is_file && *rule->suffix == '\0' && !rule->takes_files && rule->schema != NULL &&
         is_plain_value(rule, key)) {
-        const struct form_fault cause = *ret_fault;
+        const struct document_fault cause = *ret_fault;
         snprintf(ret_fault->message, sizeof(ret_fault->message),
                  "the schema names no such setting, so the value counts as a document: %.180s",
                  cause.message);
     }
     pattern_matcher_free(walk.matcher);
     tree_free(&tree);
-    return fits ? FORM_FITS : tree_failure(&tree);
+    return fits ? DOCUMENT_FITS : tree_failure(&tree);
 }
 
-enum form_result form_rule_check_in_time(const struct form_rule *rule, const struct form_key *key,
-                                         struct form_fault *ret_fault)
+enum document_result document_rule_check_in_time(const struct document_rule *rule,
+                                                 const struct document_key *key,
+                                                 struct document_fault *ret_fault)
 {
     time_limit_begin(TIME_LIMIT_CHECK_MS);
-    const enum form_result result = form_rule_check(rule, key, ret_fault);
+    const enum document_result result = document_rule_check(rule, key, ret_fault);
     if (time_limit_end()) {
         return result;
     }
-    *ret_fault = (struct form_fault){.message = TIME_LIMIT_CHECK_TEXT};
-    return FORM_BROKEN;
+    *ret_fault = (struct document_fault){.message = TIME_LIMIT_CHECK_TEXT};
+    return DOCUMENT_BROKEN;
 }

@@ -41,7 +41,7 @@ struct schema {
     enum { SCHEMA_NEW, SCHEMA_ENTERED, SCHEMA_ENDS } search;
 };
 
-struct form_schema {
+struct document_schema {
     struct tree tree; /* The parsed JSON. Its memory also holds the text, schemas and clauses */
     struct patterns patterns;
     struct schema *root;
@@ -67,9 +67,9 @@ static inline bool schema_clause_is_about_members(const struct schema_clause *cl
 }
 
 /* Compiles the parsed JSON in schema->tree, and fills in the other fields of `schema`. */
-bool schema_compile(struct form_schema *schema);
+bool schema_compile(struct document_schema *schema);
 /* Returns whether all documents in the tree are valid. An error is stored in tree->fault. */
-bool schema_validate(const struct form_schema *schema, struct tree *tree);
+bool schema_validate(const struct document_schema *schema, struct tree *tree);
 /* Returns whether the value at `spot` is valid. An error is reported through walk_fail(). */
 bool schema_fits(struct walk *walk, const struct schema *schema, const struct walk_spot *spot);
 

@@ -31,16 +31,17 @@ static bool members_visit(json_t *parent, bool (*visit)(void *context, json_t *s
     bool goes_on = true;
 
     for (size_t i = 0; i < json_array_size(parent) && goes_on; i++) {
-        goes_on = form_source_visit(json_array_get(parent, i), visit, context);
+        goes_on = document_source_visit(json_array_get(parent, i), visit, context);
     }
     for (void *at = json_object_iter(parent); at != NULL && goes_on;
          at = json_object_iter_next(parent, at)) {
-        goes_on = form_source_visit(json_object_iter_value(at), visit, context);
+        goes_on = document_source_visit(json_object_iter_value(at), visit, context);
     }
     return goes_on;
 }
 
-bool form_source_visit(json_t *schema, bool (*visit)(void *context, json_t *schema), void *context)
+bool document_source_visit(json_t *schema, bool (*visit)(void *context, json_t *schema),
+                           void *context)
 {
     if (!json_is_object(schema)) {
         return members_visit(schema, visit, context);
@@ -56,7 +57,7 @@ bool form_source_visit(json_t *schema, bool (*visit)(void *context, json_t *sche
         if (takes == KEYWORD_TAKES_SCHEMA_MAP || takes == KEYWORD_TAKES_DEPENDENCIES) {
             goes_on = members_visit(value, visit, context);
         } else if (takes >= KEYWORD_TAKES_SCHEMA || may_hold_schemas(name, value)) {
-            goes_on = form_source_visit(value, visit, context);
+            goes_on = document_source_visit(value, visit, context);
         }
     }
     return goes_on;
@@ -103,7 +104,7 @@ static bool annotations_drop(void *context, json_t *schema)
     return true;
 }
 
-char *form_source_write(json_t *schema)
+char *document_source_write(json_t *schema)
 {
     char *text = json_exact_dump(schema);
 
@@ -111,12 +112,12 @@ char *form_source_write(json_t *schema)
      * Remove `format` only in a second pass, if the text is still too large. Our validator does not
      * check formats, but the keyword has one effect: a string may match several branches of oneOf
      * if these branches have a `format`. */
-    for (int round = 0; round < 2 && text != NULL && strlen(text) > FORM_SOURCE_BYTES_MAX;
+    for (int round = 0; round < 2 && text != NULL && strlen(text) > DOCUMENT_SOURCE_BYTES_MAX;
          round++) {
         struct dropping dropping = {json_object(), .keeps_format = round == 0};
         const bool is_brief = dropping.steps != NULL &&
-                              form_source_visit(schema, collect_ref_names, dropping.steps) &&
-                              form_source_visit(schema, annotations_drop, &dropping);
+                              document_source_visit(schema, collect_ref_names, dropping.steps) &&
+                              document_source_visit(schema, annotations_drop, &dropping);
         json_decref(dropping.steps);
         free(text);
         if (!is_brief) {

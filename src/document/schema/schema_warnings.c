@@ -1,6 +1,6 @@
 /* Finds probable mistakes in a valid JSON Schema, and reports them as warnings ("doubts"). For
  * example, JSON Schema ignores unknown keywords, so a typo silently turns a check off. See
- * form_schema_doubt() in form.h. */
+ * document_schema_doubt() in form.h. */
 #include "base/nearest.h"
 #include "base/text.h"
 #include "document/schema/schema.h"
@@ -42,7 +42,7 @@ static const char *keyword_meant(const struct tree_node *member)
 
 /* Returns whether the schema describes a top-level property with a type that no value in a
  * .properties or .env file has. */
-static bool is_never_flat(const struct schema *schema, enum form_syntax syntax)
+static bool is_never_flat(const struct schema *schema, enum document_syntax syntax)
 {
     const struct tree_node *type = keyword_find(schema->spot.node, KEYWORD_TYPE);
 
@@ -51,7 +51,7 @@ static bool is_never_flat(const struct schema *schema, enum form_syntax syntax)
            schema->spot.parent->node ==
                keyword_find(schema->spot.parent->parent->node, KEYWORD_PROPERTIES) &&
            (keyword_types(type) & KIND_FLAT) == 0 &&
-           (syntax == FORM_ENV || schema_clause_find(schema, KEYWORD_PROPERTIES) == NULL);
+           (syntax == DOCUMENT_ENV || schema_clause_find(schema, KEYWORD_PROPERTIES) == NULL);
 }
 
 /* Returns whether an unknown keyword looks like a common annotation or extension, which nobody
@@ -72,8 +72,9 @@ static bool is_annotation(const struct tree_node *member)
 
 /* Returns a message that explains why a known keyword has no effect in this schema, or NULL if it
  * has an effect. */
-static const char *why_ineffective(const struct form_schema *whole, const struct tree_node *schema,
-                                   enum keyword keyword, bool is_flat)
+static const char *why_ineffective(const struct document_schema *whole,
+                                   const struct tree_node *schema, enum keyword keyword,
+                                   bool is_flat)
 {
     const struct tree_node *type = keyword_find(schema, KEYWORD_TYPE);
     const struct tree_node *items = keyword_find(schema, KEYWORD_ITEMS);
@@ -107,7 +108,7 @@ static const char *why_ineffective(const struct form_schema *whole, const struct
 /* Checks one keyword of a schema. Returns true if it deserves a warning, which is then stored in
  * walk->tree->fault. With `wants_mistake`, reports only probable mistakes. Without it, reports only
  * keywords that check nothing but may be intended as annotations. */
-static bool find_warning(struct walk *walk, const struct form_schema *whole,
+static bool find_warning(struct walk *walk, const struct document_schema *whole,
                          const struct walk_spot *member, bool wants_mistake)
 {
     const struct tree_node *schema = member->parent->node;
@@ -135,10 +136,10 @@ static bool find_warning(struct walk *walk, const struct form_schema *whole,
 
 /* Calls `tell` for the warnings in all subschemas: with `wants_mistake` for probable mistakes, and
  * otherwise for keywords that check nothing but may be intended as annotations. */
-static void report_warnings(const struct form_schema *schema, enum form_syntax syntax,
-                            form_tell *tell, bool wants_mistake)
+static void report_warnings(const struct document_schema *schema, enum document_syntax syntax,
+                            document_tell *tell, bool wants_mistake)
 {
-    struct form_fault doubt;
+    struct document_fault doubt;
     struct walk walk = {.tree = &(struct tree){.fault = &doubt, .syntax = syntax}};
 
     for (const struct schema *each = schema->root; each != NULL; each = each->next) {
@@ -152,7 +153,7 @@ static void report_warnings(const struct form_schema *schema, enum form_syntax s
         if (wants_mistake && tree_is_flat(walk.tree) && is_never_flat(each, syntax)) {
             walk_fail(&walk, &each->spot,
                       "no value of the format %s has this type; names are flat, such as a.b",
-                      form_syntax_name(syntax));
+                      document_syntax_name(syntax));
             tell(&doubt);
         }
     }
@@ -160,7 +161,8 @@ static void report_warnings(const struct form_schema *schema, enum form_syntax s
 
 /* Reports probable mistakes before the other warnings, because the caller may show only the first
  * few. */
-void form_schema_doubt(const struct form_schema *schema, enum form_syntax syntax, form_tell *tell)
+void document_schema_doubt(const struct document_schema *schema, enum document_syntax syntax,
+                           document_tell *tell)
 {
     report_warnings(schema, syntax, tell, true);
     report_warnings(schema, syntax, tell, false);

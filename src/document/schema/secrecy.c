@@ -55,15 +55,15 @@ bool secrecy_any_name(const char *key, size_t key_len, secrecy_test *test, const
     if (any_document(key, key_len, test, context)) {
         return true;
     }
-    return text_begins(key, key_len, FORM_STAGE) &&
-           any_document(key + FORM_STAGE_BYTES, key_len - FORM_STAGE_BYTES, test, context);
+    return text_begins(key, key_len, DOCUMENT_STAGE) &&
+           any_document(key + DOCUMENT_STAGE_BYTES, key_len - DOCUMENT_STAGE_BYTES, test, context);
 }
 
-/* Tests a prefix that follows FORM_STAGE in `staged`, with and without FORM_STAGE. */
+/* Tests a prefix that follows DOCUMENT_STAGE in `staged`, with and without DOCUMENT_STAGE. */
 static bool any_stage(const struct text *staged, secrecy_test *test, const void *context)
 {
     return staged->failed ||
-           test(context, staged->bytes + FORM_STAGE_BYTES, staged->n - FORM_STAGE_BYTES) ||
+           test(context, staged->bytes + DOCUMENT_STAGE_BYTES, staged->n - DOCUMENT_STAGE_BYTES) ||
            test(context, staged->bytes, staged->n);
 }
 
@@ -72,12 +72,12 @@ bool secrecy_any_prefix(const char *prefix, size_t prefix_len, secrecy_test *tes
 {
     struct text staged = {0};
 
-    text_add_string(&staged, FORM_STAGE);
+    text_add_string(&staged, DOCUMENT_STAGE);
     text_add(&staged, prefix, prefix_len);
     bool holds = any_stage(&staged, test, context);
     for (size_t at = 0; at < prefix_len && !holds; at++) {
         if (may_begin_document(prefix, at)) {
-            staged.n = FORM_STAGE_BYTES;
+            staged.n = DOCUMENT_STAGE_BYTES;
             text_add(&staged, prefix, at);
             text_add_string(&staged, DOCUMENT_MARK);
             holds = any_stage(&staged, test, context);

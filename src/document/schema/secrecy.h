@@ -15,7 +15,7 @@
 #include <stddef.h>
 
 /* A prefix of secrecy_any_prefix() is at most this much longer than the rule's. */
-#define SECRECY_ADDED_BYTES_MAX (FORM_STAGE_BYTES + sizeof("---"))
+#define SECRECY_ADDED_BYTES_MAX (DOCUMENT_STAGE_BYTES + sizeof("---"))
 
 /* A question about `n` bytes, which are valid only during the call. */
 typedef bool secrecy_test(const void *context, const char *bytes, size_t n);

@@ -40,9 +40,8 @@ void *tree_take(struct tree *tree, size_t bytes)
 {
     bytes = (bytes | (sizeof(void *) - 1)) + 1;
     if (bytes > tree->block_left) {
-        const size_t usual =
-            number_least(BLOCK_BYTES_MIN + 4 * tree->blocks_bytes, BLOCK_BYTES_MAX);
-        const size_t size = number_most(bytes, usual);
+        const size_t usual = number_min(BLOCK_BYTES_MIN + 4 * tree->blocks_bytes, BLOCK_BYTES_MAX);
+        const size_t size = number_max(bytes, usual);
         struct tree_block *block = malloc(sizeof(*block) + size);
         if (block == NULL) {
             tree_fail_memory(tree);
@@ -70,10 +69,10 @@ const char *tree_copy(struct tree *tree, const char *bytes, size_t n)
 
 bool tree_fail(struct tree *tree, size_t line, size_t column, const char *format, ...)
 {
-    struct form_fault *fault = tree->fault;
+    struct document_fault *fault = tree->fault;
     va_list arguments;
 
-    *fault = (struct form_fault){.line = line, .column = column};
+    *fault = (struct document_fault){.line = line, .column = column};
     va_start(arguments, format);
     vsnprintf(fault->message, sizeof(fault->message), format, arguments);
     va_end(arguments);

@@ -60,11 +60,12 @@ struct tree_node {
 /* Initialize a tree to zeros, and set `fault`. A function that fails returns false or NULL, and
  * describes the error in *fault. */
 struct tree {
-    struct form_fault *fault;
-    struct form_known *known; /* Violations of a schema that do not fail the tree. May be NULL */
+    struct document_fault *fault;
+    struct document_known
+        *known; /* Violations of a schema that do not fail the tree. May be NULL */
     bool is_out_of_memory;
-    enum form_syntax syntax;
-    form_tell *tell; /* Receives warnings about syntax that some parsers reject. May be NULL */
+    enum document_syntax syntax;
+    document_tell *tell; /* Receives warnings about syntax that some parsers reject. May be NULL */
     /* The stack of values that have no parent yet. After parsing, it holds the root of each
      * document. */
     struct tree_node *open;
@@ -86,17 +87,17 @@ uint8_t tree_other_kind(const char *text, size_t n);
 
 static inline bool tree_is_flat(const struct tree *tree)
 {
-    return tree->syntax == FORM_PROPERTIES || tree->syntax == FORM_ENV;
+    return tree->syntax == DOCUMENT_PROPERTIES || tree->syntax == DOCUMENT_ENV;
 }
 
 static inline bool tree_may_be_of_spring(const struct tree *tree)
 {
-    return tree->syntax == FORM_YAML || tree->syntax == FORM_PROPERTIES;
+    return tree->syntax == DOCUMENT_YAML || tree->syntax == DOCUMENT_PROPERTIES;
 }
 
-static inline enum form_result tree_failure(const struct tree *tree)
+static inline enum document_result tree_failure(const struct tree *tree)
 {
-    return tree->is_out_of_memory ? FORM_NO_MEMORY : FORM_BROKEN;
+    return tree->is_out_of_memory ? DOCUMENT_NO_MEMORY : DOCUMENT_BROKEN;
 }
 
 void tree_free(struct tree *tree);

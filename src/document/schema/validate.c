@@ -37,7 +37,7 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct wa
 static bool forgives(struct walk *walk)
 {
     return walk->n_trials == 0 && !walk->is_stopped &&
-           form_known_accepts(walk->tree->known, walk->tree->fault);
+           document_known_accepts(walk->tree->known, walk->tree->fault);
 }
 
 /* Like fits(), but as a trial: a violation is not reported as an error. */
@@ -91,7 +91,7 @@ static const char *remark_on(const struct walk *walk, const struct tree_node *no
     if (isspace((unsigned char)node->text[node->n - 1])) {
         return "; the value ends with white space, such as a newline";
     }
-    return walk->tree->syntax == FORM_JSON || memmem(node->text, node->n, "${", 2) == NULL ? ""
+    return walk->tree->syntax == DOCUMENT_JSON || memmem(node->text, node->n, "${", 2) == NULL ? ""
            : node->is_text ? "; its ${...} is plain text here, as in single quotes"
                            : "; the value has a reference ${...}, which the check cannot expand";
 }
@@ -708,7 +708,7 @@ __attribute__((noinline)) static bool check_placeholder(struct walk *walk,
     }
     walk->guesses += PLACEHOLDER_GUESSES;
     value.also = tree_other_kind(value.text, value.n);
-    if (value.n == 0 || (walk->tree->syntax != FORM_ENV && tries(walk, schema, &copy))) {
+    if (value.n == 0 || (walk->tree->syntax != DOCUMENT_ENV && tries(walk, schema, &copy))) {
         return true;
     }
     if (*value.text == '-') {
@@ -753,7 +753,7 @@ __attribute__((noinline)) static bool grouped_fits(struct walk *walk, const stru
 __attribute__((noinline)) static bool check_as_list(struct walk *walk, const struct schema *schema,
                                                     const struct walk_spot *spot, bool *ret_fits)
 {
-    struct tree room = {.fault = &(struct form_fault){0}};
+    struct tree room = {.fault = &(struct document_fault){0}};
     struct tree_node value = *spot->node;
     const bool is_split = nesting_split(walk, schema, &room, &value);
 
@@ -799,7 +799,7 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct wa
     walk->depth++;
     walk->n_formats += schema->has_format;
     const bool is_judged = spot->node->kind == TREE_STRING && !walk->is_strict &&
-                           walk->tree->syntax != FORM_JSON &&
+                           walk->tree->syntax != DOCUMENT_JSON &&
                            (check_placeholder(walk, schema, spot, &result) ||
                             (walk->is_dotted && check_as_list(walk, schema, spot, &result)));
     bool is_grouped = false;
@@ -836,7 +836,7 @@ static bool document_fits(struct walk *walk, const struct schema *schema,
     return fits(walk, schema, &(struct walk_spot){document, NULL});
 }
 
-bool schema_validate(const struct form_schema *schema, struct tree *tree)
+bool schema_validate(const struct document_schema *schema, struct tree *tree)
 {
     struct walk walk = {.tree = tree};
     size_t i = 0;

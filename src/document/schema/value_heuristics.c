@@ -5,7 +5,7 @@
 #include "base/utf8.h"
 #include "document/flat/syntax.h"
 
-static bool has_extension(const struct form_key *key, const char *name)
+static bool has_extension(const struct document_key *key, const char *name)
 {
     const size_t n = strlen(name);
 
@@ -24,9 +24,9 @@ static const char *skip(const char *at, const char *end, const char *characters)
 /* Returns whether the line looks like part of a document, such as "name: value", "name=value" or
  * the start of a JSON object. Similar single values do not count: "-Dx=1", a URL, Base64 with '='
  * padding, or "{time}". */
-static bool line_is_member(enum form_syntax syntax, const char *at, const char *end)
+static bool line_is_member(enum document_syntax syntax, const char *at, const char *end)
 {
-    const bool is_flat = syntax == FORM_PROPERTIES || syntax == FORM_ENV;
+    const bool is_flat = syntax == DOCUMENT_PROPERTIES || syntax == DOCUMENT_ENV;
 
     at = skip(at, end, "[ \t");
     at += is_flat && text_begins(at, (size_t)(end - at), "export ") ? strlen("export ") : 0;
@@ -41,7 +41,7 @@ static bool line_is_member(enum form_syntax syntax, const char *at, const char *
     if (*sign == '=') {
         return is_flat && skip(sign, end, "=\r") < end;
     }
-    return *sign == ':' && (*name == '"' || (syntax != FORM_JSON &&
+    return *sign == ':' && (*name == '"' || (syntax != DOCUMENT_JSON &&
                                              (sign + 1 == end || (unsigned char)sign[1] <= ' ')));
 }
 
@@ -60,22 +60,24 @@ size_t value_heuristics_name_find(const char *line, const char *end, const char 
     return (size_t)(name_end - name);
 }
 
-bool value_heuristics_is_file(const struct form_rule *rule, const struct form_key *key)
+bool value_heuristics_is_file(const struct document_rule *rule, const struct document_key *key)
 {
     const size_t n = key->value_len;
     const char *at = n > 0 ? key->value : "";
 
-    return has_extension(key, form_syntax_name(rule->syntax)) ||
-           (rule->syntax == FORM_YAML && has_extension(key, "yml")) || utf8_mark_bytes(at, n) > 0 ||
-           syntax_is_web_page(at, n) || (*at == '<' && memmem(at, n, "</", 2) != NULL);
+    return has_extension(key, document_syntax_name(rule->syntax)) ||
+           (rule->syntax == DOCUMENT_YAML && has_extension(key, "yml")) ||
+           utf8_mark_bytes(at, n) > 0 || syntax_is_web_page(at, n) ||
+           (*at == '<' && memmem(at, n, "</", 2) != NULL);
 }
 
-bool value_heuristics_is_value(const struct form_rule *rule, const struct form_key *key)
+bool value_heuristics_is_value(const struct document_rule *rule, const struct document_key *key)
 {
     const size_t n = key->value_len;
     const char *at = n > 0 ? key->value : "", *end = at + n, *line_end = memchr(at, '\n', n);
     const bool is_array =
-        *at == '[' && form_check(FORM_JSON, NULL, at, n, &(struct form_fault){0}) == FORM_FITS;
+        *at == '[' && document_text_check(DOCUMENT_JSON, NULL, at, n,
+                                          &(struct document_fault){0}) == DOCUMENT_FITS;
 
     if (*rule->suffix != '\0') {
         return (is_array || line_end == NULL || line_end + 1 == end) && utf8_prefix(at, n) == n;

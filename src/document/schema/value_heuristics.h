@@ -15,10 +15,10 @@
  * files. So the test is more generous then: it accepts a JSON array, and any single line of UTF-8,
  * even if that is empty or ends with a newline.
  */
-bool value_heuristics_is_value(const struct form_rule *rule, const struct form_key *key);
+bool value_heuristics_is_value(const struct document_rule *rule, const struct document_key *key);
 /* Returns whether the key looks like a file: its name has the format's extension, or its value is
  * HTML or XML, or begins with a byte-order mark. */
-bool value_heuristics_is_file(const struct form_rule *rule, const struct form_key *key);
+bool value_heuristics_is_file(const struct document_rule *rule, const struct document_key *key);
 /* Finds the name in a line such as "name: value" or "name=value", in any of the formats. Returns
  * the name's length, or 0 if the line assigns nothing. */
 size_t value_heuristics_name_find(const char *line, const char *end, const char **ret_name);

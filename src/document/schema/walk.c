@@ -54,7 +54,7 @@ static bool pointer_write(const struct walk_spot *spot, char *out, size_t size)
 
 bool walk_fail(struct walk *walk, const struct walk_spot *spot, const char *format, ...)
 {
-    struct form_fault *fault = walk->tree->fault;
+    struct document_fault *fault = walk->tree->fault;
     char message[sizeof(fault->message)];
     va_list arguments;
 
@@ -121,7 +121,7 @@ int walk_order(struct walk *walk, const struct tree_node *a, const struct tree_n
                    : 0;
     }
     case TREE_STRING:
-        return walk_spend(walk, number_least(a->n, b->n) / WALK_STEP_BYTES)
+        return walk_spend(walk, number_min(a->n, b->n) / WALK_STEP_BYTES)
                    ? key_compare(a->text, a->n, b->text, b->n)
                    : 0;
     case TREE_ARRAY:

@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-struct setting *fields_add(struct settings *settings, const struct form_key *key, size_t skip)
+struct setting *fields_add(struct settings *settings, const struct document_key *key, size_t skip)
 {
     struct setting *setting =
         settings_add(settings, key->key + skip, key->key_len - skip, key->value, key->value_len);
@@ -27,13 +27,13 @@ struct setting *fields_add(struct settings *settings, const struct form_key *key
     return setting;
 }
 
-void fields_type_apply(const struct form_rule *rule, const struct form_key *key,
+void fields_type_apply(const struct document_rule *rule, const struct document_key *key,
                        struct setting *setting)
 {
-    const struct form_reading reading = form_rule_reading(rule, key);
+    const struct document_reading reading = document_rule_reading(rule, key);
 
-    if (reading.type != FORM_AS_USUAL) {
-        format_type_set(setting, reading.type == FORM_AS_STRING);
+    if (reading.type != DOCUMENT_AS_USUAL) {
+        document_type_set(setting, reading.type == DOCUMENT_AS_STRING);
     }
     setting->shape |=
         format_flags_of_slashes(reading.inner_slashes, setting->name, setting->name_len);
@@ -68,12 +68,12 @@ bool fields_write(syntax_writer *write, const struct settings *settings, char **
 }
 
 /* Adds the fields among `keys` to the settings. Returns false if out of memory. */
-static bool settings_collect(const struct form_rule *rule, const struct form_key *keys, size_t n,
-                             struct settings *settings)
+static bool settings_collect(const struct document_rule *rule, const struct document_key *keys,
+                             size_t n, struct settings *settings)
 {
-    for (const struct form_key *key = keys; key < keys + n; key++) {
-        const size_t folder = form_rule_folder(rule, key->key, key->key_len);
-        if (folder >= key->key_len || !form_rule_is_setting(rule, key)) {
+    for (const struct document_key *key = keys; key < keys + n; key++) {
+        const size_t folder = document_rule_folder(rule, key->key, key->key_len);
+        if (folder >= key->key_len || !document_rule_is_setting(rule, key)) {
             continue;
         }
         struct setting *setting = fields_add(settings, key, folder);
@@ -86,39 +86,39 @@ static bool settings_collect(const struct form_rule *rule, const struct form_key
     return true;
 }
 
-static enum form_result settings_check(const struct form_rule *rule,
-                                       const struct settings *settings,
-                                       struct form_fault *ret_fault)
+static enum document_result settings_check(const struct document_rule *rule,
+                                           const struct settings *settings,
+                                           struct document_fault *ret_fault)
 {
-    static syntax_writer *const writers[] = {[FORM_JSON] = format_write_json,
-                                             [FORM_YAML] = format_write_yaml,
-                                             [FORM_PROPERTIES] = syntax_write_properties,
-                                             [FORM_ENV] = syntax_write_env};
+    static syntax_writer *const writers[] = {[DOCUMENT_JSON] = document_write_json,
+                                             [DOCUMENT_YAML] = document_write_yaml,
+                                             [DOCUMENT_PROPERTIES] = syntax_write_properties,
+                                             [DOCUMENT_ENV] = syntax_write_env};
     struct settings_format_error error;
     char *text = NULL;
     size_t n = 0;
 
     if (!fields_write(writers[rule->syntax], settings, &text, &n, &error)) {
         *ret_fault =
-            (struct form_fault){.message = "the fields make no file; tierkv render says why"};
-        return form_known_accepts(rule->known, ret_fault) ? FORM_FITS : FORM_BROKEN;
+            (struct document_fault){.message = "the fields make no file; tierkv render says why"};
+        return document_known_accepts(rule->known, ret_fault) ? DOCUMENT_FITS : DOCUMENT_BROKEN;
     }
-    const enum form_result result =
-        form_check_beyond(rule->syntax, rule->schema, rule->known, text, n, ret_fault);
+    const enum document_result result =
+        document_text_check_beyond(rule->syntax, rule->schema, rule->known, text, n, ret_fault);
     free(text);
     /* Nobody has seen this text, so its lines mean nothing. */
     ret_fault->line = ret_fault->column = 0;
     return result;
 }
 
-enum form_result fields_check(const struct form_rule *rule, const struct form_key *keys, size_t n,
-                              struct form_fault *ret_fault)
+enum document_result fields_check(const struct document_rule *rule, const struct document_key *keys,
+                                  size_t n, struct document_fault *ret_fault)
 {
     struct settings settings = {0};
-    enum form_result result =
-        settings_collect(rule, keys, n, &settings) ? FORM_FITS : FORM_NO_MEMORY;
+    enum document_result result =
+        settings_collect(rule, keys, n, &settings) ? DOCUMENT_FITS : DOCUMENT_NO_MEMORY;
 
-    if (result == FORM_FITS && settings.n > 0) {
+    if (result == DOCUMENT_FITS && settings.n > 0) {
         result = settings_check(rule, &settings, ret_fault);
     }
     settings_free(&settings);

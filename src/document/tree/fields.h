@@ -9,13 +9,13 @@
 
 /* Appends a key as a setting, whose name lacks the key's first `skip` bytes. Returns the setting, or
  * NULL if out of memory. */
-struct setting *fields_add(struct settings *settings, const struct form_key *key, size_t skip);
+struct setting *fields_add(struct settings *settings, const struct document_key *key, size_t skip);
 /* Gives the key's setting the type and nesting that the rule's schema wants. */
-void fields_type_apply(const struct form_rule *rule, const struct form_key *key,
+void fields_type_apply(const struct document_rule *rule, const struct document_key *key,
                        struct setting *setting);
 /* Sets the value's type for JSON and YAML output: a string if `is_string`, and otherwise unquoted.
  */
-void format_type_set(struct setting *setting, bool is_string);
+void document_type_set(struct setting *setting, bool is_string);
 
 /* Writes sorted settings as text, which the caller frees. Fails if the format cannot express a
  * setting; the error then names the setting. */
@@ -23,8 +23,8 @@ bool fields_write(syntax_writer *write, const struct settings *settings, char **
                   size_t *ret_n, struct settings_format_error *ret_error);
 
 /* Checks the document that the fields among `keys` make against the rule's schema. Keys without a
- * field make no document, and so fit. Fields that cannot be combined give FORM_BROKEN. */
-enum form_result fields_check(const struct form_rule *rule, const struct form_key *keys, size_t n,
-                              struct form_fault *ret_fault);
+ * field make no document, and so fit. Fields that cannot be combined give DOCUMENT_BROKEN. */
+enum document_result fields_check(const struct document_rule *rule, const struct document_key *keys,
+                                  size_t n, struct document_fault *ret_fault);
 
 #endif

@@ -216,7 +216,7 @@ const struct parse_tree_node *parse_tree_from_json(struct parse_tree *parse_tree
     return root;
 }
 
-bool format_read_json(struct syntax_cursor *cursor, struct settings *settings)
+bool document_read_json(struct syntax_cursor *cursor, struct settings *settings)
 {
     return parse_tree_read(parse_tree_from_json, cursor, settings);
 }

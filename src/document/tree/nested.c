@@ -204,7 +204,7 @@ static void remove_marks(struct setting *array)
     array->value_len = n;
 }
 
-void format_type_set(struct setting *setting, bool is_string)
+void document_type_set(struct setting *setting, bool is_string)
 {
     if ((setting->shape & SETTING_BARE) != 0 &&
         bare_text_is_active(setting->value, setting->value_len)) {
@@ -684,14 +684,14 @@ static bool file_write(const struct settings *settings, bool is_yaml, struct tex
     return ok;
 }
 
-bool format_write_json(const struct settings *settings, struct text *out,
-                       struct settings_format_error *error)
+bool document_write_json(const struct settings *settings, struct text *out,
+                         struct settings_format_error *error)
 {
     return file_write(settings, false, out, error);
 }
 
-bool format_write_yaml(const struct settings *settings, struct text *out,
-                       struct settings_format_error *error)
+bool document_write_yaml(const struct settings *settings, struct text *out,
+                         struct settings_format_error *error)
 {
     return file_write(settings, true, out, error);
 }

@@ -70,8 +70,8 @@ struct parse_tree {
     bool is_file;     /* True if the text is a file; false if it is the stored value of one key */
 };
 
-syntax_reader format_read_json, format_read_yaml;
-syntax_writer format_write_json, format_write_yaml;
+syntax_reader document_read_json, document_read_yaml;
+syntax_writer document_write_json, document_write_yaml;
 
 /* Parses the text at the cursor, and returns the root node. A text without content yields an empty
  * object. */

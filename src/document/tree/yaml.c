@@ -403,7 +403,7 @@ const struct parse_tree_node *parse_tree_from_yaml(struct parse_tree *parse_tree
     return root;
 }
 
-bool format_read_yaml(struct syntax_cursor *cursor, struct settings *settings)
+bool document_read_yaml(struct syntax_cursor *cursor, struct settings *settings)
 {
     const char *text = cursor->at;
     char *message = cursor->error->message;

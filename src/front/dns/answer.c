@@ -135,7 +135,7 @@ static bool answer_begin(struct dns_answer *answer, const uint8_t *query, size_t
                                                     : DNS_UDP_BYTES_MAX;
     dns_response_begin(&answer->response, response, size, &answer->query);
     answer->by_udp = by_udp;
-    answer->instances_max = number_least(size / ADDRESS_RECORD_BYTES_MIN, DNS_INSTANCES_MAX);
+    answer->instances_max = number_min(size / ADDRESS_RECORD_BYTES_MIN, DNS_INSTANCES_MAX);
     answer->question = (struct dns_question){.subject = DNS_SUBJECT_NOTHING};
     answer->aliases = 0;
     answer->serial = (uint32_t)time(NULL);
@@ -259,7 +259,7 @@ static void servers_answer(struct dns_answer *answer, const struct dns_instance 
         servers.section = type == ns_t_soa ? ns_s_ns : ns_s_an;
         servers.owner = answer->zone;
         servers.type = ns_t_ns;
-        n = number_least(n, NAME_SERVERS_MAX);
+        n = number_min(n, NAME_SERVERS_MAX);
     }
     if (answer->is_of_zone && type != ns_t_ns) {
         const struct dns_response before = answer->response;
@@ -329,7 +329,7 @@ static void lookup_answer(struct dns_answer *answer, const struct dns_names *nam
     if (question.subject == DNS_SUBJECT_NODE) {
         node_answer(answer, instances[0]);
     } else {
-        const size_t n = number_least((size_t)n_found, question.instances_max);
+        const size_t n = number_min((size_t)n_found, question.instances_max);
         if (question.type == ns_t_srv) {
             servers_answer(answer, shuffled,
                            distinct_shuffle(instances, n, servers_compare, shuffled));

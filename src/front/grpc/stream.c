@@ -110,7 +110,7 @@ static void stream_release(struct grpc_stream *stream)
     const unsigned class = stream->spare_class;
 
     inset_drop(stream);
-    room_leave(&stream->in_room);
+    reservation_leave(&stream->in_room);
     free(stream->reason.bytes);
     if (class >= SESSION_SPARE_CLASSES || front->spares_bytes >= SPARES_BYTES_MAX) {
         stream_free(stream);
@@ -573,7 +573,7 @@ static bool message_handle(struct grpc_stream *stream, enum envelope_event event
         message_deliver(stream);
         text_empty(&stream->in.text);
         envelope_next(&stream->in);
-        room_leave(&stream->in_room);
+        reservation_leave(&stream->in_room);
         return true;
     case ENVELOPE_TOO_LARGE:
         end_with(stream, GRPC_RESOURCE_EXHAUSTED,
@@ -593,10 +593,10 @@ static void window_open(struct grpc_stream *stream)
 }
 
 /* Continues a large request message after its wait for room in the memory budget. Lets the client
- * send the rest if the room was granted, and otherwise ends the call. */
-static void message_wait_ended(struct room *room, bool is_granted)
+ * send the rest if the reservation was granted, and otherwise ends the call. */
+static void message_wait_ended(struct reservation *reservation, bool is_granted)
 {
-    struct grpc_stream *stream = H2O_STRUCT_FROM_MEMBER(struct grpc_stream, in_room, room);
+    struct grpc_stream *stream = H2O_STRUCT_FROM_MEMBER(struct grpc_stream, in_room, reservation);
 
     /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `room` is part of a stream */
     if (stream->ended || envelope_is_complete(&stream->in)) {
@@ -620,17 +620,18 @@ static void message_wait_ended(struct room *room, bool is_granted)
  * opens, so that other streams continue. */
 static void window_update(struct grpc_stream *stream, size_t came)
 {
-    struct room *room = &stream->in_room;
+    struct reservation *reservation = &stream->in_room;
 
     nghttp2_session_consume_connection(stream->session->http2, came);
     stream->withheld += came;
-    if (stream->ended || room_waits(room) || envelope_is_complete(&stream->in)) {
+    if (stream->ended || reservation_waits(reservation) || envelope_is_complete(&stream->in)) {
         return;
     }
-    if (stream->in.length > MESSAGE_FREE_BYTES && !room->is_granted) {
-        room->sender = stream->session->connection;
-        if (room_ask(room, stream->call.loop, stream->in.length, message_wait_ended)) {
-            message_wait_ended(room, true);
+    if (stream->in.length > MESSAGE_FREE_BYTES && !reservation->is_granted) {
+        reservation->sender = stream->session->connection;
+        if (reservation_ask(reservation, stream->call.loop, stream->in.length,
+                            message_wait_ended)) {
+            message_wait_ended(reservation, true);
         }
     } else {
         window_open(stream);

@@ -161,10 +161,11 @@ static void options_to_get(h2o_req_t *req)
 
 /* Continues a request that has waited for memory to parse its body. `room` is NULL if none was
  * granted. */
-static void on_parser_room(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
+static void on_parser_room(void *own, h2o_req_t *req, struct loop *loop,
+                           struct reservation *reservation)
 {
     (void)own;
-    if (room == NULL) {
+    if (reservation == NULL) {
         respond_no_room(req, loop);
         return;
     }
@@ -172,11 +173,11 @@ static void on_parser_room(void *own, h2o_req_t *req, struct loop *loop, struct 
      * parsing the body. So release `room` now, and charge the same size directly to the memory
      * budget. The charge can be undone right after authenticate_request(), because handlers parse
      * the body at once and free the JSON tree. */
-    const size_t bytes = room->bytes;
-    room_force(loop->server, bytes);
-    room_leave(room);
+    const size_t bytes = reservation->bytes;
+    reservation_force(loop->server, bytes);
+    reservation_leave(reservation);
     authenticate_request(req, loop);
-    room_give(loop->server, bytes);
+    reservation_give(loop->server, bytes);
 }
 
 static bool path_begins(const h2o_req_t *req, const char *prefix, size_t n)

@@ -25,7 +25,7 @@ static bool is_left_over(const h2o_req_t *req, const struct loop *loop)
     struct tcp_info info;
     return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof(info)}) == 0 &&
            info.tcpi_last_data_recv >
-               number_least(loop->server->options.request_timeout_ms, UNREAD_MS_MAX);
+               number_min(loop->server->options.request_timeout_ms, UNREAD_MS_MAX);
 }
 
 bool forward_wanted(const h2o_req_t *req, const struct loop *loop)

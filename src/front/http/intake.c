@@ -72,9 +72,9 @@ static void body_fit(struct loop_connection *connection)
     }
 }
 
-static void body_wait_ended(struct room *room, bool is_granted)
+static void body_wait_ended(struct reservation *reservation, bool is_granted)
 {
-    struct loop_connection *connection = room->sender;
+    struct loop_connection *connection = reservation->sender;
 
     if (is_granted) {
         body_fit(connection);
@@ -86,8 +86,8 @@ static void body_wait_ended(struct room *room, bool is_granted)
 
 void intake_abandon(struct loop_connection *connection)
 {
-    if (room_waits(&http_of(connection)->intake.body)) {
-        room_leave(&http_of(connection)->intake.body);
+    if (reservation_waits(&http_of(connection)->intake.body)) {
+        reservation_leave(&http_of(connection)->intake.body);
         h2o_socket_read_start(connection->socket, http_of(connection)->intake.on_read);
     }
 }
@@ -95,7 +95,7 @@ void intake_abandon(struct loop_connection *connection)
 size_t intake_allowance(struct loop_connection *connection)
 {
     const h2o_buffer_t *input = connection->socket->input;
-    struct room *body = &http_of(connection)->intake.body;
+    struct reservation *body = &http_of(connection)->intake.body;
 
     if (!is_http1(connection) || body->is_granted) {
         return STEP_BYTES;
@@ -111,7 +111,7 @@ size_t intake_allowance(struct loop_connection *connection)
         return INTAKE_FREE_BYTES;
     }
     body->sender = connection;
-    if (room_ask(body, connection->loop, bytes, body_wait_ended)) {
+    if (reservation_ask(body, connection->loop, bytes, body_wait_ended)) {
         body_fit(connection);
         return STEP_BYTES;
     }
@@ -121,7 +121,7 @@ size_t intake_allowance(struct loop_connection *connection)
 
 static void body_disposed(void *pointer)
 {
-    room_leave(*(struct room **)pointer);
+    reservation_leave(*(struct reservation **)pointer);
 }
 
 void intake_complete(h2o_req_t *req)
@@ -129,14 +129,14 @@ void intake_complete(h2o_req_t *req)
     struct loop_connection *connection = req->conn->callbacks->get_socket(req->conn)->on_close.data;
 
     if (http_of(connection)->intake.body.is_granted) {
-        struct room **hook = h2o_mem_alloc_shared(&req->pool, sizeof(*hook), body_disposed);
+        struct reservation **hook = h2o_mem_alloc_shared(&req->pool, sizeof(*hook), body_disposed);
         *hook = &http_of(connection)->intake.body;
     }
 }
 
 void intake_release(h2o_req_t *req)
 {
-    room_leave(&http_of(connection_of(req))->intake.body);
+    reservation_leave(&http_of(connection_of(req))->intake.body);
     guard_body_release(req);
 }
 

@@ -2,7 +2,7 @@
  * kernel has buffered.
  *
  * An HTTP/1 request with a large body must reserve room for the whole body in the memory budget
- * (room.h). Until the room is granted, the socket is not read, so that TCP holds the client back.
+ * (room.h). Until the reservation is granted, the socket is not read, so that TCP holds the client back.
  * After request_timeout the request gets 503. HTTP/2 and gRPC hold back single streams by flow
  * control instead: see h2o/guard_body.h and grpc/stream.c.
  *
@@ -19,7 +19,7 @@
 /* The reading state of one connection. Initialize it with zeros. */
 struct intake {
     h2o_socket_cb on_read; /* The protocol's callback, which parses the input */
-    struct room body;
+    struct reservation body;
 };
 
 /* Takes over the reading of the connection's socket. Returns the callback to give to libh2o in

@@ -154,7 +154,7 @@ void *request_runner_new(struct request *request, size_t bytes, runner_done *don
 
     memset(runner, 0, bytes);
     runner_open(runner, request, done);
-    runner->room.reader = connection_of(request->req);
+    runner->reservation.reader = connection_of(request->req);
     return runner;
 }
 
@@ -204,7 +204,7 @@ bool request_runner_is_orphan(struct runner *runner)
 /* ---- Waiting for memory ---- */
 
 struct awaiting {
-    struct room room; /* Must be the first field */
+    struct reservation reservation; /* Must be the first field */
     h2o_req_t *req;
     request_room_go_on *go_on;
     void *own;
@@ -212,14 +212,15 @@ struct awaiting {
 
 static void awaiting_disposed(void *pointer)
 {
-    room_leave(pointer);
+    reservation_leave(pointer);
 }
 
-static void awaiting_ended(struct room *room, bool is_granted)
+static void awaiting_ended(struct reservation *reservation, bool is_granted)
 {
-    const struct awaiting *awaiting = (struct awaiting *)room;
+    const struct awaiting *awaiting = (struct awaiting *)reservation;
 
-    awaiting->go_on(awaiting->own, awaiting->req, room->loop, is_granted ? room : NULL);
+    awaiting->go_on(awaiting->own, awaiting->req, reservation->loop,
+                    is_granted ? reservation : NULL);
 }
 
 void request_room_await(h2o_req_t *req, struct loop *loop, size_t bytes, request_room_go_on *go_on,
@@ -229,8 +230,8 @@ void request_room_await(h2o_req_t *req, struct loop *loop, size_t bytes, request
         h2o_mem_alloc_shared(&req->pool, sizeof(*awaiting), awaiting_disposed);
 
     *awaiting = (struct awaiting){
-        .room.reader = connection_of(req), .req = req, .go_on = go_on, .own = own};
-    if (room_ask(&awaiting->room, loop, bytes, awaiting_ended)) {
-        go_on(own, req, loop, &awaiting->room);
+        .reservation.reader = connection_of(req), .req = req, .go_on = go_on, .own = own};
+    if (reservation_ask(&awaiting->reservation, loop, bytes, awaiting_ended)) {
+        go_on(own, req, loop, &awaiting->reservation);
     }
 }

@@ -37,8 +37,9 @@ bool request_runner_is_orphan(struct runner *runner);
 
 /* request_room_await() reserves `bytes` in the memory budget for a request, waits if necessary, and
  * then calls `go_on`. `room` is the reservation, or NULL if none was granted. It is released with
- * the request's pool, or earlier by room_leave(). */
-typedef void request_room_go_on(void *own, h2o_req_t *req, struct loop *loop, struct room *room);
+ * the request's pool, or earlier by reservation_leave(). */
+typedef void request_room_go_on(void *own, h2o_req_t *req, struct loop *loop,
+                                struct reservation *reservation);
 void request_room_await(h2o_req_t *req, struct loop *loop, size_t bytes, request_room_go_on *go_on,
                         void *own);
 

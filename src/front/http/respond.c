@@ -418,7 +418,7 @@ const char *respond_disk_cause(h2o_req_t *req, struct loop *loop, int error)
 static void refusal_write(struct text *text, const char *code, const char *message,
                           const struct rule_refusal *refusal)
 {
-    const struct form_fault *fault = &refusal->fault;
+    const struct document_fault *fault = &refusal->fault;
 
     json_object_begin(text, NULL);
     json_object_begin(text, "error");

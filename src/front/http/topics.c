@@ -1,7 +1,7 @@
 /* Long polls on the service catalog. A topic stands for a set of queries, and its stamp is the last
  * revision at which their results may have changed.
  *
- * - Each waiting request is in the list of its topic's group (topic % NAMING_GROUPS).
+ * - Each waiting request is in the list of its topic's group (topic % CATALOG_GROUPS).
  * - When a group gets a new stamp, an eventfd wakes the loop, which moves the group's waiters to
  *   the list `due`.
  * - topics_turn() checks those waiters, for at most TURN_MS_MAX at a time. It ends the wait of each
@@ -18,9 +18,9 @@
 #define TURN_MS_MAX 5
 
 struct topics {
-    struct naming_listener listener;
+    struct catalog_listener listener;
     h2o_socket_t *socket; /* Watches the listener's eventfd; NULL if not open */
-    h2o_linklist_t waiters[NAMING_GROUPS];
+    h2o_linklist_t waiters[CATALOG_GROUPS];
     h2o_linklist_t due; /* Waiters to check, because their group may have a new stamp */
 };
 
@@ -58,7 +58,7 @@ static void waiter_finish(struct topic_waiter *own, enum topic_end end)
 
 static uint64_t stamp_of(const struct topic_waiter *own)
 {
-    return naming_registry_stamp(own->waiter.loop->server->options.naming, own->wait.topic);
+    return catalog_registry_stamp(own->waiter.loop->server->options.naming, own->wait.topic);
 }
 
 static bool has_news(struct topic_waiter *own)
@@ -150,7 +150,7 @@ void topics_turn(struct loop *loop)
         struct topic_waiter *own =
             H2O_STRUCT_FROM_MEMBER(struct topic_waiter, link, topics->due.next);
         h2o_linklist_unlink(&own->link);
-        h2o_linklist_insert(&topics->waiters[own->wait.topic % NAMING_GROUPS], &own->link);
+        h2o_linklist_insert(&topics->waiters[own->wait.topic % CATALOG_GROUPS], &own->link);
         if (has_news(own)) {
             waiter_finish(own, TOPIC_CHANGED);
         }
@@ -164,7 +164,7 @@ int topics_open(struct loop *loop)
         return -1;
     }
     h2o_linklist_init_anchor(&topics->due);
-    for (size_t i = 0; i < NAMING_GROUPS; i++) {
+    for (size_t i = 0; i < CATALOG_GROUPS; i++) {
         h2o_linklist_init_anchor(&topics->waiters[i]);
     }
     if (loop->server->options.naming == NULL) {
@@ -180,7 +180,7 @@ int topics_open(struct loop *loop)
         return -1;
     }
     topics->listener.fd = h2o_socket_get_fd(topics->socket);
-    naming_listener_add(loop->server->options.naming, &topics->listener);
+    catalog_listener_add(loop->server->options.naming, &topics->listener);
     return 0;
 }
 
@@ -188,7 +188,7 @@ void topics_close(struct loop *loop)
 {
     struct topics *topics = loop->topics;
     if (topics != NULL && topics->socket != NULL) {
-        naming_listener_remove(loop->server->options.naming, &topics->listener);
+        catalog_listener_remove(loop->server->options.naming, &topics->listener);
         h2o_socket_close(topics->socket);
     }
     free(topics);

@@ -37,7 +37,7 @@ void buffers_tell_cut(struct loop_connection *connection, const char *reason)
 
 size_t buffers_held_bytes_max(const struct front_server *server)
 {
-    const size_t most = budget_max(server->budget), least = room_bytes_max(server);
+    const size_t most = budget_max(server->budget), least = reservation_bytes_max(server);
 
     return most > least ? most : least;
 }
@@ -53,23 +53,23 @@ void buffers_recount(struct loop *loop)
 
 bool buffers_are_crowded(const struct front_server *server)
 {
-    return server->rooms.standing > buffers_held_bytes_max(server) / 4 * 3;
+    return server->reservations.standing > buffers_held_bytes_max(server) / 4 * 3;
 }
 
 bool buffers_are_full(const struct front_server *server)
 {
-    return server->rooms.standing > buffers_held_bytes_max(server) / 16 * 13;
+    return server->reservations.standing > buffers_held_bytes_max(server) / 16 * 13;
 }
 
 void buffers_stand(struct front_server *server, size_t bytes)
 {
     budget_force(server->budget, bytes);
-    server->rooms.standing += bytes;
+    server->reservations.standing += bytes;
 }
 
 void buffers_stand_end(struct front_server *server, size_t bytes)
 {
-    server->rooms.standing -= bytes;
+    server->reservations.standing -= bytes;
     budget_give(server->budget, bytes);
 }
 
@@ -83,12 +83,12 @@ static bool reserve_ahead(struct loop *loop, size_t bytes, bool forces)
         return true;
     }
     if (forces) {
-        room_force(loop->server, more);
-    } else if (!room_take(loop->server, more)) {
+        reservation_force(loop->server, more);
+    } else if (!reservation_take(loop->server, more)) {
         return false;
     }
     loop->buffers.answer_bytes += more;
-    loop->buffers.small_bytes += room_small_bytes(loop->server, more);
+    loop->buffers.small_bytes += reservation_small_bytes(loop->server, more);
     loop->buffers.spare_bytes += more;
     return true;
 }

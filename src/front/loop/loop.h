@@ -39,7 +39,7 @@ struct front_server {
     uint16_t port, etcd_port; /* etcd_port is 0 without etcd_listen */
     uint64_t started_ms;
     struct budget *budget; /* The memory budget for requests; its limit is buffers_bytes_max */
-    struct rooms_shared rooms;
+    struct reservations_shared reservations;
     struct { /* Memory accounting, used by buffers.c and connection_monitor.c */
         _Atomic size_t held_bytes; /* Memory held by the connections of all loops */
         /* The part of held_bytes that is held for requests rather than for responses. */
@@ -69,7 +69,7 @@ struct front_server {
     struct logins *logins;                     /* The thread that hashes and verifies passwords */
     struct sign_ins *sign_ins;                 /* The thread that verifies ID tokens */
     /* The threads that check values against formats and schemas. */
-    struct form_checker *form_checker;
+    struct rule_checker *rule_checker;
     struct rule_rate *rule_rate; /* Limits how often a team changes its rules */
     struct {                     /* The rate limit for TLS handshakes (handshake.c) */
         pthread_mutex_t mutex;
@@ -218,10 +218,11 @@ struct loop {
         uint64_t pressed_ms; /* Since when requests have been waiting for memory, or 0 */
         uint64_t warned_ms;
     } buffers;
-    struct rooms rooms;
-    struct {                          /* TLS state of this loop (handshake.c) */
-        struct tls_socket_room *room; /* Buffers shared by the TLS sockets; NULL if TLS is off */
-        size_t n_waiting;             /* Handshakes that the rate limit is delaying */
+    struct reservations reservations;
+    struct { /* TLS state of this loop (handshake.c) */
+        struct tls_socket_room
+            *reservation; /* Buffers shared by the TLS sockets; NULL if TLS is off */
+        size_t n_waiting; /* Handshakes that the rate limit is delaying */
         uint64_t failure_warned_ms, flood_warned_ms;
     } handshakes;
     h2o_linklist_t compressing; /* Responses that wait for gzip compression (http/gzip.h) */

@@ -235,7 +235,7 @@ bool range_cache_get(struct range_cache *cache, uint64_t hash, struct kv_call *c
         (next = arena_copy(&call->arena, entry->page.next.at, entry->page.next.n)) != NULL) {
         *ret_page = entry->page;
         ret_page->next.at = next;
-        ret_page->revision = number_most(ret_page->revision, applied);
+        ret_page->revision = number_max(ret_page->revision, applied);
         blob_retain(ret_page->blob);
         blob_retain(ret_page->keys);
         entry->used_ms = now_ms;
@@ -440,7 +440,7 @@ static void settle_unlock(struct range_cache *cache)
         entry_drop(cache,
                    victim != NULL ? victim : first_of(share_largest(cache, cache->shares, 0)));
     }
-    const size_t bytes = number_least(cache->bytes, cache->budget_room), was = cache->budget_bytes;
+    const size_t bytes = number_min(cache->bytes, cache->budget_room), was = cache->budget_bytes;
     if (bytes > was) {
         budget_force(cache->budget, bytes - was);
     } else if (bytes < was) {
@@ -558,14 +558,14 @@ void range_cache_turn(struct range_cache *cache, uint64_t now_ms)
     cache->pressed_until_ms = is_pressed ? now_ms + PRESSED_MS : cache->pressed_until_ms;
     pthread_mutex_lock(&cache->mutex);
     cache->budget_room = now_ms < cache->pressed_until_ms ? 0 : budget_max(budget) / BUDGET_PART;
-    cache->loan_room = loan_max - number_least(loan_max, table_bytes + LOAN_STEP_BYTES);
+    cache->loan_room = loan_max - number_min(loan_max, table_bytes + LOAN_STEP_BYTES);
     if (is_due) {
         cache->tick_ms = now_ms + TICK_MS;
         sweep(cache, now_ms);
     }
     settle_unlock(cache);
 
-    const size_t bytes = cache->bytes, owed = bytes - number_least(bytes, cache->budget_room);
+    const size_t bytes = cache->bytes, owed = bytes - number_min(bytes, cache->budget_room);
     const size_t loan = (owed + LOAN_STEP_BYTES - 1) / LOAN_STEP_BYTES * LOAN_STEP_BYTES;
     if (atomic_exchange(&cache->loan_bytes, loan) != loan) {
         tiers_hot_loan_set(cache->tiers, loan > 0 ? loan + table_bytes : 0);
@@ -588,7 +588,7 @@ size_t range_cache_budget_bytes(const struct range_cache *cache)
 struct range_cache *range_cache_new(struct tiers *tiers, struct budget *budget)
 {
     const size_t room = budget_max(budget) / BUDGET_PART + tiers_hot_loan_max(tiers);
-    const size_t dense = number_least(room, DENSE_ROOM_BYTES);
+    const size_t dense = number_min(room, DENSE_ROOM_BYTES);
     const size_t n_buckets =
         BUCKETS_MIN + (dense + (room - dense) / SPARSE_PART) / BUCKET_ROOM_BYTES;
     struct range_cache *cache = aligned_alloc(alignof(struct range_cache), sizeof(*cache));

@@ -25,20 +25,20 @@ static size_t eighth_of(const struct front_server *server)
     return budget_max(server->budget) - budget_request_max(server->budget);
 }
 
-size_t room_small_bytes(const struct front_server *server, size_t bytes)
+size_t reservation_small_bytes(const struct front_server *server, size_t bytes)
 {
     return bytes <= eighth_of(server) ? bytes : 0;
 }
 
-void room_force(struct front_server *server, size_t bytes)
+void reservation_force(struct front_server *server, size_t bytes)
 {
     budget_force(server->budget, bytes);
-    server->rooms.granted += room_small_bytes(server, bytes);
+    server->reservations.granted += reservation_small_bytes(server, bytes);
 }
 
-void room_give(struct front_server *server, size_t bytes)
+void reservation_give(struct front_server *server, size_t bytes)
 {
-    server->rooms.granted -= room_small_bytes(server, bytes);
+    server->reservations.granted -= reservation_small_bytes(server, bytes);
     budget_give(server->budget, bytes);
 }
 
@@ -53,7 +53,7 @@ void room_give(struct front_server *server, size_t bytes)
 static bool take(struct front_server *server, size_t bytes, bool is_body)
 {
     struct budget *budget = server->budget;
-    struct rooms_shared *shared = &server->rooms;
+    struct reservations_shared *shared = &server->reservations;
     const size_t most = budget_max(budget), eighth = eighth_of(server);
     const bool may_be_alone = !is_body || bytes > eighth;
 
@@ -63,18 +63,18 @@ static bool take(struct front_server *server, size_t bytes, bool is_body)
         (may_be_alone &&
          budget_take_below(budget, bytes,
                            shared->standing + budget_used(shared->bodies) + eighth))) {
-        shared->granted += room_small_bytes(server, bytes);
+        shared->granted += reservation_small_bytes(server, bytes);
         return true;
     }
     return false;
 }
 
-bool room_take(struct front_server *server, size_t bytes)
+bool reservation_take(struct front_server *server, size_t bytes)
 {
     return take(server, bytes, false);
 }
 
-size_t room_bytes_max(const struct front_server *server)
+size_t reservation_bytes_max(const struct front_server *server)
 {
     const size_t most = budget_request_max(server->budget);
     const size_t bodies = 2 * server->config.max_request_entity_size;
@@ -91,24 +91,26 @@ static size_t clamp_to_budget(const struct budget *budget, size_t bytes)
 
 /* ---- Queueing the reservations that do not fit yet ---- */
 
-static struct room *room_at(h2o_linklist_t *link)
+static struct reservation *room_at(h2o_linklist_t *link)
 {
-    return H2O_STRUCT_FROM_MEMBER(struct room, link, link);
+    return H2O_STRUCT_FROM_MEMBER(struct reservation, link, link);
 }
 
-static struct room_queue *share_queue_of(const struct room *room)
+static struct reservation_queue *share_queue_of(const struct reservation *reservation)
 {
-    return &room->loop->rooms.queues[room->sender != NULL   ? ROOMS_FOR_BODIES
-                                     : room->is_for_history ? ROOMS_FOR_HISTORY
-                                                            : ROOMS_FOR_BUDGET];
+    return &reservation->loop->reservations
+                .queues[reservation->sender != NULL   ? RESERVATIONS_FOR_BODIES
+                        : reservation->is_for_history ? RESERVATIONS_FOR_HISTORY
+                                                      : RESERVATIONS_FOR_BUDGET];
 }
 
-static struct room_queue *queue_of(const struct room *room)
+static struct reservation_queue *queue_of(const struct reservation *reservation)
 {
-    return room->has_share ? &room->loop->rooms.queues[ROOMS_FOR_BUDGET] : share_queue_of(room);
+    return reservation->has_share ? &reservation->loop->reservations.queues[RESERVATIONS_FOR_BUDGET]
+                                  : share_queue_of(reservation);
 }
 
-static void wait_for_first_room(struct room_queue *queue)
+static void wait_for_first_room(struct reservation_queue *queue)
 {
     budget_account_settle(&queue->account);
     if (!h2o_linklist_is_empty(&queue->waiting)) {
@@ -118,149 +120,152 @@ static void wait_for_first_room(struct room_queue *queue)
     }
 }
 
-static void queue_join(struct room *room)
+static void queue_join(struct reservation *reservation)
 {
-    struct room_queue *queue = queue_of(room);
+    struct reservation_queue *queue = queue_of(reservation);
 
-    h2o_linklist_insert(&queue->waiting, &room->link);
-    if (room->sender != NULL) {
-        room->sender->n_bodies_waiting++;
+    h2o_linklist_insert(&queue->waiting, &reservation->link);
+    if (reservation->sender != NULL) {
+        reservation->sender->n_bodies_waiting++;
     }
-    if (queue->waiting.next == &room->link) {
+    if (queue->waiting.next == &reservation->link) {
         wait_for_first_room(queue);
     }
 }
 
-static void queue_leave(struct room *room)
+static void queue_leave(struct reservation *reservation)
 {
-    struct room_queue *queue = queue_of(room);
-    const bool is_first = queue->waiting.next == &room->link;
+    struct reservation_queue *queue = queue_of(reservation);
+    const bool is_first = queue->waiting.next == &reservation->link;
 
-    h2o_linklist_unlink(&room->link);
-    if (room->sender != NULL) {
-        room->sender->n_bodies_waiting--;
+    h2o_linklist_unlink(&reservation->link);
+    if (reservation->sender != NULL) {
+        reservation->sender->n_bodies_waiting--;
     }
     if (is_first) {
         wait_for_first_room(queue);
     }
 }
 
-/* Tries to charge the room to the budget that it needs next: its share, or the server's budget.
- * Returns true if the room fits, or if the budget's queue has already reserved the bytes for it. */
-static bool try_charge(struct room *room)
+/* Tries to charge the reservation to the budget that it needs next: its share, or the server's budget.
+ * Returns true if the reservation fits, or if the budget's queue has already reserved the bytes for it. */
+static bool try_charge(struct reservation *reservation)
 {
-    struct front_server *server = room->loop->server;
-    struct room_queue *queue = queue_of(room);
+    struct front_server *server = reservation->loop->server;
+    struct reservation_queue *queue = queue_of(reservation);
     struct budget_account *account = &queue->account;
     const bool for_share = account->budget != server->budget;
-    const size_t bytes = clamp_to_budget(account->budget, room->bytes);
+    const size_t bytes = clamp_to_budget(account->budget, reservation->bytes);
 
-    if (queue->waiting.next != &room->link || !budget_account_has_turn(account, false)) {
+    if (queue->waiting.next != &reservation->link || !budget_account_has_turn(account, false)) {
         if (for_share) {
             return budget_take(account->budget, bytes);
         }
-        return take(server, room->bytes, room->sender != NULL);
+        return take(server, reservation->bytes, reservation->sender != NULL);
     }
-    account->counted = 0; /* The room takes over the bytes that the queue has reserved */
+    account->counted = 0; /* The reservation takes over the bytes that the queue has reserved */
     if (!for_share) {
-        budget_force(server->budget, room->bytes - bytes);
-        server->rooms.granted += room_small_bytes(server, room->bytes);
+        budget_force(server->budget, reservation->bytes - bytes);
+        server->reservations.granted += reservation_small_bytes(server, reservation->bytes);
     }
     return true;
 }
 
-/* Acquires the room's share, if it needs one, and then the server's budget. Returns true if the
+/* Acquires the reservation's share, if it needs one, and then the server's budget. Returns true if the
  * room is granted. Otherwise leaves it in the queue of the budget that is full. */
-static bool room_advance(struct room *room)
+static bool room_advance(struct reservation *reservation)
 {
-    while (!room->is_granted && try_charge(room)) {
-        if (room_waits(room)) {
-            queue_leave(room);
+    while (!reservation->is_granted && try_charge(reservation)) {
+        if (reservation_waits(reservation)) {
+            queue_leave(reservation);
         }
-        room->is_granted = queue_of(room) == &room->loop->rooms.queues[ROOMS_FOR_BUDGET];
-        room->has_share = room->has_share || !room->is_granted;
+        reservation->is_granted = queue_of(reservation) ==
+                                  &reservation->loop->reservations.queues[RESERVATIONS_FOR_BUDGET];
+        reservation->has_share = reservation->has_share || !reservation->is_granted;
     }
-    if (room->is_granted && room->sender != NULL) {
-        room->sender->granted_bytes += room->bytes;
-    } else if (!room->is_granted && !room_waits(room)) {
-        queue_join(room);
+    if (reservation->is_granted && reservation->sender != NULL) {
+        reservation->sender->granted_bytes += reservation->bytes;
+    } else if (!reservation->is_granted && !reservation_waits(reservation)) {
+        queue_join(reservation);
     }
-    return room->is_granted;
+    return reservation->is_granted;
 }
 
-bool room_ask(struct room *room, struct loop *loop, size_t bytes,
-              void (*ended)(struct room *room, bool is_granted))
+bool reservation_ask(struct reservation *reservation, struct loop *loop, size_t bytes,
+                     void (*ended)(struct reservation *reservation, bool is_granted))
 {
-    assert(!room->is_granted && !room_waits(room) && bytes > 0);
-    room->loop = loop;
-    room->bytes = bytes;
-    room->ended = ended;
-    if (room_advance(room)) {
+    assert(!reservation->is_granted && !reservation_waits(reservation) && bytes > 0);
+    reservation->loop = loop;
+    reservation->bytes = bytes;
+    reservation->ended = ended;
+    if (room_advance(reservation)) {
         return true;
     }
     metrics_add(METRIC_MEMORY_WAITS, 1);
-    room->until_ms =
-        room->is_patient ? UINT64_MAX : clock_now_ms() + loop->server->options.request_timeout_ms;
+    reservation->until_ms = reservation->is_patient
+                                ? UINT64_MAX
+                                : clock_now_ms() + loop->server->options.request_timeout_ms;
     return false;
 }
 
-void room_leave(struct room *room)
+void reservation_leave(struct reservation *reservation)
 {
-    if (room_waits(room)) {
-        queue_leave(room);
+    if (reservation_waits(reservation)) {
+        queue_leave(reservation);
     }
-    if (room->has_share) {
-        struct budget *share = share_queue_of(room)->account.budget;
-        budget_give(share, clamp_to_budget(share, room->bytes));
+    if (reservation->has_share) {
+        struct budget *share = share_queue_of(reservation)->account.budget;
+        budget_give(share, clamp_to_budget(share, reservation->bytes));
     }
-    if (room->is_granted) {
-        room_give(room->loop->server, room->bytes);
+    if (reservation->is_granted) {
+        reservation_give(reservation->loop->server, reservation->bytes);
     }
-    if (room->is_granted && room->sender != NULL) {
-        room->sender->granted_bytes -= room->bytes;
+    if (reservation->is_granted && reservation->sender != NULL) {
+        reservation->sender->granted_bytes -= reservation->bytes;
     }
-    room->is_granted = room->has_share = false;
+    reservation->is_granted = reservation->has_share = false;
 }
 
 /* ---- Serving the queues; setup and shutdown ---- */
 
-static void room_refuse(struct room *room)
+static void room_refuse(struct reservation *reservation)
 {
     metrics_add(METRIC_REFUSED_BUSY, 1);
-    room_leave(room);
-    room->ended(room, false);
+    reservation_leave(reservation);
+    reservation->ended(reservation, false);
 }
 
-/* Refuses a room whose wait has timed out. If its client has been reading earlier responses
- * meanwhile, the room instead waits again at the end of the queue. */
-static void room_expire(struct room *room, uint64_t now_ms)
+/* Refuses a reservation whose wait has timed out. If its client has been reading earlier responses
+ * meanwhile, the reservation instead waits again at the end of the queue. */
+static void room_expire(struct reservation *reservation, uint64_t now_ms)
 {
-    const uint32_t timeout_ms = room->loop->server->options.request_timeout_ms;
+    const uint32_t timeout_ms = reservation->loop->server->options.request_timeout_ms;
 
-    if (room->reader == NULL || room->reader->reading_ms + timeout_ms <= room->until_ms) {
-        room_refuse(room);
+    if (reservation->reader == NULL ||
+        reservation->reader->reading_ms + timeout_ms <= reservation->until_ms) {
+        room_refuse(reservation);
         return;
     }
-    queue_leave(room);
-    room->until_ms = now_ms + timeout_ms;
-    queue_join(room);
+    queue_leave(reservation);
+    reservation->until_ms = now_ms + timeout_ms;
+    queue_join(reservation);
 }
 
 /* Grants or expires at most one room of the queue, and returns whether it did. It stops after one
- * because the room's callback may remove other rooms from the queue. */
-static bool queue_serve_one(struct room_queue *queue, uint64_t now_ms)
+ * because the reservation's callback may remove other rooms from the queue. */
+static bool queue_serve_one(struct reservation_queue *queue, uint64_t now_ms)
 {
     h2o_linklist_t *link = queue->waiting.next, *next;
 
     for (size_t i = 0; link != &queue->waiting && i < PASSED_MAX; i++, link = next) {
-        struct room *room = room_at(link);
+        struct reservation *reservation = room_at(link);
         next = link->next;
-        if (room_advance(room)) {
-            room->ended(room, true);
+        if (room_advance(reservation)) {
+            reservation->ended(reservation, true);
             return true;
         }
-        if (now_ms >= room->until_ms) {
-            room_expire(room, now_ms);
+        if (now_ms >= reservation->until_ms) {
+            room_expire(reservation, now_ms);
             return true;
         }
     }
@@ -268,8 +273,8 @@ static bool queue_serve_one(struct room_queue *queue, uint64_t now_ms)
 }
 
 /* Returns the first room that has a timeout if that timeout has passed, and otherwise NULL.
- * queue_serve_one() can miss such a room behind many rooms without a timeout. */
-static struct room *overdue_find(struct room_queue *queue, uint64_t now_ms)
+ * queue_serve_one() can miss such a reservation behind many rooms without a timeout. */
+static struct reservation *overdue_find(struct reservation_queue *queue, uint64_t now_ms)
 {
     h2o_linklist_t *link = queue->waiting.next;
 
@@ -279,27 +284,27 @@ static struct room *overdue_find(struct room_queue *queue, uint64_t now_ms)
     return link != &queue->waiting && now_ms >= room_at(link)->until_ms ? room_at(link) : NULL;
 }
 
-bool rooms_wait(const struct loop *loop)
+bool reservations_wait(const struct loop *loop)
 {
-    for (size_t i = 0; i < ROOMS_QUEUES; i++) {
-        if (loop->rooms.queues[i].account.wanted != 0) {
+    for (size_t i = 0; i < RESERVATIONS_QUEUES; i++) {
+        if (loop->reservations.queues[i].account.wanted != 0) {
             return true;
         }
     }
     return false;
 }
 
-void rooms_turn(struct loop *loop)
+void reservations_turn(struct loop *loop)
 {
-    struct room_queue *queues = loop->rooms.queues;
+    struct reservation_queue *queues = loop->reservations.queues;
     const uint64_t now_ms = clock_now_ms();
-    struct room *overdue;
+    struct reservation *overdue;
 
-    for (size_t i = 0; i < ROOMS_QUEUES; i++) {
+    for (size_t i = 0; i < RESERVATIONS_QUEUES; i++) {
         while (queue_serve_one(&queues[i], now_ms)) {
         }
     }
-    while ((overdue = overdue_find(&queues[ROOMS_FOR_BUDGET], now_ms)) != NULL) {
+    while ((overdue = overdue_find(&queues[RESERVATIONS_FOR_BUDGET], now_ms)) != NULL) {
         room_expire(overdue, now_ms);
     }
     /* The callbacks above may have written responses. Run libh2o's pending write callbacks now, so
@@ -307,10 +312,10 @@ void rooms_turn(struct loop *loop)
     h2o_timeout__do_post_callback(loop->context.loop);
 }
 
-void rooms_end(struct loop *loop)
+void reservations_end(struct loop *loop)
 {
-    for (size_t i = 0; rooms_wait(loop); i = (i + 1) % ROOMS_QUEUES) {
-        h2o_linklist_t *waiting = &loop->rooms.queues[i].waiting;
+    for (size_t i = 0; reservations_wait(loop); i = (i + 1) % RESERVATIONS_QUEUES) {
+        h2o_linklist_t *waiting = &loop->reservations.queues[i].waiting;
         if (!h2o_linklist_is_empty(waiting)) {
             room_refuse(room_at(waiting->next));
         }
@@ -318,16 +323,17 @@ void rooms_end(struct loop *loop)
     h2o_timeout__do_post_callback(loop->context.loop);
 }
 
-void rooms_open(struct loop *loop)
+void reservations_open(struct loop *loop)
 {
     const struct front_server *server = loop->server;
-    struct budget *const budgets[ROOMS_QUEUES] = {[ROOMS_FOR_BUDGET] = server->budget,
-                                                  [ROOMS_FOR_BODIES] = server->rooms.bodies,
-                                                  [ROOMS_FOR_HISTORY] = server->rooms.history};
+    struct budget *const budgets[RESERVATIONS_QUEUES] = {
+        [RESERVATIONS_FOR_BUDGET] = server->budget,
+        [RESERVATIONS_FOR_BODIES] = server->reservations.bodies,
+        [RESERVATIONS_FOR_HISTORY] = server->reservations.history};
 
-    for (size_t i = 0; i < ROOMS_QUEUES; i++) {
-        loop->rooms.queues[i].account = (struct budget_account){.budget = budgets[i]};
-        h2o_linklist_init_anchor(&loop->rooms.queues[i].waiting);
+    for (size_t i = 0; i < RESERVATIONS_QUEUES; i++) {
+        loop->reservations.queues[i].account = (struct budget_account){.budget = budgets[i]};
+        h2o_linklist_init_anchor(&loop->reservations.queues[i].waiting);
     }
 }
 
@@ -336,19 +342,20 @@ static struct budget *share_new(size_t bytes)
     return budget_new(bytes > SHARE_BYTES_MIN ? bytes : SHARE_BYTES_MIN);
 }
 
-bool rooms_shared_open(struct front_server *server)
+bool reservations_shared_open(struct front_server *server)
 {
     const size_t most = server->options.buffers_bytes_max;
 
     server->budget = budget_new(most);
-    server->rooms.bodies = share_new(most / 4);
-    server->rooms.history = share_new(most / 8);
-    return server->budget != NULL && server->rooms.bodies != NULL && server->rooms.history != NULL;
+    server->reservations.bodies = share_new(most / 4);
+    server->reservations.history = share_new(most / 8);
+    return server->budget != NULL && server->reservations.bodies != NULL &&
+           server->reservations.history != NULL;
 }
 
-void rooms_shared_close(struct front_server *server)
+void reservations_shared_close(struct front_server *server)
 {
-    budget_free(server->rooms.history);
-    budget_free(server->rooms.bodies);
+    budget_free(server->reservations.history);
+    budget_free(server->reservations.bodies);
     budget_free(server->budget);
 }

@@ -23,9 +23,9 @@ struct runner {
     struct request *request; /* The request that the call serves; the runner holds a reference */
     struct loop *loop;
     runner_done *done;
-    /* The memory reservation for the response. The owner may set room.reader if that connection
+    /* The memory reservation for the response. The owner may set reservation.reader if that connection
      * outlives the runner. */
-    struct room room;
+    struct reservation reservation;
 
     /* The remaining fields are private to the files that implement the runner. */
     enum kv_step step; /* The step in progress */
@@ -70,15 +70,15 @@ void runner_clean_up(struct runner *runner);
  * is called immediately or later. */
 void runner_run(struct runner *runner);
 /* Reserves memory for the response to a read. Use it in the callback `done`. Returns true if
- * runner.room now holds `bytes`, or if the response is too small to need a reservation.
+ * runner.reservation now holds `bytes`, or if the response is too small to need a reservation.
  *
  * After false, the runner waits for the memory, repeats the read, and calls `done` again. To
  * prepare that, this function frees the result and resets the call, with kv_call_rewind(). If the
  * call does not support that, the owner must start it again with its function from kv.h, but must
  * not call runner_run().
  */
-bool runner_room_find(struct runner *runner, size_t bytes);
-/* Like runner_room_find(), for a response that is sent immediately. After true, the caller has
+bool runner_memory_find(struct runner *runner, size_t bytes);
+/* Like runner_memory_find(), for a response that is sent immediately. After true, the caller has
  * nothing to release: the bytes stay charged to the budget until the loop next measures its memory.
  */
 bool runner_answer_admit(struct runner *runner, size_t bytes);

@@ -25,8 +25,8 @@ struct runners {
     h2o_linklist_t pages;      /* Runners that wait until the engine can read their page */
     h2o_linklist_t cold_pages; /* Like `pages`, for runners that may read the cold disk */
     h2o_linklist_t deserted;   /* Runners whose clients have disconnected */
-    h2o_linklist_t room;       /* Runners that wait for memory */
-    uint64_t room_ms;          /* When the `room` queue was last served */
+    h2o_linklist_t memory;     /* Runners that wait for memory */
+    uint64_t memory_ms;        /* When the `memory` queue was last served */
     unsigned quick_pages_left; /* For the present runner_run() */
 
     /* Used by runner_cold.c: */

@@ -33,7 +33,7 @@ void runner_watch_end(struct runner *runner)
         subscriber_remove(&watch->subscriber);
         waiting_client_end(&watch->client);
         waiting_count(runner->loop, -1);
-        runner->loop->server->rooms.standing -= watch->standing_bytes;
+        runner->loop->server->reservations.standing -= watch->standing_bytes;
         free(watch);
         runner->watch = NULL;
     }
@@ -169,7 +169,7 @@ bool runner_watch_begin(struct runner *runner)
     runner->request->no_timeout = true;
     waiting_count(runner->loop, 1);
     watch->standing_bytes = call->account.counted;
-    runner->loop->server->rooms.standing += watch->standing_bytes;
+    runner->loop->server->reservations.standing += watch->standing_bytes;
     waiting_client_begin(runner->loop, &watch->client, &client, call->watch.until_ms);
     subscriber_ready(&watch->subscriber);
     return true;

@@ -34,7 +34,7 @@ static const char *show(const void *bytes, size_t n, char ret_text[static SHOWN_
 
 void refusal_describe(const struct rule_refusal *refusal, char ret_text[static REFUSAL_TEXT_BYTES])
 {
-    const struct form_fault *fault = &refusal->fault;
+    const struct document_fault *fault = &refusal->fault;
     char key[SHOWN_BYTES], rule[SHOWN_BYTES], more[SHOWN_BYTES], place[SHOWN_BYTES + 8] = "";
 
     if (refusal_is_of_request(refusal)) {

@@ -1,7 +1,7 @@
 /* Checks the values of a write against the rules. A "rule" demands a format, and perhaps a schema,
  * for the keys with a given prefix. A "job" is the check of one write.
  *
- * - form_checker_survey() finds out whether a rule applies. A "light" job has only a little JSON
+ * - rule_checker_survey() finds out whether a rule applies. A "light" job has only a little JSON
  *   and no schema, and is checked at once on the caller's thread.
  * - Any other job waits in the lanes of the quick thread (rule_lanes.h). That thread works on one job
  *   for one time slice, called a turn.
@@ -58,77 +58,77 @@
 /* One checker thread. Only that thread uses `schemas` and `store`. */
 struct level {
     struct thread thread; /* The thread's lock guards `lanes` */
-    struct form_lanes lanes;
+    struct rule_lanes lanes;
     struct level
         *slower; /* Takes over the jobs that exceed `check_ms_max`; NULL: they are refused */
     uint32_t check_ms_max;
     atomic_bool interrupts; /* The node is stopping, so every time limit ends early */
     struct schema_cache schemas;
-    struct form_store store;
+    struct rule_store store;
 };
 
-struct form_checker {
+struct rule_checker {
     struct level quick, slow;
     _Atomic size_t queued_bytes;
 };
 
 /* ---- Which rules apply to a put ---- */
 
-static struct form_key key_of(const struct command_op *put)
+static struct document_key key_of(const struct command_op *put)
 {
     const bool locks = put->type == COMMAND_OP_LOCK;
     const bool ends = put->type == COMMAND_OP_PUT || (put->options & COMMAND_LOCK_ENDS) != 0;
 
-    return (struct form_key){.key = put->key,
-                             .key_len = put->key_len,
-                             .value = put->value,
-                             .value_len = put->value_len,
-                             .flags = put->flags,
-                             .lease = ends ? put->lease : 0,
-                             .holder = locks ? put->lease : 0};
+    return (struct document_key){.key = put->key,
+                                 .key_len = put->key_len,
+                                 .value = put->value,
+                                 .value_len = put->value_len,
+                                 .flags = put->flags,
+                                 .lease = ends ? put->lease : 0,
+                                 .holder = locks ? put->lease : 0};
 }
 
-/* Converts a rule for form_rule_check(). The schema is left NULL; rule_check() adds it. */
-static struct form_rule form_of(const struct form_job *job, const struct rule *rule)
+/* Converts a rule for document_rule_check(). The schema is left NULL; rule_check() adds it. */
+static struct document_rule form_of(const struct rule_job *job, const struct rule *rule)
 {
-    return (struct form_rule){.syntax = rule->syntax,
-                              .prefix = rule->prefix,
-                              .suffix = rule->suffix,
-                              .takes_files = job->takes_files};
+    return (struct document_rule){.syntax = rule->syntax,
+                                  .prefix = rule->prefix,
+                                  .suffix = rule->suffix,
+                                  .takes_files = job->takes_files};
 }
 
 /* Returns whether the key must be checked against a rule that matches its prefix. A rule may also
  * name a suffix, such as ".json".
  *
- * - Some keys, such as locks, hold no document (form_key_is_marker()). Such a key is checked only
+ * - Some keys, such as locks, hold no document (document_key_is_marker()). Such a key is checked only
  *   if the rule names a suffix and the key has it.
  * - Any other key that lacks the rule's suffix is checked only if the schema may name it as a
  *   field. Most such keys are not fields, and so need not wait for the checker thread. A survey
  *   leaves that search in a team's schemas to the thread, so that no team can slow down a loop.
  */
-static bool rule_applies(const struct form_job *job, const struct rule *rule,
-                         const struct form_key *key, bool is_survey)
+static bool rule_applies(const struct rule_job *job, const struct rule *rule,
+                         const struct document_key *key, bool is_survey)
 {
     if (rule_has_suffix(rule, key->key, key->key_len)) {
-        return rule->suffix_len > 0 || !form_key_is_marker(key);
+        return rule->suffix_len > 0 || !document_key_is_marker(key);
     }
-    const struct form_rule form = form_of(job, rule);
-    const size_t at = form_rule_folder(&form, key->key, key->key_len);
-    if (at >= key->key_len || form_key_is_marker(key)) {
+    const struct document_rule form = form_of(job, rule);
+    const size_t at = document_rule_folder(&form, key->key, key->key_len);
+    if (at >= key->key_len || document_key_is_marker(key)) {
         return false;
     }
     return (is_survey && rule_team_is_set(&rule->team)) ||
-           form_rule_may_name(rule->schema, key->key + at, key->key_len - at);
+           document_rule_may_name(rule->schema, key->key + at, key->key_len - at);
 }
 
 /* Collects the rules that a put must satisfy, and returns their number. An unlock without a value
  * has no rules, so that a lock can always be released. */
-static size_t rules_of(const struct form_job *job, const struct command_op *put, bool is_survey,
+static size_t rules_of(const struct rule_job *job, const struct command_op *put, bool is_survey,
                        const struct rule *ret_rules[static RULES_MAX])
 {
     const unsigned kinds = RULE_FORM | RULE_SETTINGS;
     const size_t n_matches = rules_match(job->rules, kinds, put->key, put->key_len, ret_rules);
-    const struct form_key key = key_of(put);
+    const struct document_key key = key_of(put);
     size_t n = 0;
 
     if (put->type == COMMAND_OP_UNLOCK && put->value_len == 0) {
@@ -143,13 +143,13 @@ static size_t rules_of(const struct form_job *job, const struct command_op *put,
 }
 
 struct survey {
-    struct form_job *job;
+    struct rule_job *job;
     size_t bytes;
 };
 
 /* Whether a team's rule may yet take the place of job->rule. A write that a team's rule checks must
  * wait in that team's lane, or the check would hold up the writes of others. */
-static bool may_change_lane(const struct form_job *job)
+static bool may_change_lane(const struct rule_job *job)
 {
     return job->rules->has_teams && !rule_team_is_set(&job->rule->team);
 }
@@ -160,7 +160,7 @@ static bool may_change_lane(const struct form_job *job)
 static bool put_survey(void *context, const struct command_op *put)
 {
     struct survey *survey = context;
-    struct form_job *job = survey->job;
+    struct rule_job *job = survey->job;
     const struct rule *rules[RULES_MAX];
     const size_t n = job->operation->skips_forms ? 0 : rules_of(job, put, true, rules);
 
@@ -173,7 +173,7 @@ static bool put_survey(void *context, const struct command_op *put)
         }
         survey->bytes += put->value_len + 1;
         job->is_light = job->is_light && survey->bytes <= LIGHT_BYTES_MAX &&
-                        rules[i]->syntax == FORM_JSON && rules[i]->schema == NULL;
+                        rules[i]->syntax == DOCUMENT_JSON && rules[i]->schema == NULL;
     }
     if (job->operation->is_dry && !job->has_quota) {
         job->has_quota = rules_match(job->rules, RULE_ROOM, put->key, put->key_len, rules) > 0;
@@ -181,12 +181,12 @@ static bool put_survey(void *context, const struct command_op *put)
     return job->is_light || job->operation->is_dry || may_change_lane(job);
 }
 
-static bool has_whole_document(const struct form_job *job)
+static bool has_whole_document(const struct rule_job *job)
 {
     return job->operation->document != NULL && *job->operation->document->rule != '\0';
 }
 
-void form_checker_survey(struct form_job *job)
+void rule_checker_survey(struct rule_job *job)
 {
     if (has_whole_document(job)) {
         job->rule = rules_find(job->rules, job->operation->document->rule);
@@ -202,9 +202,9 @@ void form_checker_survey(struct form_job *job)
 
 /* The state of one time slice of work on a job. */
 struct turn {
-    struct form_job *job;
+    struct rule_job *job;
     struct level *level; /* NULL for a light job, which is checked without a time limit */
-    struct form_store *store;
+    struct rule_store *store;
     uint64_t until_us;
     size_t n_seen;
     bool is_cut_short;
@@ -217,36 +217,37 @@ struct turn {
 
 /* Collects whether the other puts of the same write are files or fields. */
 struct siblings {
-    const struct form_rule *rule;
+    const struct document_rule *rule;
     const char *except;
     size_t n;
-    enum form_kind kind;
+    enum document_kind kind;
 };
 
 static bool classify_sibling(void *context, const struct command_op *put)
 {
     struct siblings *siblings = context;
-    const struct form_key key = key_of(put);
+    const struct document_key key = key_of(put);
 
     if (key.key != siblings->except && text_begins(key.key, key.key_len, siblings->rule->prefix)) {
-        const enum form_kind kind = form_rule_shown_kind(siblings->rule, &key);
+        const enum document_kind kind = document_rule_shown_kind(siblings->rule, &key);
         siblings->kind = kind > siblings->kind ? kind : siblings->kind;
     }
-    return ++siblings->n < SIBLINGS_MAX && siblings->kind != FORM_SETTING;
+    return ++siblings->n < SIBLINGS_MAX && siblings->kind != DOCUMENT_SETTING;
 }
 
 /* Returns whether the keys near `key` are files (whole documents) or fields. First examines the
  * stored keys in the same folder, that is, with the same prefix up to the last slash. Then tries
  * the folder of the rule's prefix, and then the other puts of the same write. The job caches the
  * last result. */
-static enum form_kind neighbours_ask(const struct form_rule *rule, const struct form_key *key)
+static enum document_kind neighbours_ask(const struct document_rule *rule,
+                                         const struct document_key *key)
 {
     const struct turn *turn = rule->store;
-    struct form_job *job = turn->job;
+    struct rule_job *job = turn->job;
 
     const char *slash = memrchr(key->key, '/', key->key_len);
     const size_t n = slash != NULL ? (size_t)(slash + 1 - key->key) : 0;
-    const size_t root = form_rule_folder(rule, key->key, key->key_len);
+    const size_t root = document_rule_folder(rule, key->key, key->key_len);
     if (job->asked_prefix == rule->prefix && job->asked_len == n &&
         memcmp(job->asked_folder, key->key, n) == 0 &&
         !(job->answer_has_skipped && turn->store->reads_cold)) {
@@ -255,11 +256,11 @@ static enum form_kind neighbours_ask(const struct form_rule *rule, const struct 
     }
     struct siblings siblings = {.rule = rule,
                                 .except = key->key,
-                                .kind = form_store_folder_kind(turn->store, rule, key->key, n)};
-    if (siblings.kind == FORM_UNKNOWN && root < n) {
-        siblings.kind = form_store_folder_kind(turn->store, rule, key->key, root);
+                                .kind = rule_store_folder_kind(turn->store, rule, key->key, n)};
+    if (siblings.kind == DOCUMENT_UNKNOWN && root < n) {
+        siblings.kind = rule_store_folder_kind(turn->store, rule, key->key, root);
     }
-    if (siblings.kind == FORM_UNKNOWN) {
+    if (siblings.kind == DOCUMENT_UNKNOWN) {
         replica_operation_puts_visit(job->operation, classify_sibling, &siblings);
     }
     job->asked_prefix = rule->prefix;
@@ -269,48 +270,48 @@ static enum form_kind neighbours_ask(const struct form_rule *rule, const struct 
     return job->answer = siblings.kind;
 }
 
-static enum form_kind store_ask(const struct form_rule *rule, const struct form_key *key,
-                                bool of_neighbours)
+static enum document_kind store_ask(const struct document_rule *rule,
+                                    const struct document_key *key, bool of_neighbours)
 {
     struct turn *turn = rule->store;
-    enum form_kind kind;
+    enum document_kind kind;
 
     if (of_neighbours) {
         kind = neighbours_ask(rule, key);
     } else {
-        kind = form_store_own_kind(turn->store, rule, key);
+        kind = rule_store_own_kind(turn->store, rule, key);
     }
-    turn->needs_cold = turn->store->has_skipped && !form_rule_is_plain(rule, key);
+    turn->needs_cold = turn->store->has_skipped && !document_rule_is_plain(rule, key);
     return kind;
 }
 
 /* Checks one put against one rule. The check may read stored keys, to decide whether the put's key
  * is a file or a field. A first attempt skips the values in the cold tier. If it skipped any, and
  * it rejected the put or found that the key may be a file, a second attempt reads them too. */
-static enum form_result check_put_warm_first(struct turn *turn, struct form_rule form,
-                                             const struct command_op *put,
-                                             struct form_fault *ret_fault)
+static enum document_result check_put_warm_first(struct turn *turn, struct document_rule form,
+                                                 const struct command_op *put,
+                                                 struct document_fault *ret_fault)
 {
-    struct form_store *store = turn->store;
-    const struct form_key key = key_of(put);
+    struct rule_store *store = turn->store;
+    const struct document_key key = key_of(put);
 
     form.store_ask = store_ask;
     form.store = turn;
-    enum form_result result = form_rule_check(&form, &key, ret_fault);
+    enum document_result result = document_rule_check(&form, &key, ret_fault);
     if (store == NULL || !store->has_skipped) {
         return result;
     }
     store->has_skipped = false;
-    if ((result == FORM_BROKEN || turn->needs_cold) && !time_limit_is_over()) {
+    if ((result == DOCUMENT_BROKEN || turn->needs_cold) && !time_limit_is_over()) {
         store->reads_cold = true;
-        result = form_rule_check(&form, &key, ret_fault);
+        result = document_rule_check(&form, &key, ret_fault);
         store->reads_cold = false;
     }
     return result;
 }
 
 static int refuse(struct replica_operation *operation, const struct rule *rule,
-                  const struct command_op *put, const struct form_fault *fault)
+                  const struct command_op *put, const struct document_fault *fault)
 {
     struct rule_refusal *refusal = calloc(1, sizeof(*refusal) + put->key_len);
 
@@ -330,10 +331,10 @@ static int refuse(struct replica_operation *operation, const struct rule *rule,
 static int refuse_as_slow(const struct turn *turn, const struct rule *rule,
                           const struct command_op *put, const char *cause)
 {
-    struct form_fault fault = {0};
+    struct document_fault fault = {0};
 
     snprintf(fault.message, sizeof(fault.message), "%s", cause);
-    form_overrun_report(rule->name, rule->team.role, cause);
+    rule_overrun_report(rule->name, rule->team.role, cause);
     return refuse(turn->job->operation, rule, put, &fault);
 }
 
@@ -351,29 +352,30 @@ static int give_up(struct turn *turn, const struct rule *rule, const struct comm
 }
 
 static int status_of(const struct turn *turn, const struct rule *rule, const struct command_op *put,
-                     enum form_result result, const struct form_fault *fault)
+                     enum document_result result, const struct document_fault *fault)
 {
     if (turn->store != NULL && turn->store->has_failed) {
         return REPLICA_BUSY;
     }
-    if (result == FORM_BROKEN) {
+    if (result == DOCUMENT_BROKEN) {
         return refuse(turn->job->operation, rule, put, fault);
     }
-    return result == FORM_FITS ? 0 : REPLICA_NO_MEMORY;
+    return result == DOCUMENT_FITS ? 0 : REPLICA_NO_MEMORY;
 }
 
 /* ---- Checking the changes of an undo ---- */
 
 /* Checks a put of an undo that breaks the rule, once more: the violations of the present value pass. */
-static enum form_result put_compare(struct turn *turn, struct form_rule form,
-                                    const struct command_op *put, struct form_fault *ret_fault)
+static enum document_result put_compare(struct turn *turn, struct document_rule form,
+                                        const struct command_op *put,
+                                        struct document_fault *ret_fault)
 {
-    const struct form_key *now = &turn->job->operation->document->keys[turn->job->n_checked];
+    const struct document_key *now = &turn->job->operation->document->keys[turn->job->n_checked];
     struct command_op present = *put;
-    struct form_known known = {0};
+    struct document_known known = {0};
 
     if (now->key_len == 0) {
-        return FORM_BROKEN;
+        return DOCUMENT_BROKEN;
     }
     present.value = now->value;
     present.value_len = now->value_len;
@@ -381,36 +383,37 @@ static enum form_result put_compare(struct turn *turn, struct form_rule form,
     form.known = &known;
     (void)check_put_warm_first(turn, form, &present, ret_fault);
     known.is_complete = true;
-    const enum form_result result = check_put_warm_first(turn, form, put, ret_fault);
+    const enum document_result result = check_put_warm_first(turn, form, put, ret_fault);
     free(known.lines.bytes);
     return result;
 }
 
 /* Checks the document against the rule's whole schema, if the undo changes a field. The violations of
  * the present document pass. */
-static enum form_result document_check(struct form_rule form, const struct rule_document *document,
-                                       struct form_fault *ret_fault)
+static enum document_result document_check(struct document_rule form,
+                                           const struct rule_document *document,
+                                           struct document_fault *ret_fault)
 {
-    const struct form_key *now = document->keys + document->n_changed,
-                          *then = now + document->n_now;
+    const struct document_key *now = document->keys + document->n_changed,
+                              *then = now + document->n_now;
     const size_t n_then = document->n - document->n_changed - document->n_now;
-    struct form_known known = {0};
+    struct document_known known = {0};
     bool changes_field = false;
 
     for (size_t i = 0; i < document->n_changed && !changes_field; i++) {
-        changes_field = form.schema != NULL && form_rule_is_setting(&form, &document->keys[i]);
+        changes_field = form.schema != NULL && document_rule_is_setting(&form, &document->keys[i]);
     }
     if (!changes_field) {
-        return FORM_FITS;
+        return DOCUMENT_FITS;
     }
     if (document->obstacle != NULL) {
-        *ret_fault = (struct form_fault){0};
+        *ret_fault = (struct document_fault){0};
         snprintf(ret_fault->message, sizeof(ret_fault->message),
                  "the whole schema cannot be checked: %s", document->obstacle);
-        return FORM_BROKEN;
+        return DOCUMENT_BROKEN;
     }
-    enum form_result result = fields_check(&form, then, n_then, ret_fault);
-    if (result == FORM_BROKEN) {
+    enum document_result result = fields_check(&form, then, n_then, ret_fault);
+    if (result == DOCUMENT_BROKEN) {
         form.known = &known;
         (void)fields_check(&form, now, document->n_now, ret_fault);
         known.is_complete = true;
@@ -438,13 +441,13 @@ static int refusal_collect(struct replica_operation *operation, size_t i, int st
 
 /* Refuses each field that the undo changes in a broken document. Returns the turn's status. */
 static int fields_refuse(struct replica_operation *operation, const struct rule *rule,
-                         const struct form_rule *form, const struct form_fault *fault)
+                         const struct document_rule *form, const struct document_fault *fault)
 {
     int status = 0;
 
     for (size_t i = 0; i < operation->document->n_changed && status == 0; i++) {
-        const struct form_key *key = &operation->document->keys[i];
-        if (form_rule_is_setting(form, key)) {
+        const struct document_key *key = &operation->document->keys[i];
+        if (document_rule_is_setting(form, key)) {
             const struct command_op put = {.key = key->key, .key_len = key->key_len};
             status = refusal_collect(operation, i, refuse(operation, rule, &put, fault));
         }
@@ -459,8 +462,8 @@ static int fields_refuse(struct replica_operation *operation, const struct rule 
 static int rule_check(struct turn *turn, const struct rule *rule, const struct command_op *put)
 {
     struct level *level = turn->level;
-    struct form_rule form = form_of(turn->job, rule);
-    struct form_fault fault;
+    struct document_rule form = form_of(turn->job, rule);
+    struct document_fault fault;
 
     if (level == NULL) {
         return status_of(turn, rule, put, check_put_warm_first(turn, form, put, &fault), &fault);
@@ -475,13 +478,14 @@ static int rule_check(struct turn *turn, const struct rule *rule, const struct c
         /* No single key is at fault, so the refusal names none. */
         return refuse_as_slow(turn, rule, &(struct command_op){.key = ""}, WRITE_TOO_SLOW);
     }
-    enum form_result result =
-        rule->schema != NULL ? schema_cache_get(&level->schemas, rule, &form.schema) : FORM_FITS;
-    if (result != FORM_FITS && schema_cache_is_slow(&level->schemas, rule)) {
+    enum document_result result = rule->schema != NULL
+                                      ? schema_cache_get(&level->schemas, rule, &form.schema)
+                                      : DOCUMENT_FITS;
+    if (result != DOCUMENT_FITS && schema_cache_is_slow(&level->schemas, rule)) {
         return give_up(turn, rule, put, COMPILE_TOO_SLOW);
     }
-    if (result != FORM_FITS) {
-        fault = (struct form_fault){.message = "this node cannot use the rule's schema"};
+    if (result != DOCUMENT_FITS) {
+        fault = (struct document_fault){.message = "this node cannot use the rule's schema"};
         return status_of(turn, rule, put, result, &fault);
     }
     const uint64_t began_ms = time_limit_used_ms();
@@ -491,14 +495,14 @@ static int rule_check(struct turn *turn, const struct rule *rule, const struct c
     } else {
         result = check_put_warm_first(turn, form, put, &fault);
     }
-    if (result == FORM_BROKEN && document != NULL && !is_whole) {
+    if (result == DOCUMENT_BROKEN && document != NULL && !is_whole) {
         result = put_compare(turn, form, put, &fault);
     }
     if (!time_limit_end()) {
         return give_up(turn, rule, put, TIME_LIMIT_CHECK_TEXT);
     }
     turn->job->used_ms += (uint32_t)(time_limit_used_ms() - began_ms);
-    if (result == FORM_BROKEN && is_whole) {
+    if (result == DOCUMENT_BROKEN && is_whole) {
         return fields_refuse(turn->job->operation, rule, &form, &fault);
     }
     return status_of(turn, rule, put, result, &fault);
@@ -514,7 +518,7 @@ static bool turn_is_over(const struct turn *turn)
 static bool put_check(void *context, const struct command_op *put)
 {
     struct turn *turn = context;
-    struct form_job *job = turn->job;
+    struct rule_job *job = turn->job;
     const struct rule *rules[RULES_MAX];
 
     if (turn->n_seen++ < job->n_checked) {
@@ -550,7 +554,7 @@ static bool put_check(void *context, const struct command_op *put)
     return turn->status == 0;
 }
 
-int form_checker_check_now(struct form_job *job)
+int rule_checker_check_now(struct rule_job *job)
 {
     struct turn turn = {.job = job};
 
@@ -572,7 +576,7 @@ static int document_turn(struct turn *turn)
 static bool run_time_slice(struct turn *turn, uint64_t now_us)
 {
     struct level *level = turn->level;
-    struct form_job *job = turn->job;
+    struct rule_job *job = turn->job;
 
     turn->until_us = now_us + TURN_US;
     if (atomic_load(&level->thread.stopping)) {
@@ -594,10 +598,10 @@ static bool run_time_slice(struct turn *turn, uint64_t now_us)
 
 /* ---- Queueing jobs ---- */
 
-static int level_submit(struct level *level, struct form_job *job)
+static int level_submit(struct level *level, struct rule_job *job)
 {
     thread_lock(&level->thread);
-    const int status = form_lanes_add(&level->lanes, job);
+    const int status = rule_lanes_add(&level->lanes, job);
     thread_notify(&level->thread);
     thread_unlock(&level->thread);
     return status;
@@ -611,7 +615,7 @@ static uint64_t owner_of(const struct rule *rule, const char *user)
     return XXH3_64bits(user, strlen(user)) ^ (uintptr_t)rule;
 }
 
-int form_checker_submit(struct form_checker *checker, struct form_job *job, const char *user)
+int rule_checker_submit(struct rule_checker *checker, struct rule_job *job, const char *user)
 {
     job->owner = owner_of(job->rule, user);
     return level_submit(&checker->quick, job);
@@ -635,11 +639,11 @@ static void job_pass(const struct turn *turn)
 /* ---- Running, starting and stopping the checker threads ---- */
 
 /* Waits for a job. Returns NULL if the thread must stop and no job is left. */
-static struct form_job *job_await(struct level *level)
+static struct rule_job *job_await(struct level *level)
 {
-    struct form_job *job;
+    struct rule_job *job;
 
-    while ((job = form_lanes_choose(&level->lanes)) == NULL &&
+    while ((job = rule_lanes_choose(&level->lanes)) == NULL &&
            !atomic_load(&level->thread.stopping)) {
         (void)thread_wait(&level->thread, NULL);
     }
@@ -650,16 +654,16 @@ static void level_run(void *context)
 {
     struct level *level = context;
 
-    form_overrun_watch(&level->interrupts);
+    rule_overrun_watch(&level->interrupts);
     thread_lock(&level->thread);
-    for (struct form_job *job; (job = job_await(level)) != NULL;) {
+    for (struct rule_job *job; (job = job_await(level)) != NULL;) {
         struct turn turn = {.job = job, .level = level, .store = &level->store};
         thread_unlock(&level->thread);
         const uint64_t began_us = clock_now_us();
         const bool is_over = run_time_slice(&turn, began_us);
         const uint64_t took_us = clock_now_us() - began_us + 1;
         thread_lock(&level->thread);
-        form_lanes_charge(&level->lanes, took_us, is_over);
+        rule_lanes_charge(&level->lanes, took_us, is_over);
         if (is_over) {
             thread_unlock(&level->thread);
             job_pass(&turn);
@@ -669,19 +673,19 @@ static void level_run(void *context)
     thread_unlock(&level->thread);
     time_limit_close();
     schema_cache_switch(&level->schemas, rules_empty());
-    form_store_close(&level->store);
+    rule_store_close(&level->store);
 }
 
-struct form_checker *form_checker_start(struct tiers *tiers, struct budget *budget,
+struct rule_checker *rule_checker_start(struct tiers *tiers, struct budget *budget,
                                         size_t lane_jobs_max)
 {
-    struct form_checker *checker = calloc(1, sizeof(*checker));
+    struct rule_checker *checker = calloc(1, sizeof(*checker));
 
     if (checker == NULL) {
         return NULL;
     }
     struct level *quick = &checker->quick, *slow = &checker->slow;
-    quick->lanes = slow->lanes = (struct form_lanes){
+    quick->lanes = slow->lanes = (struct rule_lanes){
         .budget = budget, .all_bytes = &checker->queued_bytes, .lane_jobs_max = lane_jobs_max};
     quick->store.tiers = slow->store.tiers = tiers;
     quick->slower = slow;
@@ -692,20 +696,20 @@ struct form_checker *form_checker_start(struct tiers *tiers, struct budget *budg
     slow->schemas.bytes_max = SCHEMA_CACHE_BYTES_MAX / 4;
     if (thread_start(&slow->thread, "forms-slow", level_run, slow) != 0 ||
         thread_start(&quick->thread, "forms", level_run, quick) != 0) {
-        form_checker_stop(checker);
+        rule_checker_stop(checker);
         return NULL;
     }
     return checker;
 }
 
-void form_checker_drain(struct form_checker *checker)
+void rule_checker_drain(struct rule_checker *checker)
 {
     if (checker != NULL) {
         atomic_store(&checker->slow.interrupts, true);
     }
 }
 
-void form_checker_stop(struct form_checker *checker)
+void rule_checker_stop(struct rule_checker *checker)
 {
     if (checker != NULL) {
         atomic_store(&checker->quick.interrupts, true);

@@ -15,11 +15,11 @@
 #include "tiers/tiers.h"
 
 /* The check of one write. Initialize it with `is_light` true and `rule` NULL. After
- * form_checker_submit(), the checker thread owns this struct and `operation`, until it puts the
+ * rule_checker_submit(), the checker thread owns this struct and `operation`, until it puts the
  * operation into the queue operation->reply. */
-struct form_job {
+struct rule_job {
     /* The write. The checker returns it through its `reply` inbox. Its `status` is then a result of
-     * form_checker_check_now(), or REPLICA_BUSY or REPLICA_SHUTDOWN. */
+     * rule_checker_check_now(), or REPLICA_BUSY or REPLICA_SHUTDOWN. */
     struct replica_operation *operation;
     const struct rules *rules; /* The rules to check against; borrowed */
     uint64_t until_ms;         /* Deadline of the check, on the monotonic clock */
@@ -31,7 +31,7 @@ struct form_job {
      * the write with REPLICA_BUSY. */
     atomic_bool is_withdrawn;
 
-    /* Set by form_checker_survey(): */
+    /* Set by rule_checker_survey(): */
     const struct rule *rule; /* The rule that selects the lane; NULL if no rule applies */
     bool is_light;           /* The check is cheaper than a round trip to the checker thread */
     bool has_quota; /* The write is a dry run, and a rule with a quota matches one of its keys */
@@ -42,35 +42,35 @@ struct form_job {
     uint32_t used_ms;       /* The processor time that the finished checks have taken */
     size_t n_checked;       /* The number of puts that have been checked */
     size_t n_rules_checked; /* The number of rules that the next put has passed */
-    struct form_job *next;
+    struct rule_job *next;
     /* These fields cache the last lookup of whether the keys in a folder (a key prefix that ends
      * with a slash) hold whole documents or single fields of a document. Further puts into the same
      * folder reuse the result. */
     const char *asked_prefix, *asked_folder;
     uint32_t asked_len;
-    enum form_kind answer;
+    enum document_kind answer;
     bool answer_has_skipped;
 };
 
 /* Starts the checker threads. Queued writes are charged to `budget`. Borrows `tiers` and `budget`.
  * Returns NULL if memory or the thread cannot be allocated. */
-struct form_checker *form_checker_start(struct tiers *tiers, struct budget *budget,
+struct rule_checker *rule_checker_start(struct tiers *tiers, struct budget *budget,
                                         size_t lane_jobs_max);
 /* Begins a stop: from now on the slow thread interrupts its checks with REPLICA_SHUTDOWN, so that the
  * stop need not wait for them. Quick checks go on. `checker` may be NULL. */
-void form_checker_drain(struct form_checker *checker);
+void rule_checker_drain(struct rule_checker *checker);
 /* Stops and frees the checker, which may be NULL. Interrupts the running checks. Their operations
  * and the queued ones are sent back with the status REPLICA_SHUTDOWN. No thread may submit any more. */
-void form_checker_stop(struct form_checker *checker);
+void rule_checker_stop(struct rule_checker *checker);
 
 /* Determines which checks the write needs, and sets the job's `rule`, `is_light` and `has_quota`.
  * Quotas are looked up only for a dry run. */
-void form_checker_survey(struct form_job *job);
+void rule_checker_survey(struct rule_job *job);
 /* Checks a job with `is_light` on the calling thread. Returns 0, REPLICA_NO_MEMORY or
  * REPLICA_BREAKS_RULE. In the last case, the operation's `refusal` has the details. */
-int form_checker_check_now(struct form_job *job);
+int rule_checker_check_now(struct rule_job *job);
 /* Queues a job for the checker threads. job->rule must be set. `user` names the sender, and may be
  * empty. Returns 0, REPLICA_BUSY or REPLICA_NO_MEMORY. */
-int form_checker_submit(struct form_checker *checker, struct form_job *job, const char *user);
+int rule_checker_submit(struct rule_checker *checker, struct rule_job *job, const char *user);
 
 #endif

@@ -11,18 +11,18 @@
 /* A job stays at the front of its lane while it is being checked. An empty lane stays until the
  * others have caught up with its time. Otherwise an owner who sends one slow write after the other
  * would start afresh with each. */
-struct form_lane {
+struct rule_lane {
     uint64_t owner;
     bool is_large;
-    struct form_job *first, *last;
+    struct rule_job *first, *last;
     size_t n, bytes;
     uint64_t served_us;
-    struct form_lane *next;
+    struct rule_lane *next;
 };
 
 /* Returns whether a new job must be refused. Only the jobs that are already queued count, so that a
  * write of any size can be admitted. `lane` is NULL if the job's lane does not exist yet. */
-static bool lane_is_full(const struct form_lanes *lanes, const struct form_lane *lane,
+static bool lane_is_full(const struct rule_lanes *lanes, const struct rule_lane *lane,
                          bool is_large)
 {
     const size_t most = budget_max(lanes->budget);
@@ -34,11 +34,11 @@ static bool lane_is_full(const struct form_lanes *lanes, const struct form_lane 
     return has_jobs && (lane->n >= lanes->lane_jobs_max || lane->bytes >= most / LANE_SHARE);
 }
 
-int form_lanes_add(struct form_lanes *lanes, struct form_job *job)
+int rule_lanes_add(struct rule_lanes *lanes, struct rule_job *job)
 {
     const size_t bytes = job->operation->command_bytes;
     const bool is_large = bytes > SMALL_BYTES_MAX;
-    struct form_lane **link = &lanes->oldest;
+    struct rule_lane **link = &lanes->oldest;
 
     while (*link != NULL && ((*link)->owner != job->owner || (*link)->is_large != is_large)) {
         link = &(*link)->next;
@@ -46,13 +46,13 @@ int form_lanes_add(struct form_lanes *lanes, struct form_job *job)
     if (lane_is_full(lanes, *link, is_large)) {
         return REPLICA_BUSY;
     }
-    struct form_lane *lane = *link;
+    struct rule_lane *lane = *link;
     if (lane == NULL) {
         lane = *link = malloc(sizeof(*lane));
         if (lane == NULL) {
             return REPLICA_NO_MEMORY;
         }
-        *lane = (struct form_lane){.owner = job->owner, .is_large = is_large};
+        *lane = (struct rule_lane){.owner = job->owner, .is_large = is_large};
     }
     if (lane->n++ == 0) {
         lane->first = job;
@@ -68,9 +68,9 @@ int form_lanes_add(struct form_lanes *lanes, struct form_job *job)
 }
 
 /* Frees the empty lanes that have used no more than `served_us`. */
-static void empty_lanes_free(struct form_lanes *lanes, uint64_t served_us)
+static void empty_lanes_free(struct rule_lanes *lanes, uint64_t served_us)
 {
-    for (struct form_lane **link = &lanes->oldest, *lane; (lane = *link) != NULL;) {
+    for (struct rule_lane **link = &lanes->oldest, *lane; (lane = *link) != NULL;) {
         if (lane->n == 0 && lane->served_us <= served_us) {
             *link = lane->next;
             free(lane);
@@ -80,11 +80,11 @@ static void empty_lanes_free(struct form_lanes *lanes, uint64_t served_us)
     }
 }
 
-struct form_job *form_lanes_choose(struct form_lanes *lanes)
+struct rule_job *rule_lanes_choose(struct rule_lanes *lanes)
 {
-    struct form_lane *chosen = NULL;
+    struct rule_lane *chosen = NULL;
 
-    for (struct form_lane *lane = lanes->oldest; lane != NULL; lane = lane->next) {
+    for (struct rule_lane *lane = lanes->oldest; lane != NULL; lane = lane->next) {
         if (lane->n > 0 && (chosen == NULL || lane->served_us < chosen->served_us)) {
             chosen = lane;
         }
@@ -94,15 +94,15 @@ struct form_job *form_lanes_choose(struct form_lanes *lanes)
         empty_lanes_free(lanes, UINT64_MAX);
         return NULL;
     }
-    struct form_job *job = chosen->first;
+    struct rule_job *job = chosen->first;
     lanes->served_us = chosen->served_us;
     empty_lanes_free(lanes, lanes->served_us);
     return job;
 }
 
-void form_lanes_charge(struct form_lanes *lanes, uint64_t took_us, bool is_over)
+void rule_lanes_charge(struct rule_lanes *lanes, uint64_t took_us, bool is_over)
 {
-    struct form_lane *lane = lanes->chosen;
+    struct rule_lane *lane = lanes->chosen;
     const size_t bytes = lane->first->operation->command_bytes;
 
     lane->served_us += took_us;

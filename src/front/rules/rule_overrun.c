@@ -11,7 +11,7 @@
 
 #define LOG_INTERVAL_MS 10000
 
-void form_overrun_watch(const atomic_bool *stopping)
+void rule_overrun_watch(const atomic_bool *stopping)
 {
     if (!time_limit_open(stopping)) {
         log_warning("checks have no time limit: cannot create a timer",
@@ -19,7 +19,7 @@ void form_overrun_watch(const atomic_bool *stopping)
     }
 }
 
-void form_overrun_report(const char *rule, const char *team, const char *cause)
+void rule_overrun_report(const char *rule, const char *team, const char *cause)
 {
     static _Atomic uint64_t silent_until_ms;
     const uint64_t now_ms = clock_now_ms();

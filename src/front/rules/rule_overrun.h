@@ -5,9 +5,9 @@
 #include <stdatomic.h>
 
 /* Calls time_limit_open(), and logs a failure. */
-void form_overrun_watch(const atomic_bool *stopping);
+void rule_overrun_watch(const atomic_bool *stopping);
 /* Counts a refusal, and logs at most one in ten seconds. `rule` is NULL for the schema of a new
  * rule. `team` is empty for an administrator's rule. */
-void form_overrun_report(const char *rule, const char *team, const char *cause);
+void rule_overrun_report(const char *rule, const char *team, const char *cause);
 
 #endif

@@ -8,7 +8,7 @@
 #include "document/schema/rule.h"
 #include "tiers/tiers.h"
 
-struct form_store {
+struct rule_store {
     struct tiers *tiers;
     struct tiers_reader *reader; /* Opened on first use */
     /* A read failed, so the result is invalid; a retry may succeed. The owner resets this flag. */
@@ -19,12 +19,13 @@ struct form_store {
     bool has_skipped;
 };
 
-enum form_kind form_store_own_kind(struct form_store *store, const struct form_rule *rule,
-                                   const struct form_key *key);
+enum document_kind rule_store_own_kind(struct rule_store *store, const struct document_rule *rule,
+                                       const struct document_key *key);
 /* Returns whether the keys with the prefix `folder` are whole documents or single fields, judged by
  * the first few of them. */
-enum form_kind form_store_folder_kind(struct form_store *store, const struct form_rule *rule,
-                                      const char *folder, size_t n);
-void form_store_close(struct form_store *store);
+enum document_kind rule_store_folder_kind(struct rule_store *store,
+                                          const struct document_rule *rule, const char *folder,
+                                          size_t n);
+void rule_store_close(struct rule_store *store);
 
 #endif

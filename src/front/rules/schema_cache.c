@@ -16,8 +16,8 @@ static size_t place_of(const struct rules *rules, const struct rule *rule)
 
 static void item_drop(struct schema_cache *cache, size_t place)
 {
-    cache->bytes -= form_schema_bytes(cache->items[place]);
-    form_schema_free(cache->items[place]);
+    cache->bytes -= document_schema_bytes(cache->items[place]);
+    document_schema_free(cache->items[place]);
     cache->items[place] = NULL;
 }
 
@@ -26,7 +26,7 @@ void schema_cache_switch(struct schema_cache *cache, const struct rules *rules)
     if (cache->rules == rules) {
         return;
     }
-    struct form_schema *kept[RULES_MAX] = {0};
+    struct document_schema *kept[RULES_MAX] = {0};
     bool is_slow[RULES_MAX] = {0};
     for (size_t i = 0; cache->rules != NULL && i < cache->rules->n; i++) {
         if (cache->items[i] == NULL && !cache->is_slow[i]) {
@@ -51,7 +51,7 @@ static void largest_drop(struct schema_cache *cache)
     size_t largest = 0, largest_bytes = 0;
 
     for (size_t i = 0; i < cache->rules->n; i++) {
-        const size_t bytes = cache->items[i] != NULL ? form_schema_bytes(cache->items[i]) : 0;
+        const size_t bytes = cache->items[i] != NULL ? document_schema_bytes(cache->items[i]) : 0;
         if (bytes > largest_bytes) {
             largest = i;
             largest_bytes = bytes;
@@ -60,26 +60,26 @@ static void largest_drop(struct schema_cache *cache)
     item_drop(cache, largest);
 }
 
-enum form_result schema_cache_get(struct schema_cache *cache, const struct rule *rule,
-                                  struct form_schema **ret_schema)
+enum document_result schema_cache_get(struct schema_cache *cache, const struct rule *rule,
+                                      struct document_schema **ret_schema)
 {
     const size_t place = place_of(cache->rules, rule);
 
     assert(place < cache->rules->n);
     if (cache->is_slow[place]) {
-        return FORM_BROKEN;
+        return DOCUMENT_BROKEN;
     }
     if (cache->items[place] == NULL) {
-        struct form_schema *schema;
+        struct document_schema *schema;
         time_limit_begin(cache->compile_ms_max);
-        const enum form_result result =
-            form_schema_new(rule->schema, rule->schema_len, &schema, &(struct form_fault){0});
+        const enum document_result result = document_schema_new(
+            rule->schema, rule->schema_len, &schema, &(struct document_fault){0});
         const bool is_in_time = time_limit_end();
-        if (result != FORM_FITS) {
+        if (result != DOCUMENT_FITS) {
             cache->is_slow[place] = !is_in_time;
             return result;
         }
-        const size_t bytes = form_schema_bytes(schema);
+        const size_t bytes = document_schema_bytes(schema);
         while (cache->bytes > 0 && cache->bytes + bytes > cache->bytes_max) {
             largest_drop(cache);
         }
@@ -87,7 +87,7 @@ enum form_result schema_cache_get(struct schema_cache *cache, const struct rule 
         cache->bytes += bytes;
     }
     *ret_schema = cache->items[place];
-    return FORM_FITS;
+    return DOCUMENT_FITS;
 }
 
 bool schema_cache_is_slow(const struct schema_cache *cache, const struct rule *rule)

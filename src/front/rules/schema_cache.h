@@ -15,7 +15,7 @@ struct schema_cache {
     /* The cache holds a reference to the rules, so that a rule's address cannot be reused for
      * another rule. */
     const struct rules *rules;
-    struct form_schema *items[RULES_MAX]; /* Indexed like rules->items; NULL if not compiled */
+    struct document_schema *items[RULES_MAX]; /* Indexed like rules->items; NULL if not compiled */
     bool
         is_slow[RULES_MAX]; /* The schema has exceeded `compile_ms_max`, so it is not tried again */
 };
@@ -24,10 +24,10 @@ struct schema_cache {
  * others. With rules_empty(), the cache holds nothing any more. */
 void schema_cache_switch(struct schema_cache *cache, const struct rules *rules);
 /* Finds or compiles the schema of `rule`, which must have one and be among the cache's rules.
- * Returns a result of form_schema_new(). *ret_schema is valid until the next call. */
-enum form_result schema_cache_get(struct schema_cache *cache, const struct rule *rule,
-                                  struct form_schema **ret_schema);
-/* Returns whether schema_cache_get() gives FORM_BROKEN because the schema compiles too slowly. */
+ * Returns a result of document_schema_new(). *ret_schema is valid until the next call. */
+enum document_result schema_cache_get(struct schema_cache *cache, const struct rule *rule,
+                                      struct document_schema **ret_schema);
+/* Returns whether schema_cache_get() gives DOCUMENT_BROKEN because the schema compiles too slowly. */
 bool schema_cache_is_slow(const struct schema_cache *cache, const struct rule *rule);
 
 #endif

@@ -34,45 +34,45 @@ struct check {
     schema_check_done done;
     const atomic_bool *stopping; /* The loop is stopping */
     uint64_t until_ms;           /* The request's deadline; after it, the schema is not compiled */
-    enum form_result result;
-    struct form_fault fault;
+    enum document_result result;
+    struct document_fault fault;
     char schema[];
 };
 
-static enum form_result compile_in_time(struct check *check)
+static enum document_result compile_in_time(struct check *check)
 {
     const bool is_of_team = rule_team_is_set(&check->team);
     const uint32_t ms_max = is_of_team ? TEAM_COMPILE_MS_MAX : ADMIN_COMPILE_MS_MAX;
     const size_t n = strlen(check->schema);
-    struct form_schema *schema = NULL;
-    struct form_fault *fault = &check->fault;
+    struct document_schema *schema = NULL;
+    struct document_fault *fault = &check->fault;
 
-    form_overrun_watch(check->stopping);
+    rule_overrun_watch(check->stopping);
     time_limit_begin(ms_max);
-    const enum form_result result = is_of_team
-                                        ? form_schema_new_quickly(check->schema, n, &schema, fault)
-                                        : form_schema_new(check->schema, n, &schema, fault);
+    const enum document_result result =
+        is_of_team ? document_schema_new_quickly(check->schema, n, &schema, fault)
+                   : document_schema_new(check->schema, n, &schema, fault);
     const bool is_in_time = time_limit_end();
     time_limit_close();
-    form_schema_free(schema);
+    document_schema_free(schema);
     if (is_in_time) {
         return result;
     }
     if (*check->stopping) {
-        return FORM_NO_MEMORY;
+        return DOCUMENT_NO_MEMORY;
     }
-    *fault = (struct form_fault){0};
+    *fault = (struct document_fault){0};
     snprintf(fault->message, sizeof(fault->message),
              "compiling takes more than %u ms of processor time; simplify the patterns", ms_max);
-    form_overrun_report(NULL, check->team.role, fault->message);
-    return FORM_BROKEN;
+    rule_overrun_report(NULL, check->team.role, fault->message);
+    return DOCUMENT_BROKEN;
 }
 
 static int check_run(struct worker_job *job)
 {
     struct check *check = (struct check *)job;
 
-    check->result = clock_now_ms() < check->until_ms ? compile_in_time(check) : FORM_NO_MEMORY;
+    check->result = clock_now_ms() < check->until_ms ? compile_in_time(check) : DOCUMENT_NO_MEMORY;
     inbox_put_chain(check->reply, &check->item, &check->item);
     return 0;
 }

@@ -14,10 +14,10 @@
 #include "front/loop/request.h"
 #include "state/rules/rules.h"
 
-/* Completion callback, with the results of form_schema_new(). It is called later, unless the
+/* Completion callback, with the results of document_schema_new(). It is called later, unless the
  * request has ended by then. */
-typedef void (*schema_check_done)(struct request *request, enum form_result result,
-                                  const struct form_fault *fault);
+typedef void (*schema_check_done)(struct request *request, enum document_result result,
+                                  const struct document_fault *fault);
 
 /* Queues a copy of the schema for compilation. Returns false if the queue, or the part of it that
  * `team` may use, is full, or if memory or the thread cannot be allocated. */

@@ -36,7 +36,7 @@ struct passage {
     const void *client;
     enum stage stage;
     bool outcome_was_known; /* No earlier operation of the request can have had an effect */
-    struct form_job job;
+    struct rule_job job;
     struct replica_operation *guards; /* For a dry run: a write with only its conditions */
     struct rule_refusal *refusal;     /* In stage RECALLED: why the rule refused the write */
     /* Used in stage RECALLED, while the replica looks for an earlier result with the write's
@@ -242,7 +242,7 @@ static bool declares_files(const h2o_req_t *req)
 
 /* Creates the write's passage, submits the write to the checker thread if needed, and queues it
  * behind the earlier writes of its connection. Returns 0 or a REPLICA_ code. */
-static int passage_begin(struct request *request, const struct form_job *job)
+static int passage_begin(struct request *request, const struct rule_job *job)
 {
     struct loop *loop = request->loop;
     struct replica_operation *operation = job->operation;
@@ -270,7 +270,7 @@ static int passage_begin(struct request *request, const struct form_job *job)
         passage->job.until_ms = request->no_timeout
                                     ? clock_now_ms() + loop->server->options.request_timeout_ms
                                     : UINT64_MAX;
-        status = form_checker_submit(loop->server->form_checker, &passage->job,
+        status = rule_checker_submit(loop->server->rule_checker, &passage->job,
                                      request->caller != NULL ? request->caller->identity.name : "");
     }
     if (status != 0) {
@@ -292,14 +292,14 @@ static bool is_behind_others(const struct request *request)
 
 int write_gate_submit(struct request *request, struct replica_operation *operation)
 {
-    struct form_job job = {
+    struct rule_job job = {
         .operation = operation, .rules = loop_rules(request->loop), .is_light = true};
 
     if (!operation->only_repeats &&
         (job.rules->kinds & (operation->is_dry ? RULE_FORM | RULE_ROOM : RULE_FORM)) != 0) {
-        form_checker_survey(&job);
+        rule_checker_survey(&job);
         if (job.rule != NULL && job.is_light) {
-            operation->status = form_checker_check_now(&job);
+            operation->status = rule_checker_check_now(&job);
         } else {
             operation->status = 0;
         }

@@ -202,7 +202,7 @@ static void held_publish(struct loop *loop)
             const size_t bytes = connection->held_bytes + connection->answer_bytes;
             standing += connection->held_bytes;
             answers += connection->answer_bytes;
-            small += room_small_bytes(server, connection->answer_bytes);
+            small += reservation_small_bytes(server, connection->answer_bytes);
             largest = bytes > largest ? bytes : largest;
             largest_request =
                 connection->held_bytes > largest_request ? connection->held_bytes : largest_request;
@@ -211,10 +211,10 @@ static void held_publish(struct loop *loop)
     const size_t before = loop->buffers.standing_bytes, now = standing + other;
     budget_force(server->budget, subtract_or_zero(now, before));
     budget_give(server->budget, subtract_or_zero(before, now));
-    server->rooms.standing += now - before;
+    server->reservations.standing += now - before;
     budget_force(server->budget, subtract_or_zero(answers, loop->buffers.answer_bytes));
     budget_give(server->budget, subtract_or_zero(loop->buffers.answer_bytes, answers));
-    server->rooms.granted += small - loop->buffers.small_bytes;
+    server->reservations.granted += small - loop->buffers.small_bytes;
     server->buffers.held_bytes += standing + answers - loop->buffers.held_bytes;
     server->buffers.request_bytes += standing - loop->buffers.request_bytes;
     loop->buffers.request_bytes = standing;
@@ -318,7 +318,7 @@ static void update_slowness(struct loop_connection *connection, uint64_t now)
 
     connection->sends_slowly = slow.sends && connection->granted_bytes > 0;
     connection->reads_slowly = slow.reads && taken < due;
-    connection->lead_bytes = number_least(subtract_or_zero(taken, due), LEAD_BYTES_MAX);
+    connection->lead_bytes = number_min(subtract_or_zero(taken, due), LEAD_BYTES_MAX);
     if (connection->answering && !connection->reads_slowly) {
         connection->reading_ms = now;
     }
@@ -539,7 +539,7 @@ static void slow_cut(struct loop *loop, uint64_t now)
     const struct front_server *server = loop->server;
     const bool was_refused = server->buffers.refused_ms + PRESSED_MS > now;
     const size_t wanted = budget_wanted(server->budget) + was_refused + is_overdrawn(server, 0);
-    const size_t all = wanted + budget_wanted(server->rooms.bodies);
+    const size_t all = wanted + budget_wanted(server->reservations.bodies);
     struct loop_connection *connection;
 
     if (all == 0 || loop->buffers.pressed_ms == 0) {

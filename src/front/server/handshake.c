@@ -203,7 +203,7 @@ static void turn_take(struct loop_connection *connection)
     const struct front_server_options *options = &loop->server->options;
     struct handshake *handshake = connection->handshake;
     SSL_CTX *context = tls_context(options->tls, TLS_SERVE_CLIENTS);
-    handshake->tls = tls_socket_new(loop->handshakes.room, connection->socket, context);
+    handshake->tls = tls_socket_new(loop->handshakes.reservation, connection->socket, context);
     SSL_CTX_free(context);
     handshake->until_ms =
         clock_now_ms() +

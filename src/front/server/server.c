@@ -165,10 +165,10 @@ int front_server_start(const struct front_server_options *options, struct front_
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
-    if (!rooms_shared_open(server) || (server->rule_rate = rule_rate_new()) == NULL ||
+    if (!reservations_shared_open(server) || (server->rule_rate = rule_rate_new()) == NULL ||
         (server->order_cache = order_cache_new(server->budget)) == NULL ||
         (server->range_cache = range_cache_new(options->tiers, server->budget)) == NULL ||
-        (server->form_checker = form_checker_start(options->tiers, server->budget,
+        (server->rule_checker = rule_checker_start(options->tiers, server->budget,
                                                    options->requests_in_flight_max / 2)) == NULL) {
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
@@ -229,14 +229,14 @@ void front_server_tiers_measure(struct front_server *server)
 
 void front_server_stop(struct front_server *server, uint32_t drain_ms)
 {
-    form_checker_drain(server->form_checker);
+    rule_checker_drain(server->rule_checker);
     ask_to_stop(server, drain_ms);
     logins_stop(server->logins);
     server->logins = NULL;
     sign_ins_stop(server->sign_ins);
     server->sign_ins = NULL;
-    form_checker_stop(server->form_checker);
-    server->form_checker = NULL;
+    rule_checker_stop(server->rule_checker);
+    server->rule_checker = NULL;
     for (size_t i = 0; i < server->n_loops; i++) {
         server_loop_close(&server->loops[i]);
     }
@@ -258,7 +258,7 @@ void front_server_free(struct front_server *server)
     order_cache_free(server->order_cache);
     rule_rate_free(server->rule_rate);
     range_cache_free(server->range_cache);
-    rooms_shared_close(server);
+    reservations_shared_close(server);
     handshakes_close(server);
     h2o_config_dispose(&server->config);
     free(server->loops);

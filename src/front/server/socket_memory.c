@@ -36,7 +36,7 @@ static size_t queued_bytes(int fd)
     }
     /* TCP reports its output as queued, and a socket pair as allocated. */
     return memory[SK_MEMINFO_RMEM_ALLOC] +
-           number_most(memory[SK_MEMINFO_WMEM_QUEUED], memory[SK_MEMINFO_WMEM_ALLOC]);
+           number_max(memory[SK_MEMINFO_WMEM_QUEUED], memory[SK_MEMINFO_WMEM_ALLOC]);
 }
 
 /* Gives a fast connection a higher limit of unsent bytes, and takes it from one that has slowed
@@ -47,7 +47,7 @@ static void unsent_limit_fit(int fd, struct loop_connection_socket_memory *memor
     const uint64_t bytes_per_ms = (moved_bytes - memory->moved_bytes) / (now_ms - memory->moved_ms);
     const bool is_fast = bytes_per_ms >= FAST_BYTES_PER_MS;
     const int limit = is_fast
-                          ? (int)number_least(bytes_per_ms * FAST_UNSENT_MS, FAST_UNSENT_BYTES_MAX)
+                          ? (int)number_min(bytes_per_ms * FAST_UNSENT_MS, FAST_UNSENT_BYTES_MAX)
                           : LISTENERS_UNSENT_BYTES;
 
     if (is_fast || memory->is_fast) {

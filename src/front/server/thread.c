@@ -73,7 +73,7 @@ static void connection_closed(void *pointer)
         connection->next->link = connection->link;
     }
     linger_begin(connection);
-    room_leave(&http_of(connection)->intake.body);
+    reservation_leave(&http_of(connection)->intake.body);
     atomic_fetch_sub_explicit(&connection->loop->server->connections, 1, memory_order_relaxed);
     caller_forget(connection);
     auth_header_cache_forget(connection);
@@ -206,7 +206,7 @@ static bool connection_adopt(const struct loop_connection *client, int fd)
 static void enable_keepalive(int fd, unsigned ms)
 {
     enum { PROBES = 4, PAUSE_S_MAX = 3600 };
-    const int pause_s = (int)number_least(ms / 1000 / PROBES + 1, PAUSE_S_MAX);
+    const int pause_s = (int)number_min(ms / 1000 / PROBES + 1, PAUSE_S_MAX);
 
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
     (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &pause_s, sizeof(pause_s));
@@ -227,7 +227,7 @@ static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
     connection->takes_grpc = any;
     connection->source = source_of_socket(h2o_socket_get_fd(socket), &connection->is_local);
     enable_keepalive(h2o_socket_get_fd(socket), loop->server->options.idle_timeout_ms);
-    if (loop->handshakes.room != NULL) {
+    if (loop->handshakes.reservation != NULL) {
         handshake_begin(connection);
     } else {
         server_connection_serve(connection, false);
@@ -335,16 +335,16 @@ static void run_iteration(struct loop *loop)
 
     if (!watching_is_due(loop) && !topics_are_due(loop) && !grpc_is_due(loop) &&
         !gzip_is_due(loop)) {
-        sleep_ms = runners_sleep_ms(loop, rooms_wait(loop) ? ROOMS_MS : ROUND_MS_MAX);
+        sleep_ms = runners_sleep_ms(loop, reservations_wait(loop) ? ROOMS_MS : ROUND_MS_MAX);
     }
     h2o_evloop_run(loop->context.loop, sleep_ms);
     if (loop->has_replies) {
         loop->has_replies = false;
         request_replies(loop);
     }
-    if (rooms_wait(loop)) {
+    if (reservations_wait(loop)) {
         buffers_recount(loop);
-        rooms_turn(loop);
+        reservations_turn(loop);
     }
     topics_turn(loop);
     watching_turn(loop);
@@ -436,7 +436,7 @@ static void inputs_end(struct loop *loop)
 
 static void waiting_end(struct loop *loop)
 {
-    rooms_end(loop);
+    reservations_end(loop);
     request_end_all(loop);
 }
 
@@ -572,7 +572,7 @@ int server_loop_open(struct loop *loop, struct front_server *server,
 
     memset(loop, 0, sizeof(*loop));
     loop->server = server;
-    rooms_open(loop);
+    reservations_open(loop);
     h2o_linklist_init_anchor(&loop->compressing);
     h2o_context_init(&loop->context, h2o_evloop_create(), &server->config);
     loop->accept = (h2o_accept_ctx_t){.ctx = &loop->context, .hosts = server->config.hosts};
@@ -612,7 +612,7 @@ int server_loop_open(struct loop *loop, struct front_server *server,
     }
     if ((etcd_listeners->n > 0 && grpc_open(loop, connection_adopt) != 0) ||
         (tls_mode(server->options.tls, TLS_CLIENTS) != TLS_OFF &&
-         (loop->handshakes.room = tls_socket_room_new(loop->server->options.tls)) == NULL)) {
+         (loop->handshakes.reservation = tls_socket_room_new(loop->server->options.tls)) == NULL)) {
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
@@ -656,7 +656,7 @@ void server_loop_close(struct loop *loop)
     free(loop->health.text);
     grpc_close(loop);
     access_lane_close(loop->trace);
-    tls_socket_room_free(loop->handshakes.room);
+    tls_socket_room_free(loop->handshakes.reservation);
     h2o_context_dispose(&loop->context);
     h2o_evloop_destroy(loop->context.loop); /* Frees the closed sockets, too */
 }

@@ -112,7 +112,7 @@ static void free_page(struct told *told)
 /* The state that both kinds of query share. Each kind embeds it as its first field. */
 struct query {
     struct watching_question question; /* Must be the first field, for casts */
-    struct room room;
+    struct reservation reservation;
     struct watching *watching;
     struct replica_operation *operation; /* The operation to send; NULL once it has been sent */
     /* Completion callback, called once. It frees the enclosing struct. `changes` may be NULL unless
@@ -174,25 +174,25 @@ static size_t room_for(size_t held_bytes)
 static void query_end(struct query *query, int status, const struct history_changes *changes)
 {
     struct watching *watching = query->watching;
-    const size_t bytes = query->room.is_granted ? query->room.bytes : 0;
+    const size_t bytes = query->reservation.is_granted ? query->reservation.bytes : 0;
 
     /* Keep the bytes charged to the budget while `done` runs, which frees the struct and its
      * `room`. */
-    room_force(watching->loop->server, bytes);
-    room_leave(&query->room);
+    reservation_force(watching->loop->server, bytes);
+    reservation_leave(&query->reservation);
     replica_operation_free(query->operation);
     query->operation = NULL;
     watching->has_text_room = status == 0;
     query->done(query, status, changes);
     watching->has_text_room = false;
-    room_give(watching->loop->server, bytes);
+    reservation_give(watching->loop->server, bytes);
 }
 
 /* Sends the query when the wait for memory has ended. Fails it with REPLICA_BUSY if the memory was
  * refused or no watcher is left. */
-static void room_found(struct room *room, bool is_granted)
+static void room_found(struct reservation *reservation, bool is_granted)
 {
-    struct query *query = H2O_STRUCT_FROM_MEMBER(struct query, room, room);
+    struct query *query = H2O_STRUCT_FROM_MEMBER(struct query, reservation, reservation);
     /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `room` is part of a query */
     if (!is_granted || !query->is_wanted(query)) {
         query_end(query, REPLICA_BUSY, NULL);
@@ -208,14 +208,14 @@ static void room_found(struct room *room, bool is_granted)
 
 static void query_send(struct query *query)
 {
-    query->room.is_patient = query->room.is_for_history = true;
+    query->reservation.is_patient = query->reservation.is_for_history = true;
     if (query->operation == NULL) {
         query_end(query, REPLICA_NO_MEMORY, NULL);
     } else if (query->watching->is_closed) {
         query_end(query, REPLICA_SHUTDOWN, NULL);
-    } else if (room_ask(&query->room, query->watching->loop,
-                        room_for(query->operation->changes->held_bytes_max), room_found)) {
-        room_found(&query->room, true);
+    } else if (reservation_ask(&query->reservation, query->watching->loop,
+                               room_for(query->operation->changes->held_bytes_max), room_found)) {
+        room_found(&query->reservation, true);
     }
 }
 
@@ -233,13 +233,13 @@ static void query_answered(struct watching *watching, struct watching_question *
 
     if (operation->status != 0 || changes->lacked_bytes == 0) {
         query_end(query, operation->status, changes);
-    } else if (room_for(changes->lacked_bytes) > room_bytes_max(watching->loop->server)) {
+    } else if (room_for(changes->lacked_bytes) > reservation_bytes_max(watching->loop->server)) {
         log_warning("a watch was canceled: a revision is too large for buffers_bytes_max",
                     LOG_U64("revision", changes->upto),
                     LOG_U64("needed_bytes", room_for(changes->lacked_bytes)));
         query_end(query, HUB_COMPACTED, changes);
     } else {
-        room_leave(&query->room);
+        reservation_leave(&query->reservation);
         query->operation = operation_new(watching, &keys, changes->after, changes->with_previous);
         if (query->operation != NULL) {
             query->operation->changes->held_bytes_max = changes->lacked_bytes;

@@ -59,17 +59,18 @@ int subscriber_check(struct subscriber *subscriber)
                                                : SUBSCRIBER_DENIED;
 }
 
-static void room_found(struct room *room, bool is_granted)
+static void room_found(struct reservation *reservation, bool is_granted)
 {
-    struct subscriber *subscriber = H2O_STRUCT_FROM_MEMBER(struct subscriber, room, room);
+    struct subscriber *subscriber =
+        H2O_STRUCT_FROM_MEMBER(struct subscriber, reservation, reservation);
 
     if (is_granted) {
         /* Release the reservation, and charge the same bytes to the memory budget only until the
          * loop next measures the memory of its connections. The page may still need a query of the
          * history, and the subscriber must hold no memory while it waits for that. */
         /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `room` is in a subscriber */
-        buffers_count(subscriber->loop, room->bytes);
-        room_leave(room);
+        buffers_count(subscriber->loop, reservation->bytes);
+        reservation_leave(reservation);
         subscriber->has_room = true;
         subscriber_ready(subscriber);
     }
@@ -93,9 +94,9 @@ static bool text_admit(struct subscriber *subscriber, const struct watch_page *p
         return true;
     }
     subscriber_refuse(subscriber, page);
-    subscriber->room.is_patient = true;
-    if (room_ask(&subscriber->room, subscriber->loop, bytes, room_found)) {
-        room_found(&subscriber->room, true);
+    subscriber->reservation.is_patient = true;
+    if (reservation_ask(&subscriber->reservation, subscriber->loop, bytes, room_found)) {
+        room_found(&subscriber->reservation, true);
     }
     return false;
 }
@@ -267,7 +268,7 @@ void subscriber_remove(struct subscriber *subscriber)
     if (h2o_linklist_is_linked(&subscriber->former)) {
         h2o_linklist_unlink(&subscriber->former);
     }
-    room_leave(&subscriber->room);
+    reservation_leave(&subscriber->reservation);
     buffers_stand_end(subscriber->loop->server, bounds_bytes(subscriber));
     watcher_remove(hub_of(subscriber), &subscriber->watcher);
     subscriber->loop->watching->idle_ms = now_ms;
@@ -277,7 +278,8 @@ void subscriber_ready(struct subscriber *subscriber)
 {
     /* Do nothing while the subscriber waits for the history or for memory: the end of that wait
      * resumes delivery. */
-    if (!h2o_linklist_is_linked(&subscriber->former) && !room_waits(&subscriber->room)) {
+    if (!h2o_linklist_is_linked(&subscriber->former) &&
+        !reservation_waits(&subscriber->reservation)) {
         watcher_ready(hub_of(subscriber), &subscriber->watcher);
     }
 }

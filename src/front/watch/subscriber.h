@@ -66,9 +66,9 @@ struct subscriber {
      * secret values only in the events up to this revision. */
     uint64_t began;
     h2o_linklist_t former;
-    struct seat *seat; /* The entry in the node's list of watchers, or NULL */
-    struct room room;  /* The memory reservation for encoding the next page */
-    bool has_room;     /* Memory for the next page was granted after a wait */
+    struct seat *seat;              /* The entry in the node's list of watchers, or NULL */
+    struct reservation reservation; /* The memory reservation for encoding the next page */
+    bool has_room;                  /* Memory for the next page was granted after a wait */
 };
 
 /* Subscribes to the changes of `keys` after the revision `after`; UINT64_MAX means from now on.

@@ -206,7 +206,7 @@ static int entries_read(struct history *history, uint64_t next)
     offer->n_entries = 0;
     const int error =
         log_reader_read(history->intake.log_reader, &offer->place, next, PIECE_BYTES,
-                        number_least(offer->upto - next + 1, HISTORY_INTAKE_READ_ENTRIES),
+                        number_min(offer->upto - next + 1, HISTORY_INTAKE_READ_ENTRIES),
                         history->intake.read, &offer->n_entries);
     offer->entries_upto = next + offer->n_entries - 1;
     return error;
@@ -228,7 +228,7 @@ static void piece_add(struct history *history, uint64_t until_ms)
     if (error == 0) {
         const size_t n_left = offer->entries_upto - next + 1;
         const size_t n =
-            restart.index >= next ? number_least(restart.index - next + 1, n_left) : n_left;
+            restart.index >= next ? number_min(restart.index - next + 1, n_left) : n_left;
         error = entries_add(history, offer->entries + offer->n_entries - n_left, n, until_ms);
     }
     if (error == 0) {

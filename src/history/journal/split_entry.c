@@ -256,7 +256,7 @@ static void piece_add(struct splitter *splitter, const struct pair *pairs, size_
     buffer_add_number(head, pairs[0].key_len, 2);
     buffer_add(head, pairs[0].key, pairs[0].key_len);
     splitter->piece_bytes =
-        number_least(PIECE_BYTES * splitter->plain.n / bytes, PIECE_PLAIN_BYTES_MAX);
+        number_min(PIECE_BYTES * splitter->plain.n / bytes, PIECE_PLAIN_BYTES_MAX);
 
     unsigned char *entry = splitter->rest.bytes, *outcome = entry + whole->entry_bytes;
     for (size_t i = 0; i < n; i++) {
@@ -278,7 +278,7 @@ static void command_split(struct splitter *splitter)
     const size_t n = pairs_choose(pairs, splitter->command.n_ops);
     for (size_t first = 0, end = 0; first < n; first = end) {
         const size_t wanted =
-            number_most(splitter->piece_bytes, (size_t)PIECE_KEYS_MIN * pairs[first].key_len);
+            number_max(splitter->piece_bytes, (size_t)PIECE_KEYS_MIN * pairs[first].key_len);
         for (size_t bytes = 0; end < n && bytes < wanted; end++) {
             bytes += pairs[end].op_bytes + pairs[end].change_bytes;
         }
@@ -427,13 +427,13 @@ bool split_entry_piece_find(const void *head, size_t bytes, const struct tree_ro
 static int block_decompress(const void *stored, size_t stored_bytes, size_t plain_bytes,
                             unsigned char **plain, size_t *capacity)
 {
-    if (plain_bytes == 0 || number_most(plain_bytes, stored_bytes) > 2 * WHOLE_BYTES_MAX) {
+    if (plain_bytes == 0 || number_max(plain_bytes, stored_bytes) > 2 * WHOLE_BYTES_MAX) {
         return DAMAGE_FOUND(-EBADMSG);
     }
     if (plain_bytes > *capacity && !array_resize(plain, plain_bytes)) {
         return -ENOMEM;
     }
-    *capacity = number_most(*capacity, plain_bytes);
+    *capacity = number_max(*capacity, plain_bytes);
     const int n = LZ4_decompress_safe(stored, (char *)*plain, (int)stored_bytes, (int)plain_bytes);
     return n == (int)plain_bytes ? 0 : DAMAGE_FOUND(-EBADMSG);
 }

@@ -47,8 +47,7 @@ struct page {
 static bool page_add(struct page *page, const struct tree_row *row, uint64_t revision)
 {
     unsigned char *encoded = page->bytes + page->used;
-    const size_t shared =
-        key_shared(page->key, row->key, number_least(page->key_len, row->key_len));
+    const size_t shared = key_shared(page->key, row->key, number_min(page->key_len, row->key_len));
     unsigned char *end = bytes_varint_put(encoded, shared);
     end = bytes_varint_put(end, row->key_len - shared);
     memcpy(end, row->key + shared, row->key_len - shared);

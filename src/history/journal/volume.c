@@ -241,7 +241,7 @@ static int memory_reserve(struct volume_entry_reader *reader, size_t bytes)
     if (bytes > reader->capacity && !array_resize(&reader->memory, bytes)) {
         return -ENOMEM;
     }
-    reader->capacity = number_most(reader->capacity, bytes);
+    reader->capacity = number_max(reader->capacity, bytes);
     return 0;
 }
 
@@ -511,7 +511,7 @@ static int head_load(struct volume_entry_reader *reader, const struct volume *vo
     if (position + LOG_HEADER_BYTES >= volume->entries_end) {
         return -ENOENT;
     }
-    const size_t left = volume->entries_end - position, n = number_least(PROBE_BYTES, left);
+    const size_t left = volume->entries_end - position, n = number_min(PROBE_BYTES, left);
     int error = part_read(reader, volume, position, n, 0);
     if (error != 0) {
         return error;

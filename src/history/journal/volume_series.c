@@ -306,7 +306,7 @@ static int newest_open(struct volume_series *series, const uint64_t *numbers, si
                        uint64_t marked)
 {
     struct writer *writer = &series->writer;
-    const uint64_t next = number_most(*n > 0 ? numbers[*n - 1] : 0, marked) + 1;
+    const uint64_t next = number_max(*n > 0 ? numbers[*n - 1] : 0, marked) + 1;
     for (; *n > 0; --*n) {
         int error = writer_resume(writer, numbers[*n - 1]);
         if (error != -EBADMSG) {

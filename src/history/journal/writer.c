@@ -252,7 +252,7 @@ static int index_entry(struct writer *writer, const struct log_entry *entry,
     if (volume->first_ms == 0 || (outline->first_ms != 0 && outline->first_ms < volume->first_ms)) {
         volume->first_ms = outline->first_ms;
     }
-    volume->last_ms = number_most(volume->last_ms, outline->last_ms);
+    volume->last_ms = number_max(volume->last_ms, outline->last_ms);
     if (!outline->needs_outcome) {
         error = index_puts(rows, outline, writer->place.revision, position);
         writer->place.revision += outline->n_commands;

@@ -193,7 +193,7 @@ static int changes_copy(struct history_search *search, uint64_t until_ms)
         return result;
     }
     if (search->is_erased) {
-        const uint64_t erased = number_most(period_erased(search->period), search->last);
+        const uint64_t erased = number_max(period_erased(search->period), search->last);
         history_changes_end_before(changes, search->last, erased + 1);
         changes->lacked_bytes = changes->n > 0 ? changes->lacked_bytes : 0;
     }
@@ -248,7 +248,7 @@ static int search_begin(struct period *period, struct history_changes *changes, 
     uint64_t begin;
     changes->upto = changes->after;
     if (period_after(period, changes->after, &begin) == NULL) {
-        changes->oldest = number_most(resumed_at(period, changes->after), period_oldest(period));
+        changes->oldest = number_max(resumed_at(period, changes->after), period_oldest(period));
         return 0;
     }
     changes->oldest = begin + 1;

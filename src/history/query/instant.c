@@ -25,8 +25,8 @@ static void stretch_join(struct volume_stretch *stretch, struct volume_stretch f
     if (stretch->latest_ms == 0) {
         *stretch = following;
     } else if (following.latest_ms != 0) {
-        stretch->earliest_ms = number_least(stretch->earliest_ms, following.earliest_ms);
-        stretch->latest_ms = number_most(stretch->latest_ms, following.latest_ms);
+        stretch->earliest_ms = number_min(stretch->earliest_ms, following.earliest_ms);
+        stretch->latest_ms = number_max(stretch->latest_ms, following.latest_ms);
     }
 }
 
@@ -120,7 +120,7 @@ static int stretch_search(struct search *search, struct volume_entry_reader *rea
                           const struct volume *volume, size_t i)
 {
     const struct volume_times *times = &volume->times;
-    const uint64_t end = number_least((i + 1) * times->stretch_bytes, times->next.position);
+    const uint64_t end = number_min((i + 1) * times->stretch_bytes, times->next.position);
     for (struct volume_start at = times->stretches[i].start; at.position < end;) {
         const int error = volume_entry_load(reader, volume, at.position);
         if (error != 0) {
@@ -196,10 +196,10 @@ static void bounds_narrow(struct bounds *bounds, const struct search *early,
 {
     if (early->is_found) {
         bounds->has_early = true;
-        bounds->early = number_most(bounds->early, number_least(early->revision, bounds->revision));
+        bounds->early = number_max(bounds->early, number_min(early->revision, bounds->revision));
     }
     if (late->is_found) {
-        bounds->late = number_least(bounds->late, late->revision);
+        bounds->late = number_min(bounds->late, late->revision);
     }
 }
 

@@ -305,9 +305,9 @@ static int firsts_find(struct page *page, struct walk *walk, uint64_t after)
     }
     const struct rows *rows = &walk->place.series->writer.rows;
     const uint64_t last =
-        number_least(page->revision, walk->place.series->writer.volume.last_revision);
+        number_min(page->revision, walk->place.series->writer.volume.last_revision);
     const size_t first = rows_before(rows, after + 1),
-                 end = rows_before(rows, number_most(after, last) + 1);
+                 end = rows_before(rows, number_max(after, last) + 1);
     if (end - first > page->keys_max || end - first >= range_rows_count(page->changes, walk)) {
         return firsts_merge(page, walk, after);
     }
@@ -332,7 +332,7 @@ static int stretch_advance(struct page *page,
     }
     const size_t i = volume_series_find(series, stretch->after + 1);
     const uint64_t after = stretch->after, last = volume_series_at(series, i)->last_revision;
-    stretch->after = number_most(after, last);
+    stretch->after = number_max(after, last);
     page->source += i == series->n_volumes || last >= page->revision;
     if (last <= after) {
         return 0;
@@ -396,7 +396,7 @@ static void answer_bound(struct page *page)
     struct history_changes *changes = page->changes;
     for (bool late;
          (late = is_late(page)) || (page->value_bytes > changes->bytes_max && changes->n > 1);) {
-        const size_t n = late ? number_most(changes->n / 2, PAGE_KEYS_SLOW) : changes->n * 3 / 4;
+        const size_t n = late ? number_max(changes->n / 2, PAGE_KEYS_SLOW) : changes->n * 3 / 4;
         page->n_halvings += late;
         page->present->page_keys = late ? n : page->present->page_keys;
         for (size_t i = n; i < changes->n; i++) {
@@ -814,7 +814,7 @@ static int deletes_advance(struct page *page)
     }
     if (page->changes->n == present->page_keys &&
         clock_now_ms() < page->began_ms + present->page_ms / 2) {
-        present->page_keys = number_least(2 * present->page_keys, PAGE_KEYS_MAX);
+        present->page_keys = number_min(2 * present->page_keys, PAGE_KEYS_MAX);
     }
     page->stage = STAGE_DONE;
     return 0;
@@ -831,8 +831,8 @@ int page_begin(const struct page_stretch *stretches, size_t n, struct history_ch
 {
     assert(n > 0 && n <= PERIODS_CLOSED_MAX + 1 && changes->keys_max > 0);
     struct period *present = stretches[n - 1].period;
-    const size_t keys_max = number_least(
-        changes->keys_max, present->page_keys != 0 ? present->page_keys : PAGE_KEYS_MAX);
+    const size_t keys_max =
+        number_min(changes->keys_max, present->page_keys != 0 ? present->page_keys : PAGE_KEYS_MAX);
     struct page *page = *ret_page = malloc(sizeof(*page));
     if (page == NULL) {
         return -ENOMEM;
@@ -841,7 +841,7 @@ int page_begin(const struct page_stretch *stretches, size_t n, struct history_ch
     *page = (struct page){.present = present,
                           .changes = changes,
                           .revision = history_changes_have_choice(changes)
-                                          ? number_least(changes->choice.until, revision)
+                                          ? number_min(changes->choice.until, revision)
                                           : revision,
                           .applied = revision,
                           .n_stretches = n,

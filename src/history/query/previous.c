@@ -50,8 +50,7 @@ static int batch_begin(struct previous *previous, struct period *period,
                        struct history_changes *changes)
 {
     const size_t first = previous->first;
-    const size_t n =
-        number_least(number_most(BATCH_FIRST, BATCH_GROWTH * first), changes->n - first);
+    const size_t n = number_min(number_max(BATCH_FIRST, BATCH_GROWTH * first), changes->n - first);
     previous->batch_end = revision_end(changes, first + n - 1);
     previous->n_wanted = previous->n_found = 0;
     for (size_t i = first; i < previous->batch_end; i++) {

@@ -54,7 +54,7 @@ static int piece_import(struct history *history, const struct history_copy *copy
  * reads only the history's files. */
 static int piece_export(struct history *history, struct history_copy *copy)
 {
-    const uint64_t upto = number_least(copy->upto, period_end(&history->period));
+    const uint64_t upto = number_min(copy->upto, period_end(&history->period));
     if (history->erase.state.waiting.all_serial != 0 ||
         (copy->cursor[0] != HISTORY_CURSOR_PATCHES &&
          !kept_fetch_hurry(&history->fetch, &history->period, upto))) {

@@ -188,7 +188,7 @@ int erasing_step(struct erasing *erasing, struct period *present, uint64_t until
         error = rewrite_step(&erasing->rewrite, present, queued, &erasing->patches,
                              present->is_erasing, until_ms);
         if (error == -EAGAIN) {
-            erasing->pause_ms = number_least(2 * erasing->pause_ms + PAUSE_MS_MIN, PAUSE_MS_MAX);
+            erasing->pause_ms = number_min(2 * erasing->pause_ms + PAUSE_MS_MIN, PAUSE_MS_MAX);
             return ERASING_UNREAD;
         }
         erasing->pause_ms = queued.volume->rewrite == VOLUME_CLEAN ? 0 : erasing->pause_ms;

@@ -393,7 +393,7 @@ static int gaps_secure(const struct volume_folder *site)
             continue;
         }
         /* A gap after a returned volume is no loss: its successors may have expired meanwhile. */
-        result = volumes_mark(site, before + 1, before + number_least(n, GAP_MARKS_MAX),
+        result = volumes_mark(site, before + 1, before + number_min(n, GAP_MARKS_MAX),
                               !has_returned(site, i - 1));
         if (result == 0 && !site->is_version_store && (result = follows(site, i)) == 0) {
             result = older_split(site, first, i);
@@ -511,7 +511,7 @@ int missing_files_reconcile(const char *directory, uint8_t command_type, uint64_
     if (error != 0) {
         return error;
     }
-    const uint64_t n_known = number_least(erased > forgotten ? erased - forgotten : 0, REPEATS_MAX);
+    const uint64_t n_known = number_min(erased > forgotten ? erased - forgotten : 0, REPEATS_MAX);
     const struct terms terms = {.command_type = command_type, .mark_min = erased - n_known};
     for (size_t i = 0; i < n && error == 0; i++) {
         error = reconcile_closed_period(directory, closed_numbers[i], terms);

@@ -201,7 +201,7 @@ int history_repair_survey(struct history_repair *repair, struct period *present,
         n_volumes += volume->health >= VOLUME_DAMAGED;
         repair->has_doubt |= volume->health == VOLUME_DOUBTED;
         lost = volume->lost > lost ? volume->lost : lost;
-        begin = number_least(begin, volume_series_begin(&at.period->journal));
+        begin = number_min(begin, volume_series_begin(&at.period->journal));
         if (at.i == at.series->n_volumes) {
             error = folder_survey(repair, present, &at);
         }
@@ -216,7 +216,7 @@ int history_repair_survey(struct history_repair *repair, struct period *present,
     if (lost == 0) {
         repair->retry_at_ms = repair->pause_ms = 0;
     } else if (retries || repair->retry_at_ms == 0) {
-        repair->pause_ms = number_least(2 * repair->pause_ms + PAUSE_MS_MIN, PAUSE_MS_MAX);
+        repair->pause_ms = number_min(2 * repair->pause_ms + PAUSE_MS_MIN, PAUSE_MS_MAX);
         repair->retry_at_ms = now_ms + repair->pause_ms;
     }
     repair->n_losses = begin > repair->loss_revision ? 0 : repair->n_losses;

@@ -95,7 +95,7 @@ static void group_begin(struct retirement *retirement, size_t first)
 {
     successors_close(&retirement->successors);
     retirement->first = first;
-    retirement->end = number_least(first + retirement->group_max, retirement->plan.n_volumes);
+    retirement->end = number_min(first + retirement->group_max, retirement->plan.n_volumes);
     retirement->first_horizon = 0;
     if (retirement->n_surveyed == first) {
         retirement->survivors.n_named = 0;
@@ -116,8 +116,8 @@ static void search_begin(struct retirement *retirement, const struct period *per
 
 static void group_hand_over(const struct retirement *retirement, struct period *period)
 {
-    period->handed_over = number_least(period->journal.volumes[retirement->end - 1].last_revision,
-                                       period->retiring_upto);
+    period->handed_over = number_min(period->journal.volumes[retirement->end - 1].last_revision,
+                                     period->retiring_upto);
 }
 
 /* Handles a damaged index. The group's other volumes may be sound, so they are tried singly. */
@@ -385,13 +385,13 @@ int retire_begin(struct period *period, const struct retire_plan *plan)
         return -ENOMEM;
     }
     const uint64_t growth_bytes =
-        GROWTH_BYTES + number_most(period_bytes(period), journal->options.bytes_max) / GROWTH_SHARE;
+        GROWTH_BYTES + number_max(period_bytes(period), journal->options.bytes_max) / GROWTH_SHARE;
     const uint64_t n_fitting = journal->options.memory_bytes / SUCCESSORS_VOLUME_BYTES;
     *retirement =
         (struct retirement){.plan = *plan,
                             .phase = PHASE_CUT,
                             .journal_bytes_max = volume_series_bytes(journal) + growth_bytes,
-                            .group_max = number_most(1, number_least(n_fitting, GROUP_VOLUMES_MAX)),
+                            .group_max = number_max(1, number_min(n_fitting, GROUP_VOLUMES_MAX)),
                             .position = VOLUME_FIRST,
                             .survivors.oldest_ms = plan->oldest_ms};
     period->retirement = retirement;

@@ -45,7 +45,7 @@ static int piece_read(struct piece *piece, int folder)
 {
     const struct volume *volume = piece->volume;
     const size_t n = log_round_up(piece->end - piece->offset, BLOCK_BYTES);
-    const uint64_t saved_end = number_least(piece->offset + n, volume->unsaved_offset);
+    const uint64_t saved_end = number_min(piece->offset + n, volume->unsaved_offset);
     const size_t saved = saved_end > piece->offset ? saved_end - piece->offset : 0;
     char name[32];
     if ((piece->bytes = aligned_alloc(BLOCK_BYTES, n)) == NULL) {
@@ -87,7 +87,7 @@ static int piece_check(const struct piece *piece, uint64_t *offset, size_t *ret_
     }
     *offset = *offset == 0 ? VOLUME_FIRST : *offset;
     for (; *offset < volume->entries_end; *offset += log_group_bytes(group.entry.bytes)) {
-        const size_t left = number_least(piece->end, volume->entries_end) - *offset;
+        const size_t left = number_min(piece->end, volume->entries_end) - *offset;
         if (!log_group_decode(volume->number, piece->bytes + (*offset - piece->offset), left,
                               &group, ret_needed)) {
             *ret_needed = left < LOG_HEADER_BYTES ? LOG_HEADER_BYTES : *ret_needed;
@@ -121,7 +121,7 @@ static uint64_t volume_scrub(const struct period_volume *at)
     for (size_t needed = PIECE_BYTES; error == 0 && offset == from && from < end;) {
         struct piece piece = {.volume = volume,
                               .offset = from / BLOCK_BYTES * BLOCK_BYTES,
-                              .end = number_least(log_round_up(from + needed, BLOCK_BYTES), end)};
+                              .end = number_min(log_round_up(from + needed, BLOCK_BYTES), end)};
         error = piece_read(&piece, at->series->folder);
         if (error == 0) {
             error = piece_check(&piece, &offset, &needed);
@@ -180,7 +180,7 @@ bool scrub_step(struct scrub *scrub, struct period *present, uint64_t now_ms)
     const double share =
         is_doubted || scrub->pass_bytes == 0
             ? 0
-            : (double)number_least(bytes, scrub->pass_bytes) / (double)scrub->pass_bytes;
+            : (double)number_min(bytes, scrub->pass_bytes) / (double)scrub->pass_bytes;
     const uint64_t spread_at_ms = now_ms + (uint64_t)(share * (double)scrub->interval_ms / 2);
     scrub->bytes_total += bytes;
     scrub->doubt_at_ms = rate_pay_and_plan(&scrub->rate, bytes, now_ms);

@@ -80,9 +80,9 @@ static int space_make(struct period *period)
 static size_t surplus(const struct period *period, uint64_t oldest_ms)
 {
     const uint64_t bytes_max = period->journal.options.bytes_max;
-    const uint64_t stores = number_least(version_store_bytes(&period->replaced) +
-                                             period_kept_bytes(period) + period->engine_bytes,
-                                         bytes_max - bytes_max / JOURNAL_SHARE);
+    const uint64_t stores = number_min(version_store_bytes(&period->replaced) +
+                                           period_kept_bytes(period) + period->engine_bytes,
+                                       bytes_max - bytes_max / JOURNAL_SHARE);
     return volume_series_surplus(&period->journal, oldest_ms, period->other_bytes + stores);
 }
 

@@ -392,7 +392,7 @@ int history_trim(struct history *history, uint64_t until_ms)
     /* Limit the replaced versions that the engine holds by the free disk space, so that deletes
      * still free room. */
     tiers_keep_limit(history->options.tiers,
-                     number_least(history->options.bytes_max, room.bytes / 2));
+                     number_min(history->options.bytes_max, room.bytes / 2));
     /* Sync now if the disk is full, because the unsynced outcomes might not outlast the coming
      * failure. */
     int error = 0;
@@ -482,7 +482,7 @@ static int intake_prepare(struct history *history)
     if (atomic_load(&history->upkeep.report_limit) == UINT64_MAX) {
         const uint64_t begin = volume_series_begin(&history->period.journal);
         history->upkeep.pending_limit = 0;
-        history->upkeep.confirmed_limit = number_least(history->upkeep.confirmed_limit, begin);
+        history->upkeep.confirmed_limit = number_min(history->upkeep.confirmed_limit, begin);
         atomic_store(&history->upkeep.report_limit, begin);
     }
     return history_trim(history, step_begin());

@@ -137,7 +137,7 @@ static int delete_summary_decode(struct delete_summary *summary, const unsigned 
         return 0;
     }
     struct bytes_reader in = bytes_reader_of(file + MAGIC_BYTES, checked - MAGIC_BYTES);
-    const uint64_t after = bytes_get(&in, 8), upto = number_least(bytes_get(&in, 8), upto_max);
+    const uint64_t after = bytes_get(&in, 8), upto = number_min(bytes_get(&in, 8), upto_max);
     int error = 0;
     while (error == 0 && !in.failed && bytes_left(&in) > 0) {
         struct summary_item end = {.first = bound_get(&in)};
@@ -147,7 +147,7 @@ static int delete_summary_decode(struct delete_summary *summary, const unsigned 
             const uint64_t revision = bytes_get_varint(&in);
             delete_note(&end, revision <= upto ? revision : 0);
         }
-        end.unlisted = number_least(bytes_get_varint(&in), upto);
+        end.unlisted = number_min(bytes_get_varint(&in), upto);
         if (newest_of(&end) > 0) {
             error = append_item(summary, end);
         }
@@ -160,7 +160,7 @@ static int delete_summary_decode(struct delete_summary *summary, const unsigned 
 int delete_summary_export(const struct period *period, unsigned char **ret_bytes, size_t *ret_n)
 {
     const size_t size =
-        (size_t)number_least(period->delete_summary_bytes, DELETE_SUMMARY_BYTES_MAX) + 1;
+        (size_t)number_min(period->delete_summary_bytes, DELETE_SUMMARY_BYTES_MAX) + 1;
     *ret_bytes = NULL;
     *ret_n = 0;
     if (period->delete_summary_bytes == 0) {
@@ -355,7 +355,7 @@ static void densest_merge(struct delete_summary *summary)
 {
     assert(summary->n > 1);
     struct summary_item *all = summary->items;
-    const size_t n_min = (size_t)number_least(MERGED_MIN, summary->n / 2 + 1);
+    const size_t n_min = (size_t)number_min(MERGED_MIN, summary->n / 2 + 1);
     size_t total = 0, weight = 0, best_first = 0, best_end = 0, best_shared = 0;
     for (size_t i = 0; i < summary->n; i++) {
         total += weight_of(summary, i);
@@ -368,7 +368,7 @@ static void densest_merge(struct delete_summary *summary)
             break;
         }
         const struct bound from = all[first].first, to = all[end - 1].last;
-        const size_t shared = key_shared(from.key, to.key, (size_t)number_least(from.len, to.len));
+        const size_t shared = key_shared(from.key, to.key, (size_t)number_min(from.len, to.len));
         if (best_end == 0 || shared > best_shared) {
             best_first = first;
             best_end = end;
@@ -396,7 +396,7 @@ static int deletes_insert(struct delete_summary *summary, const struct period *p
         summary->after = summary->upto = after;
         summary->n = 0;
     }
-    summary->upto = number_most(summary->upto, volume->last_revision);
+    summary->upto = number_max(summary->upto, volume->last_revision);
     struct summary_item *loaded = summary->items;
     const size_t n_loaded = summary->n;
     summary->items = NULL;
@@ -411,8 +411,8 @@ static int reduce_and_store(struct delete_summary *summary, struct period *perio
                             uint64_t until_ms)
 {
     const uint64_t share =
-        number_least(period->journal.options.bytes_max / SHARE, DELETE_SUMMARY_BYTES_MAX);
-    while (summary->n > 1 && bytes_of(summary) > number_most(share, BYTES_MIN)) {
+        number_min(period->journal.options.bytes_max / SHARE, DELETE_SUMMARY_BYTES_MAX);
+    while (summary->n > 1 && bytes_of(summary) > number_max(share, BYTES_MIN)) {
         densest_merge(summary);
         if (step_is_over(until_ms)) {
             return STEP_PAUSED;
@@ -517,7 +517,7 @@ int delete_summary_find(const struct period *period, struct history_changes *cha
                 period_reach(period) > summary.upto ? period_reach(period) : summary.upto;
         }
         if (error == 0 && can_answer(&summary, changes)) {
-            changes->upto = number_least(summary.upto, revision);
+            changes->upto = number_min(summary.upto, revision);
             error = answer_make(&summary, changes);
         }
         delete_summary_free(&summary);

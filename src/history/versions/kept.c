@@ -201,7 +201,7 @@ static void choice_offer(struct kept_round *round, const struct tiers_kept *vers
 
 static int revision_note(void *context, const struct volume_series_change *version)
 {
-    *(uint64_t *)context = number_most(*(uint64_t *)context, version->revision);
+    *(uint64_t *)context = number_max(*(uint64_t *)context, version->revision);
     return 1;
 }
 
@@ -235,7 +235,7 @@ static void handle_missing_segment(struct kept_round *round, const struct tiers_
     struct period *period = period_of(round->period, version);
     round->has_missing_segment = true;
     if (version->until > fetch->hurry_upto) {
-        round->fetched = number_least(round->fetched, version->until - 1);
+        round->fetched = number_min(round->fetched, version->until - 1);
     } else if (fate == FATE_REPLACED && version->until > fetch->fetched &&
                !is_stored(period, version, revision_note)) {
         const struct volume_series_change lost = replaced_change(version, NULL);
@@ -275,7 +275,7 @@ static bool version_list(void *context, const struct tiers_kept *version)
     } else if (is_missing) {
         handle_missing_segment(round, version, fate);
     } else {
-        round->fetched = number_least(round->fetched, version->until - 1);
+        round->fetched = number_min(round->fetched, version->until - 1);
         if (fate != FATE_LATER) {
             choice_offer(round, version, is_quiet || version->until <= fetch->hurry_upto);
         }
@@ -311,9 +311,9 @@ static int listing_end(struct kept_round *round)
     if (!round->has_missing_segment || round->fetch->missing_since_ms == 0) {
         round->fetch->missing_since_ms = round->has_missing_segment ? round->began_ms : 0;
     }
-    round->fetch->fetched = number_most(round->fetch->fetched, round->fetched);
+    round->fetch->fetched = number_max(round->fetch->fetched, round->fetched);
     round->end_ms =
-        clock_now_ms() + number_most(ROUND_MS_MAX, READS_PER_LISTING * round->listing_ms);
+        clock_now_ms() + number_max(ROUND_MS_MAX, READS_PER_LISTING * round->listing_ms);
     round->bytes_max =
         period_bytes(round->period) + volume_series_disk_room(&round->period->journal).bytes / 2;
     return 0;
@@ -417,10 +417,10 @@ static int round_end(struct kept_round *round)
     const bool goes_on = n_released > 0 && (round->is_cut || round->fetch->hurry_upto != 0);
     /* If a file of the cold tier is missing, make the pause proportional to the time that the
      * listing took: every round may list that file's versions again, for days. */
-    const uint64_t round_ms = number_most(
+    const uint64_t round_ms = number_max(
         ROUND_MS_MIN, round->has_missing_segment ? READS_PER_LISTING * round->listing_ms : 0);
     round->fetch->due_ms =
-        number_most(round->fetch->due_ms, goes_on ? 0 : round->began_ms + round_ms);
+        number_max(round->fetch->due_ms, goes_on ? 0 : round->began_ms + round_ms);
     round_free(round->fetch);
     return error;
 }
@@ -554,7 +554,7 @@ bool kept_fetch_hurry(struct kept_fetch *fetch, struct period *period, uint64_t 
     if (durable_revision(period) < revision) {
         tiers_flush_soon(period->tiers);
     }
-    fetch->hurry_upto = number_most(fetch->hurry_upto, revision);
+    fetch->hurry_upto = number_max(fetch->hurry_upto, revision);
     fetch->hurry_until_ms = clock_now_ms() + HURRY_MS;
     fetch->due_ms = fetch->round == NULL ? 0 : fetch->due_ms;
     return false;

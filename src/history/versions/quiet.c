@@ -218,7 +218,7 @@ static unsigned prefix_rank(const struct quiet *quiet, const struct quiet_tally 
 static unsigned authorship_rank(const struct volume_series_change *version, unsigned rank)
 {
     const bool is_named = version->entry.author_len + version->entry.note_len > 0;
-    return (is_named ? 0 : RANK_NAMELESS) + (unsigned)number_least(rank, RANK_NAMELESS - 1);
+    return (is_named ? 0 : RANK_NAMELESS) + (unsigned)number_min(rank, RANK_NAMELESS - 1);
 }
 
 /* Ranks an authorship record again. Records of deleted keys never expire, so they get the last rank
@@ -228,7 +228,7 @@ static unsigned authorship_rank_renewed(struct quiet *quiet, const struct versio
     const struct volume_series_change *version = &item->version;
     struct tiers_meta key;
     if (quiet->find == NULL || !quiet->find(quiet->context, version->key, version->key_len, &key)) {
-        return (unsigned)number_least(item->rank, RANK_BUSIEST);
+        return (unsigned)number_min(item->rank, RANK_BUSIEST);
     }
     if (key.version == 0 || key.create_revision > version->revision) {
         return authorship_rank(version, RANK_BUSIEST);
@@ -298,7 +298,7 @@ static int item_admit(struct quiet *quiet, const struct volume_series_change *ve
     /* The rank up to which the version may push out no other. */
     const unsigned rival = rank < PREFIX_LEVELS || !is_overfull(quiet)
                                ? rank
-                               : (unsigned)number_least(rank + LEAD_RANKS, RANK_BUSIEST);
+                               : (unsigned)number_min(rank + LEAD_RANKS, RANK_BUSIEST);
     if (then > limit_of(quiet) + busier_bytes(quiet, rival, then - bytes) ||
         then > EXCESS_MAX * limit_of(quiet)) {
         return 0;
@@ -394,7 +394,7 @@ static int item_visit(void *context, const struct version_store_item *item)
         tally_add(&quiet->seen, rank, item->bytes);
         error = item_move(quiet, item, rank);
     } else {
-        const uint64_t bytes = number_least(quiet->tally.bytes[rank], item->bytes);
+        const uint64_t bytes = number_min(quiet->tally.bytes[rank], item->bytes);
         quiet->tally.bytes[rank] -= bytes;
         quiet->tally.all_bytes -= bytes;
     }

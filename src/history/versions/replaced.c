@@ -83,7 +83,7 @@ static bool chunk_reserve(struct replaced_list *list, uint64_t index, size_t siz
     if (last != NULL && last->used + size <= last->capacity) {
         return true;
     }
-    const size_t wanted = last != NULL ? number_least(last->used / 2 * 3, CHUNK_BYTES_MAX) : 0;
+    const size_t wanted = last != NULL ? number_min(last->used / 2 * 3, CHUNK_BYTES_MAX) : 0;
     const size_t capacity = (wanted / size + 1) * size;
     struct replaced_chunk *chunk = malloc(sizeof(*chunk) + capacity);
     if (chunk != NULL) {
@@ -125,7 +125,7 @@ static void cursor_prefetch(struct cursor *ahead, size_t n_versions, bool is_who
             version->record != NULL ? (uintptr_t)version->record : (uintptr_t)version->packed;
         size_t bytes = start != 0;
         if (is_whole) {
-            bytes = number_least(charge_of(version), PREFETCH_BYTES_MAX);
+            bytes = number_min(charge_of(version), PREFETCH_BYTES_MAX);
         }
         for (size_t at = 0; at < bytes; at += 64) {
             __builtin_prefetch((const void *)(start + at));
@@ -222,7 +222,7 @@ uint64_t replaced_batch_end(const struct replaced_list *list, uint64_t first, ui
          chunk = chunk->next) {
         bytes += chunk->bytes + chunk->held_bytes;
         if (bytes >= BATCH_BYTES) {
-            return number_most(chunk->index, first);
+            return number_max(chunk->index, first);
         }
     }
     return last;

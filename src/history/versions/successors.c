@@ -279,7 +279,7 @@ int successors_find(struct successors *successors, struct volume_series *journal
         uint64_t end = upto;
         int result;
         if (i < journal->n_volumes) {
-            end = number_least(upto, journal->volumes[i].last_revision);
+            end = number_min(upto, journal->volumes[i].last_revision);
             result = finished_search(successors, journal, i, end, until_ms);
         } else {
             result = newest_search(successors, &journal->writer.rows, end);
@@ -293,6 +293,6 @@ int successors_find(struct successors *successors, struct volume_series *journal
             return STEP_PAUSED;
         }
     }
-    successors->searched = number_most(successors->searched, upto);
+    successors->searched = number_max(successors->searched, upto);
     return 0;
 }

@@ -197,7 +197,7 @@ static int current_write(const struct datadir *datadir, uint64_t state, char *er
 {
     char path[PATH_MAX], text[128];
     snprintf(path, sizeof(path), "%s/CURRENT", datadir->state_directory);
-    const unsigned version = number_most(datadir->version, CURRENT_VERSION_MIN);
+    const unsigned version = number_max(datadir->version, CURRENT_VERSION_MIN);
     const int n = snprintf(text, sizeof(text), CURRENT_MAGIC "%u\n%" PRIu64 "\n%" PRIu64 "\n%u\n",
                            version, state, state, version);
     if (file_replace(path, text, (size_t)n) != 0) {

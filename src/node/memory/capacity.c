@@ -36,21 +36,20 @@ uint64_t capacity_cores(const char *root)
     cpu_set_t sets[CORES_MAX / CPU_SETSIZE] = {0};
     const int n =
         sched_getaffinity(0, sizeof(sets), sets) == 0 ? CPU_COUNT_S(sizeof(sets), sets) : 1;
-    return number_least((uint64_t)n, control_groups_cores(root));
+    return number_min((uint64_t)n, control_groups_cores(root));
 }
 
 static uint64_t without(uint64_t whole, uint64_t part)
 {
-    return whole - number_least(whole, part);
+    return whole - number_min(whole, part);
 }
 
 static uint64_t loops_default(const struct capacity_limits *limits, uint64_t descriptors)
 {
     const uint64_t by_memory =
-        number_most(limits->memory_bytes / CAPACITY_LOOP_MEMORY_BYTES, LOOPS_RESERVED);
+        number_max(limits->memory_bytes / CAPACITY_LOOP_MEMORY_BYTES, LOOPS_RESERVED);
     const uint64_t by_descriptors = LOOPS_RESERVED + descriptors / LOOP_DESCRIPTORS;
-    return number_least(number_least(limits->cores, LOOPS_MAX),
-                        number_least(by_memory, by_descriptors));
+    return number_min(number_min(limits->cores, LOOPS_MAX), number_min(by_memory, by_descriptors));
 }
 
 int capacity_compute(const struct config *config, const struct capacity_limits *limits,
@@ -67,8 +66,8 @@ int capacity_compute(const struct config *config, const struct capacity_limits *
                  (unsigned long long)needed);
         return -1;
     }
-    const uint64_t for_loops = number_most(without(limits->descriptors, wanted),
-                                           is_default ? limits->descriptors / LOOPS_DIVISOR : 0);
+    const uint64_t for_loops = number_max(without(limits->descriptors, wanted),
+                                          is_default ? limits->descriptors / LOOPS_DIVISOR : 0);
     const uint64_t loops =
         config->http_loops != 0 ? config->http_loops : loops_default(limits, for_loops);
     const uint64_t further = without(loops, LOOPS_RESERVED),
@@ -76,7 +75,7 @@ int capacity_compute(const struct config *config, const struct capacity_limits *
     const uint64_t left = without(rest, further * LOOP_DESCRIPTORS);
     const uint64_t for_clients = is_default ? left : without(rest, further * LOOP_DESCRIPTORS_IDLE);
     const uint64_t connections =
-        number_least(config->connections_max, number_most(for_clients, CONNECTIONS_MIN));
+        number_min(config->connections_max, number_max(for_clients, CONNECTIONS_MIN));
     *ret_capacity =
         (struct capacity){.loops = (unsigned)loops,
                           .connections_max = (uint32_t)connections,

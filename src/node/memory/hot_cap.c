@@ -24,12 +24,12 @@ static uint64_t without(uint64_t whole, uint64_t part)
 /* Returns memory_bytes, or what the settings need if the user has set more than fits. */
 static uint64_t planned_bytes(const struct hot_cap_plan *plan, const struct hot_cap_sample *sample)
 {
-    return number_most(plan->memory_bytes, (plan->others_bytes + sample->hot.budget_bytes) / 7 * 8);
+    return number_max(plan->memory_bytes, (plan->others_bytes + sample->hot.budget_bytes) / 7 * 8);
 }
 
 uint64_t hot_cap_memory_bytes(const struct hot_cap_plan *plan, const struct hot_cap_sample *sample)
 {
-    return number_least(planned_bytes(plan, sample), plan->physical_bytes);
+    return number_min(planned_bytes(plan, sample), plan->physical_bytes);
 }
 
 uint64_t hot_cap_room_bytes(const struct hot_cap_plan *plan, const struct hot_cap_sample *sample)
@@ -38,8 +38,8 @@ uint64_t hot_cap_room_bytes(const struct hot_cap_plan *plan, const struct hot_ca
         without(plan->buffers_bytes, sample->buffers_bytes) + plan->operations_bytes;
     /* If the plan exceeds the physical memory, its shares cannot all be kept free. The real use
      * must still fit. */
-    const uint64_t ceiling = number_least(without(planned_bytes(plan, sample) / 8 * 7, kept_free),
-                                          plan->physical_bytes / 8 * 7);
+    const uint64_t ceiling = number_min(without(planned_bytes(plan, sample) / 8 * 7, kept_free),
+                                        plan->physical_bytes / 8 * 7);
 
     return without(sample->hot.used_bytes + ceiling, sample->used_bytes);
 }
@@ -50,9 +50,9 @@ static uint64_t limit_for(const struct tiers_hot_memory *hot, uint64_t room_byte
     if (room_bytes >= hot->budget_bytes) {
         return hot->budget_bytes;
     }
-    const uint64_t least = number_most(hot->budget_bytes / FLOOR_DIVISOR, FLOOR_BYTES);
+    const uint64_t least = number_max(hot->budget_bytes / FLOOR_DIVISOR, FLOOR_BYTES);
     const uint64_t limit = without(room_bytes, hot->budget_bytes / MARGIN_DIVISOR);
-    return number_least(number_most(limit, least), hot->budget_bytes);
+    return number_min(number_max(limit, least), hot->budget_bytes);
 }
 
 uint64_t hot_cap_step(struct hot_cap *cap, const struct hot_cap_plan *plan,
@@ -60,13 +60,13 @@ uint64_t hot_cap_step(struct hot_cap *cap, const struct hot_cap_plan *plan,
 {
     const struct tiers_hot_memory *hot = &sample->hot;
     const uint64_t room = hot_cap_room_bytes(plan, sample);
-    const uint64_t lasting_room = number_least(cap->room_bytes_least, room);
+    const uint64_t lasting_room = number_min(cap->room_bytes_least, room);
     const bool period_ends = sample->now_ms - cap->period_ms >= HOT_CAP_RISE_MS;
 
     cap->room_bytes_least = period_ends ? room : lasting_room;
     cap->period_ms = period_ends ? sample->now_ms : cap->period_ms;
     if (room < hot->limit_bytes) {
-        return number_least(limit_for(hot, room), hot->limit_bytes);
+        return number_min(limit_for(hot, room), hot->limit_bytes);
     }
     const uint64_t raised = limit_for(hot, lasting_room);
     const bool is_worth_it = raised == hot->budget_bytes ||
@@ -80,8 +80,8 @@ uint64_t hot_cap_socket_bytes_max(const struct hot_cap_plan *plan,
     const uint64_t evictable = without(sample->hot.used_bytes, limit_for(&sample->hot, 0));
     const uint64_t others = without(sample->used_bytes, sample->socket_bytes + evictable);
 
-    return number_most(without(hot_cap_memory_bytes(plan, sample) / 8 * 7, others),
-                       plan->buffers_bytes);
+    return number_max(without(hot_cap_memory_bytes(plan, sample) / 8 * 7, others),
+                      plan->buffers_bytes);
 }
 
 bool hot_cap_is_costly(const struct hot_cap_plan *plan, const struct hot_cap_sample *sample)

@@ -38,7 +38,7 @@ static uint64_t memory_bytes_needed(const struct config *config, unsigned loops)
     enum { STEP_BYTES = 32 << 20 };
     uint64_t bytes = STEP_BYTES;
     while (!memory_budget_holds(bytes, config_write_bytes_max(config),
-                                number_most(loops, bytes / CAPACITY_LOOP_MEMORY_BYTES),
+                                number_max(loops, bytes / CAPACITY_LOOP_MEMORY_BYTES),
                                 memory_parts_set(config))) {
         bytes += (bytes / 64 / STEP_BYTES + 1) * STEP_BYTES;
     }
@@ -127,7 +127,7 @@ struct hot_cap_plan memory_plan_of(const struct config *config, unsigned loops,
         memory_budget_share(bytes, config_write_bytes_max(config), loops, &others);
     tiers_memory_limits(&container_bytes, &machine_bytes);
     return (struct hot_cap_plan){.memory_bytes = bytes,
-                                 .physical_bytes = number_least(container_bytes, machine_bytes),
+                                 .physical_bytes = number_min(container_bytes, machine_bytes),
                                  .others_bytes = needed / 8 * 7,
                                  .buffers_bytes = budget->buffers.bytes,
                                  .operations_bytes = budget->operations.bytes};

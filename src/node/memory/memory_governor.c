@@ -167,7 +167,7 @@ static bool block_should_move(void *context, const void *block)
 
 static uint64_t waste_bytes_max(const struct hot_cap_sample *sample)
 {
-    return number_most(sample->hot.budget_bytes / WASTE_DIVISOR, WASTE_BYTES_MIN);
+    return number_max(sample->hot.budget_bytes / WASTE_DIVISOR, WASTE_BYTES_MIN);
 }
 
 /* Measures the waste, and begins a pass if enough of it may be won back. */
@@ -178,7 +178,7 @@ static void waste_measure(struct memory_governor *governor, const struct hot_cap
     governor->waste_due_ms = sample->now_ms + WASTE_MEASURE_MS;
     figures->waste_bytes = allocator_waste_bytes();
     governor->stuck_bytes = sample->now_ms < governor->stuck_until_ms
-                                ? number_least(governor->stuck_bytes, figures->waste_bytes)
+                                ? number_min(governor->stuck_bytes, figures->waste_bytes)
                                 : 0;
     if (figures->waste_bytes <= governor->stuck_bytes + waste_bytes_max(sample)) {
         governor->waste_low_ms = sample->now_ms;
@@ -229,7 +229,7 @@ static uint64_t round_run(struct memory_governor *governor)
         return PAUSE_MS_MIN;
     }
     const uint64_t pause_ms = (room - sample.hot.used_bytes) / GROWTH_BYTES_PER_MS;
-    return number_least(number_most(pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX);
+    return number_min(number_max(pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX);
 }
 
 static void governor_run(void *context)

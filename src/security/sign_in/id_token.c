@@ -60,7 +60,7 @@ static size_t big_integers_quote(const char *text, size_t n, char *out)
         const size_t number_n = is_in_string ? 0 : strspn(text + i, "+-.0123456789Ee");
         const bool is_big = number_n > 0 && is_big_integer(text + i, number_n);
         const bool is_escape = is_in_string && text[i] == '\\' && i + 1 < n;
-        step = is_escape ? 2 : number_most(number_n, 1);
+        step = is_escape ? 2 : number_max(number_n, 1);
         is_in_string ^= text[i] == '"';
         if (is_big) {
             out[used++] = '"';

@@ -1,20 +1,20 @@
 /* Lists the services that a change of the catalog affects. */
 #include "state/catalog/affected_services.h"
 
-bool affected_services_of_item(const struct naming_catalog *catalog, const struct naming_item *item,
+bool affected_services_of_item(const struct catalog *catalog, const struct catalog_item *item,
                                affected_services_visit visit, void *context)
 {
-    if (item == NULL || item->kind == NAMING_SESSION_CHECK) {
+    if (item == NULL || item->kind == CATALOG_SESSION_CHECK) {
         return true;
     }
-    if (item->kind == NAMING_SERVICE) {
+    if (item->kind == CATALOG_SERVICE) {
         return visit(context, item->name);
     }
-    struct naming_cursor cursor;
-    naming_seek(catalog, NAMING_SERVICES, item->node,
-                item->kind == NAMING_CHECK && *item->service != '\0' ? item->service : NULL,
-                &cursor);
-    for (const struct naming_item *service; (service = naming_next(&cursor)) != NULL;) {
+    struct catalog_cursor cursor;
+    catalog_seek(catalog, CATALOG_SERVICES, item->node,
+                 item->kind == CATALOG_CHECK && *item->service != '\0' ? item->service : NULL,
+                 &cursor);
+    for (const struct catalog_item *service; (service = catalog_next(&cursor)) != NULL;) {
         if (!visit(context, service->name)) {
             return false;
         }

@@ -11,7 +11,7 @@ typedef bool (*affected_services_visit)(void *context, const char *service);
 
 /* Calls `visit` for the services that one item affects. `item` may be NULL. Returns false if
  * `visit` ended the search. */
-bool affected_services_of_item(const struct naming_catalog *catalog, const struct naming_item *item,
+bool affected_services_of_item(const struct catalog *catalog, const struct catalog_item *item,
                                affected_services_visit visit, void *context);
 /* Like affected_services_of_item, for all changes of the transaction so far. */
 bool affected_services_of_txn(const struct catalog_txn *txn, affected_services_visit visit,

@@ -25,14 +25,14 @@ static uint64_t suffixes_charge(const char *text, size_t service_len)
     return bytes;
 }
 
-static uint64_t instance_charge(const struct naming_item *service)
+static uint64_t instance_charge(const struct catalog_item *service)
 {
     const size_t name_len = strlen(service->name);
     uint64_t bytes = ENTRY_BYTES + strlen(service->node) + strlen(service->id) +
                      strlen(service->address) + GROUP_BYTES + name_len;
     const char *tag = service->tags.first;
 
-    for (size_t i = 0; i < service->tags.n; i++, tag = naming_text_next(tag)) {
+    for (size_t i = 0; i < service->tags.n; i++, tag = catalog_text_next(tag)) {
         const size_t tag_len = strlen(tag);
         if (tag_len <= TAG_BYTES_MAX) {
             bytes += GROUP_BYTES + name_len + tag_len + suffixes_charge(tag, name_len);
@@ -41,12 +41,12 @@ static uint64_t instance_charge(const struct naming_item *service)
     return bytes;
 }
 
-uint64_t dns_charge_of(const struct naming_item *item)
+uint64_t dns_charge_of(const struct catalog_item *item)
 {
-    if (item != NULL && item->kind == NAMING_SERVICE) {
+    if (item != NULL && item->kind == CATALOG_SERVICE) {
         return instance_charge(item);
     }
-    if (item != NULL && item->kind == NAMING_NODE) {
+    if (item != NULL && item->kind == CATALOG_NODE) {
         return suffixes_charge(item->node, 0);
     }
     return 0;

@@ -11,7 +11,7 @@
 
 #define FORMAT 1
 
-/* The fields of struct naming_item, in the order of their encoding. */
+/* The fields of struct catalog_item, in the order of their encoding. */
 /* clang-format off */
 #define SHOWN_NUMBERS(X) X(kind) X(flags) X(port) X(weight_passing) X(weight_warning) X(status) \
                          X(ttl_ms) X(deregister_ms) X(tags.n) X(meta.n)
@@ -20,21 +20,21 @@
 /* clang-format on */
 
 struct copy {
-    struct naming_item item; /* Must be first, because copy_of casts its address */
+    struct catalog_item item; /* Must be first, because copy_of casts its address */
     _Atomic uint32_t references;
     uint32_t n;
     unsigned char bytes[];
 };
 
-const char *naming_text_next(const char *text)
+const char *catalog_text_next(const char *text)
 {
     return text + strlen(text) + 1;
 }
 
-bool naming_has_tag(const struct naming_item *service, const char *tag)
+bool catalog_has_tag(const struct catalog_item *service, const char *tag)
 {
     const char *own = service->tags.first;
-    for (size_t i = 0; i < service->tags.n; i++, own = naming_text_next(own)) {
+    for (size_t i = 0; i < service->tags.n; i++, own = catalog_text_next(own)) {
         if (strcasecmp(own, tag) == 0) {
             return true;
         }
@@ -42,20 +42,20 @@ bool naming_has_tag(const struct naming_item *service, const char *tag)
     return false;
 }
 
-void naming_uuid(uint64_t number, char ret_text[static NAMING_UUID_BYTES])
+void catalog_uuid(uint64_t number, char ret_text[static CATALOG_UUID_BYTES])
 {
-    snprintf(ret_text, NAMING_UUID_BYTES, "%08x-0000-8000-8000-%012x", (unsigned)(number >> 32),
+    snprintf(ret_text, CATALOG_UUID_BYTES, "%08x-0000-8000-8000-%012x", (unsigned)(number >> 32),
              (unsigned)number);
 }
 
 /* ---- Encoding and decoding ---- */
 
-static struct naming_texts one(const char *text)
+static struct catalog_texts one(const char *text)
 {
-    return (struct naming_texts){.first = text != NULL ? text : "", .n = 1};
+    return (struct catalog_texts){.first = text != NULL ? text : "", .n = 1};
 }
 
-static size_t texts_size(struct naming_texts texts)
+static size_t texts_size(struct catalog_texts texts)
 {
     size_t size = 0;
     for (size_t i = 0; i < texts.n; i++) {
@@ -64,7 +64,7 @@ static size_t texts_size(struct naming_texts texts)
     return size;
 }
 
-static unsigned char *texts_put(unsigned char *at, struct naming_texts texts)
+static unsigned char *texts_put(unsigned char *at, struct catalog_texts texts)
 {
     if (texts.n == 0) {
         return at;
@@ -82,7 +82,7 @@ static const char *texts_get(struct bytes_reader *in, uint64_t n)
     return first;
 }
 
-size_t naming_item_size(const struct naming_item *item)
+size_t catalog_item_size(const struct catalog_item *item)
 {
     size_t size = 1 + texts_size(item->tags) + texts_size(item->meta);
 #define X(member) size += bytes_varint_size(item->member);
@@ -94,7 +94,7 @@ size_t naming_item_size(const struct naming_item *item)
     return size;
 }
 
-void naming_item_encode(const struct naming_item *item, void *ret_bytes)
+void catalog_item_encode(const struct catalog_item *item, void *ret_bytes)
 {
     unsigned char *at = ret_bytes;
     *at++ = FORMAT;
@@ -107,7 +107,7 @@ void naming_item_encode(const struct naming_item *item, void *ret_bytes)
     texts_put(texts_put(at, item->tags), item->meta);
 }
 
-static bool members_get(const void *bytes, size_t n, struct naming_item *item)
+static bool members_get(const void *bytes, size_t n, struct catalog_item *item)
 {
     struct bytes_reader in = bytes_reader_of(bytes, n);
     if (bytes_get(&in, 1) != FORMAT) {
@@ -124,27 +124,28 @@ static bool members_get(const void *bytes, size_t n, struct naming_item *item)
     return !in.failed && bytes_left(&in) == 0;
 }
 
-bool naming_item_decode(const void *bytes, size_t n, struct naming_item *ret_item)
+bool catalog_item_decode(const void *bytes, size_t n, struct catalog_item *ret_item)
 {
-    struct naming_item item;
-    if (!members_get(bytes, n, &item) || item.kind > NAMING_SESSION_CHECK ||
-        item.status > NAMING_CRITICAL || item.meta.n % 2 != 0 || item.ttl_ms > NAMING_TIME_MS_MAX ||
-        item.deregister_ms > NAMING_TIME_MS_MAX || *item.node == '\0' ||
-        strlen(item.node) > NAMING_NODE_BYTES_MAX || strlen(item.id) > NAMING_ID_BYTES_MAX ||
-        (*item.id == '\0' && (item.kind == NAMING_SERVICE || item.kind == NAMING_CHECK))) {
+    struct catalog_item item;
+    if (!members_get(bytes, n, &item) || item.kind > CATALOG_SESSION_CHECK ||
+        item.status > CATALOG_CRITICAL || item.meta.n % 2 != 0 ||
+        item.ttl_ms > CATALOG_TIME_MS_MAX || item.deregister_ms > CATALOG_TIME_MS_MAX ||
+        *item.node == '\0' || strlen(item.node) > CATALOG_NODE_BYTES_MAX ||
+        strlen(item.id) > CATALOG_ID_BYTES_MAX ||
+        (*item.id == '\0' && (item.kind == CATALOG_SERVICE || item.kind == CATALOG_CHECK))) {
         return false;
     }
     *ret_item = item;
     return true;
 }
 
-static bool texts_equal(struct naming_texts a, struct naming_texts b)
+static bool texts_equal(struct catalog_texts a, struct catalog_texts b)
 {
     const size_t size = texts_size(a);
     return size == texts_size(b) && (size == 0 || memcmp(a.first, b.first, size) == 0);
 }
 
-bool naming_item_equal(const struct naming_item *a, const struct naming_item *b)
+bool catalog_item_equal(const struct catalog_item *a, const struct catalog_item *b)
 {
     bool equal = texts_equal(a->tags, b->tags) && texts_equal(a->meta, b->meta);
 #define X(member) equal = equal && a->member == b->member;
@@ -158,26 +159,26 @@ bool naming_item_equal(const struct naming_item *a, const struct naming_item *b)
 
 /* ---- Reference-counted copies of items ---- */
 
-static struct copy *copy_of(const struct naming_item *item)
+static struct copy *copy_of(const struct catalog_item *item)
 {
     return (struct copy *)(uintptr_t)item;
 }
 
-const struct naming_item *naming_item_copy(const struct naming_item *item)
+const struct catalog_item *catalog_item_copy(const struct catalog_item *item)
 {
-    const size_t n = naming_item_size(item);
+    const size_t n = catalog_item_size(item);
     struct copy *copy = malloc(sizeof(*copy) + n);
     if (copy == NULL) {
         return NULL;
     }
     atomic_init(&copy->references, 1);
     copy->n = (uint32_t)n;
-    naming_item_encode(item, copy->bytes);
+    catalog_item_encode(item, copy->bytes);
     (void)members_get(copy->bytes, n, &copy->item);
     return &copy->item;
 }
 
-const struct naming_item *naming_item_retain(const struct naming_item *item)
+const struct catalog_item *catalog_item_retain(const struct catalog_item *item)
 {
     if (item != NULL) {
         atomic_fetch_add(&copy_of(item)->references, 1);
@@ -185,14 +186,14 @@ const struct naming_item *naming_item_retain(const struct naming_item *item)
     return item;
 }
 
-void naming_item_release(const struct naming_item *item)
+void catalog_item_release(const struct catalog_item *item)
 {
     if (item != NULL && atomic_fetch_sub(&copy_of(item)->references, 1) == 1) {
         free(copy_of(item));
     }
 }
 
-const void *naming_item_bytes(const struct naming_item *item, size_t *ret_n)
+const void *catalog_item_bytes(const struct catalog_item *item, size_t *ret_n)
 {
     *ret_n = copy_of(item)->n;
     return copy_of(item)->bytes;

@@ -11,40 +11,40 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define NAMING_NODE_BYTES_MAX 200 /* Longest name of a node */
-#define NAMING_ID_BYTES_MAX   300
-#define NAMING_ITEM_BYTES_MAX 65536
-#define NAMING_TIME_MS_MAX    (UINT64_C(1) << 42)
+#define CATALOG_NODE_BYTES_MAX 200 /* Longest name of a node */
+#define CATALOG_ID_BYTES_MAX   300
+#define CATALOG_ITEM_BYTES_MAX 65536
+#define CATALOG_TIME_MS_MAX    (UINT64_C(1) << 42)
 
 /* The kinds of items. A *session check* ties a session to a check or a node. The session ends when
  * the check turns critical, or when the check or the node is removed. */
-enum naming_kind { NAMING_NODE, NAMING_SERVICE, NAMING_CHECK, NAMING_SESSION_CHECK };
-enum naming_status { NAMING_PASSING, NAMING_WARNING, NAMING_CRITICAL };
+enum catalog_kind { CATALOG_NODE, CATALOG_SERVICE, CATALOG_CHECK, CATALOG_SESSION_CHECK };
+enum catalog_status { CATALOG_PASSING, CATALOG_WARNING, CATALOG_CRITICAL };
 
-enum naming_flag {
+enum catalog_flag {
     /* A node that stands for a client, in place of its Consul agent. The node is removed together
      * with its last service or check. */
-    NAMING_OF_AGENT = 1,
+    CATALOG_OF_AGENT = 1,
     /* Consul's EnableTagOverride of a service. Clients can read it and filter by it; it has no
      * other effect. */
-    NAMING_TAG_OVERRIDE = 2,
-    /* Makes a NAMING_EXPECT condition require that the command has so far affected only the
+    CATALOG_TAG_OVERRIDE = 2,
+    /* Makes a CATALOG_EXPECT condition require that the command has so far affected only the
      * services listed in `tags`: see catalog_txn.h. */
-    NAMING_LIMIT = 4,
-    NAMING_PROBED = 8,       /* A check that the leader runs: see checks/definition.h */
-    NAMING_MEMBER_DOWN = 16, /* The check of a member that is down: see checks/report.h */
+    CATALOG_LIMIT = 4,
+    CATALOG_PROBED = 8,       /* A check that the leader runs: see checks/definition.h */
+    CATALOG_MEMBER_DOWN = 16, /* The check of a member that is down: see checks/report.h */
 };
 
 /* `n` NUL-terminated strings, stored one after the other. */
-struct naming_texts {
+struct catalog_texts {
     const char *first;
     uint64_t n;
 };
 
 /* One item. Fields that its kind does not use are 0 or empty. A string may be NULL, except in a
  * copied or decoded item. */
-struct naming_item {
-    uint64_t kind; /* enum naming_kind */
+struct catalog_item {
+    uint64_t kind; /* enum catalog_kind */
     const char *node;
     /* The id of a service or check, unique on its node. For a node: its UUID. For a session check:
      * the id of its check, or empty. */
@@ -52,16 +52,16 @@ struct naming_item {
     const char *name;
     const char *address;
     const char *details; /* A JSON object that this module does not interpret, or empty */
-    struct naming_texts tags;
-    struct naming_texts meta; /* Metadata, as alternating names and values */
-    uint64_t flags;           /* enum naming_flag */
+    struct catalog_texts tags;
+    struct catalog_texts meta; /* Metadata, as alternating names and values */
+    uint64_t flags;            /* enum catalog_flag */
     uint64_t port, weight_passing, weight_warning;
 
     /* The next fields apply only to checks. */
     /* Id of the checked service. If empty, the check applies to all services of its node. */
     const char *service;
     const char *type, *notes, *output;
-    uint64_t status; /* enum naming_status */
+    uint64_t status; /* enum catalog_status */
     /* The check turns critical after this time without a heartbeat; 0 means never. */
     uint64_t ttl_ms;
     /* The service is removed after the check has been critical this long; 0 means never. */
@@ -72,40 +72,40 @@ struct naming_item {
     uint64_t created, modified; /* Revisions of the creation and of the last visible change */
 };
 
-const char *naming_text_next(const char *text);
-bool naming_has_tag(const struct naming_item *service, const char *tag);
+const char *catalog_text_next(const char *text);
+bool catalog_has_tag(const struct catalog_item *service, const char *tag);
 
-size_t naming_item_size(const struct naming_item *item);
-/* Encodes the item into `ret_bytes`. Writes exactly naming_item_size() bytes. */
-void naming_item_encode(const struct naming_item *item, void *ret_bytes);
+size_t catalog_item_size(const struct catalog_item *item);
+/* Encodes the item into `ret_bytes`. Writes exactly catalog_item_size() bytes. */
+void catalog_item_encode(const struct catalog_item *item, void *ret_bytes);
 /* Decodes an item, whose strings then point into `bytes`. Returns false if the bytes are not a
  * valid item. */
-bool naming_item_decode(const void *bytes, size_t n, struct naming_item *ret_item);
+bool catalog_item_decode(const void *bytes, size_t n, struct catalog_item *ret_item);
 /* Whether two items look the same to clients. Revisions and the lease are ignored. */
-bool naming_item_equal(const struct naming_item *a, const struct naming_item *b);
+bool catalog_item_equal(const struct catalog_item *a, const struct catalog_item *b);
 
 /* Returns an immutable, reference-counted copy, which the caller releases. Returns NULL if memory
  * runs out. */
-const struct naming_item *naming_item_copy(const struct naming_item *item);
-/* Add or drop a reference to a result of naming_item_copy. Both functions accept NULL. */
-const struct naming_item *naming_item_retain(const struct naming_item *item);
-void naming_item_release(const struct naming_item *item);
-/* Returns the encoded bytes of a result of naming_item_copy. */
-const void *naming_item_bytes(const struct naming_item *item, size_t *ret_n);
+const struct catalog_item *catalog_item_copy(const struct catalog_item *item);
+/* Add or drop a reference to a result of catalog_item_copy. Both functions accept NULL. */
+const struct catalog_item *catalog_item_retain(const struct catalog_item *item);
+void catalog_item_release(const struct catalog_item *item);
+/* Returns the encoded bytes of a result of catalog_item_copy. */
+const void *catalog_item_bytes(const struct catalog_item *item, size_t *ret_n);
 
-/* naming_uuid derives a node's UUID from a number. For a member of the cluster, the number is its
+/* catalog_uuid derives a node's UUID from a number. For a member of the cluster, the number is its
  * Raft id. */
-#define NAMING_UUID_BYTES 37
-void naming_uuid(uint64_t number, char ret_text[static NAMING_UUID_BYTES]);
+#define CATALOG_UUID_BYTES 37
+void catalog_uuid(uint64_t number, char ret_text[static CATALOG_UUID_BYTES]);
 
 /* The timers of checks are leases whose ids all begin with the same 24 bits. Lists of leases omit
  * these timers. */
-#define NAMING_TIMER_FIRST UINT64_C(0xc4ec4b0000000000)
-#define NAMING_TIMERS      (UINT64_C(1) << 40)
+#define CATALOG_TIMER_FIRST UINT64_C(0xc4ec4b0000000000)
+#define CATALOG_TIMERS      (UINT64_C(1) << 40)
 
-static inline bool naming_is_timer(uint64_t lease)
+static inline bool catalog_is_timer(uint64_t lease)
 {
-    return lease >= NAMING_TIMER_FIRST && lease < NAMING_TIMER_FIRST + NAMING_TIMERS;
+    return lease >= CATALOG_TIMER_FIRST && lease < CATALOG_TIMER_FIRST + CATALOG_TIMERS;
 }
 
 #endif

@@ -7,97 +7,98 @@
 
 #include "state/catalog/catalog.h"
 
-enum naming_subject {
-    NAMING_OF_NODES,          /* All nodes */
-    NAMING_OF_SERVICES,       /* All instances, sorted by service name */
-    NAMING_OF_CHECKS,         /* All checks */
-    NAMING_OF_INSTANCES,      /* The instances of one service, by node and id */
-    NAMING_OF_HEALTH,         /* The instances of one service, with their checks */
-    NAMING_OF_SERVICE_CHECKS, /* The checks of one service, without those of its nodes */
-    NAMING_OF_NODE_SERVICES,  /* The instances on one node; the node is part of the answer */
-    NAMING_OF_NODE_CHECKS,    /* The checks on one node */
-    /* Not a subject for naming_select(). It is used to wait for any change of sessions: see
-     * naming_topic(). */
-    NAMING_OF_SESSIONS,
-    /* Not a subject for naming_select(). It is used to wait for a change of any item: see
-     * naming_topic(). */
-    NAMING_OF_ANYTHING,
+enum catalog_subject {
+    CATALOG_OF_NODES,          /* All nodes */
+    CATALOG_OF_SERVICES,       /* All instances, sorted by service name */
+    CATALOG_OF_CHECKS,         /* All checks */
+    CATALOG_OF_INSTANCES,      /* The instances of one service, by node and id */
+    CATALOG_OF_HEALTH,         /* The instances of one service, with their checks */
+    CATALOG_OF_SERVICE_CHECKS, /* The checks of one service, without those of its nodes */
+    CATALOG_OF_NODE_SERVICES,  /* The instances on one node; the node is part of the answer */
+    CATALOG_OF_NODE_CHECKS,    /* The checks on one node */
+    /* Not a subject for catalog_select(). It is used to wait for any change of sessions: see
+     * catalog_topic(). */
+    CATALOG_OF_SESSIONS,
+    /* Not a subject for catalog_select(). It is used to wait for a change of any item: see
+     * catalog_topic(). */
+    CATALOG_OF_ANYTHING,
 };
 
 /* A filter hides services, together with their checks. A node and its own checks are hidden if all
  * its services are. */
-struct naming_filter {
+struct catalog_filter {
     /* Whether the service with this name is visible. NULL asks about a node without services. */
-    bool (*shows)(const struct naming_filter *filter, const char *service);
+    bool (*shows)(const struct catalog_filter *filter, const char *service);
 };
 
-struct naming_match;
+struct catalog_match;
 
 /* A client's predicate, which each match must satisfy. It is never evaluated for a match that the
  * filter hides. */
-struct naming_condition {
-    bool (*holds)(struct naming_condition *condition, const struct naming_catalog *catalog,
-                  const struct naming_match *match);
+struct catalog_condition {
+    bool (*holds)(struct catalog_condition *condition, const struct catalog *catalog,
+                  const struct catalog_match *match);
     const char *text; /* Identifies the predicate: equal strings mean equal conditions */
 };
 
-struct naming_query {
-    enum naming_subject subject;
+struct catalog_query {
+    enum catalog_subject subject;
     const char *name; /* The service or node, if the subject is about a single one; else empty */
     /* The remaining fields narrow the result. A zeroed field matches everything. */
     /* If `name` is a node: the id of an instance on it. If `name` is a service: the name of a node.
      */
     const char *id;
-    struct naming_texts tags;      /* Tags that an instance must all have */
-    struct naming_texts node_meta; /* Name/value pairs that the node's metadata must contain */
+    struct catalog_texts tags;      /* Tags that an instance must all have */
+    struct catalog_texts node_meta; /* Name/value pairs that the node's metadata must contain */
     /* Bit (1 << status) excludes the matches with that status from the result. */
     unsigned unwanted;
-    struct naming_condition *condition;
-    const struct naming_filter *filter;
+    struct catalog_condition *condition;
+    const struct catalog_filter *filter;
 };
 
-static inline bool naming_is_of_one_service(const struct naming_query *query)
+static inline bool catalog_is_of_one_service(const struct catalog_query *query)
 {
-    return query->subject >= NAMING_OF_INSTANCES && query->subject <= NAMING_OF_SERVICE_CHECKS;
+    return query->subject >= CATALOG_OF_INSTANCES && query->subject <= CATALOG_OF_SERVICE_CHECKS;
 }
 
 /* One result of a query. Items that the subject does not include are NULL. A check comes with its
  * service, if it has one. */
-struct naming_match {
-    const struct naming_item *node, *service, *check;
-    /* The check's status. For NAMING_OF_HEALTH: the worst status among the instance's checks. */
-    enum naming_status status;
+struct catalog_match {
+    const struct catalog_item *node, *service, *check;
+    /* The check's status. For CATALOG_OF_HEALTH: the worst status among the instance's checks. */
+    enum catalog_status status;
 };
 
 /* Callback for each match. Returns false to end the search. */
-typedef bool (*naming_visit)(void *context, const struct naming_match *match);
+typedef bool (*catalog_visit)(void *context, const struct catalog_match *match);
 
-void naming_select(const struct naming_catalog *catalog, const struct naming_query *query,
-                   naming_visit visit, void *context);
+void catalog_select(const struct catalog *catalog, const struct catalog_query *query,
+                    catalog_visit visit, void *context);
 /* Returns the node with this name, or NULL if it is absent or `filter` hides it. `filter` may be
  * NULL. */
-const struct naming_item *naming_node_shown(const struct naming_catalog *catalog,
-                                            const struct naming_filter *filter, const char *name);
+const struct catalog_item *catalog_node_shown(const struct catalog *catalog,
+                                              const struct catalog_filter *filter,
+                                              const char *name);
 /* Calls `visit` for the checks that apply to an instance: first the node's checks, then its own. */
-void naming_select_checks(const struct naming_catalog *catalog, const struct naming_match *instance,
-                          naming_visit visit, void *context);
+void catalog_select_checks(const struct catalog *catalog, const struct catalog_match *instance,
+                           catalog_visit visit, void *context);
 /* Returns the worst status among the checks that apply to an instance. */
-enum naming_status naming_worst(const struct naming_catalog *catalog,
-                                const struct naming_match *instance);
+enum catalog_status catalog_worst(const struct catalog *catalog,
+                                  const struct catalog_match *instance);
 /* Returns a hash of the query's result. It changes when an item of the result is added, changed or
  * removed. */
-uint64_t naming_fingerprint(const struct naming_catalog *catalog, const struct naming_query *query);
+uint64_t catalog_fingerprint(const struct catalog *catalog, const struct catalog_query *query);
 
 /* A *topic* is a hash of a subject and a name. Each change of the catalog *touches* some topics.
  * The result of a query can change only if its topic is touched. */
-#define NAMING_TOPICS 65536
-uint32_t naming_topic(enum naming_subject subject, const char *name);
+#define CATALOG_TOPICS 65536
+uint32_t catalog_topic(enum catalog_subject subject, const char *name);
 /* Returns the topic of a query. All queries with a filter share one topic, so that a client cannot
  * learn from its topic when a particular hidden service changes. */
-uint32_t naming_topic_of_query(const struct naming_query *query);
+uint32_t catalog_topic_of_query(const struct catalog_query *query);
 /* Calls `touch` for each topic that the item affects, possibly more than once. Call it for both the
  * old and the new item of a change, with the catalog after all changes. */
-void naming_topics_of(const struct naming_catalog *catalog, const struct naming_item *item,
-                      void (*touch)(void *context, uint32_t topic), void *context);
+void catalog_topics_of(const struct catalog *catalog, const struct catalog_item *item,
+                       void (*touch)(void *context, uint32_t topic), void *context);
 
 #endif

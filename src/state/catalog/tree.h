@@ -9,59 +9,59 @@
 
 #include "state/catalog/item.h"
 
-#define NAMING_TREE_HEIGHT_MAX 48 /* Enough for 2^32 items */
+#define CATALOG_TREE_HEIGHT_MAX 48 /* Enough for 2^32 items */
 
-struct naming_tree;
+struct catalog_tree;
 
 /* Keys are sorted by `lease`, `texts` and `session`. A key to search for may end early, with a NULL
  * text or session 0. It then matches all keys that begin with it. */
-struct naming_key {
+struct catalog_key {
     uint64_t lease;
     const char *texts[3];
     uint64_t session;
 };
 
-typedef struct naming_key (*naming_key_of)(const struct naming_item *item);
+typedef struct catalog_key (*catalog_key_of)(const struct catalog_item *item);
 
-struct naming_tree *naming_tree_retain(struct naming_tree *tree);
-void naming_tree_release(struct naming_tree *tree);
+struct catalog_tree *catalog_tree_retain(struct catalog_tree *tree);
+void catalog_tree_release(struct catalog_tree *tree);
 
-/* Adds an item from naming_item_copy(), or replaces the item with the same key. The tree takes its
+/* Adds an item from catalog_item_copy(), or replaces the item with the same key. The tree takes its
  * own reference. Returns false if memory runs out; the tree may then only be released. */
-bool naming_tree_put(struct naming_tree **tree, naming_key_of key_of,
-                     const struct naming_item *item);
+bool catalog_tree_put(struct catalog_tree **tree, catalog_key_of key_of,
+                      const struct catalog_item *item);
 /* Removes the item with the same key as `item`, if there is one. Returns false if memory runs out;
  * the tree may then only be released. */
-bool naming_tree_remove(struct naming_tree **tree, naming_key_of key_of,
-                        const struct naming_item *item);
+bool catalog_tree_remove(struct catalog_tree **tree, catalog_key_of key_of,
+                         const struct catalog_item *item);
 
-size_t naming_tree_size(const struct naming_tree *tree);
+size_t catalog_tree_size(const struct catalog_tree *tree);
 /* Returns the item at a position in the sort order, which must be below the size of the tree. */
-const struct naming_item *naming_tree_at(const struct naming_tree *tree, size_t position);
+const struct catalog_item *catalog_tree_at(const struct catalog_tree *tree, size_t position);
 /* Returns the number of items that match `key` or come before it. */
-size_t naming_tree_count_upto(const struct naming_tree *tree, naming_key_of key_of,
-                              struct naming_key key);
+size_t catalog_tree_count_upto(const struct catalog_tree *tree, catalog_key_of key_of,
+                               struct catalog_key key);
 
 /* Callback for a key whose items differ between two trees. One of them is NULL if its tree lacks
  * the key. Returns false to end the comparison. */
-typedef bool naming_tree_difference(void *context, const struct naming_item *before,
-                                    const struct naming_item *after);
+typedef bool catalog_tree_difference(void *context, const struct catalog_item *before,
+                                     const struct catalog_item *after);
 /* Calls `visit` for each difference, in sort order. Skips the parts that the trees share. Returns
  * false if `visit` ended the comparison. */
-bool naming_tree_differences(const struct naming_tree *before, const struct naming_tree *after,
-                             naming_key_of key_of, naming_tree_difference *visit, void *context);
+bool catalog_tree_differences(const struct catalog_tree *before, const struct catalog_tree *after,
+                              catalog_key_of key_of, catalog_tree_difference *visit, void *context);
 
 /* Walks over the items that match a key, in their order. The tree must not change meanwhile. */
-struct naming_cursor {
-    naming_key_of key_of;
-    struct naming_key key;
+struct catalog_cursor {
+    catalog_key_of key_of;
+    struct catalog_key key;
     size_t n;
-    const struct naming_tree *ahead[NAMING_TREE_HEIGHT_MAX];
+    const struct catalog_tree *ahead[CATALOG_TREE_HEIGHT_MAX];
 };
 
-void naming_tree_seek(const struct naming_tree *tree, naming_key_of key_of, struct naming_key key,
-                      struct naming_cursor *ret_cursor);
+void catalog_tree_seek(const struct catalog_tree *tree, catalog_key_of key_of,
+                       struct catalog_key key, struct catalog_cursor *ret_cursor);
 /* Returns the cursor's next item, or NULL at the end. */
-const struct naming_item *naming_next(struct naming_cursor *cursor);
+const struct catalog_item *catalog_next(struct catalog_cursor *cursor);
 
 #endif

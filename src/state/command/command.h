@@ -73,7 +73,7 @@
  *   unlock        key              as put; its lease must be the holder
  *
  * NAMING changes the catalog of services, and may begin with a request. Its other operations are
- * steps: the key is one byte, an enum naming_verb, and the value is an item (state/catalog/item.h). Steps
+ * steps: the key is one byte, an enum catalog_verb, and the value is an item (state/catalog/item.h). Steps
  * that may need more space are puts, the others deletes.
  *
  * GRANT may begin with a request. Then it has one put, whose key is "G" and whose value is a change

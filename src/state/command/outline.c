@@ -65,7 +65,7 @@ const struct outline *outline_make(struct outline_buffer *buffer, struct command
         struct command_view command;
         command_entry_view_next(&entry, &command);
         outline.first_ms = outline.first_ms != 0 ? outline.first_ms : command.time_ms;
-        outline.last_ms = number_most(outline.last_ms, command.time_ms);
+        outline.last_ms = number_max(outline.last_ms, command.time_ms);
         outline.sets_dictionary = command.type == COMMAND_DICTIONARY && entry.count == 1;
         if (!command_add(buffer, &outline, &command, i)) {
             return NULL;

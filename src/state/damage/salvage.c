@@ -58,7 +58,7 @@ static bool range_may_have(const struct tiers_loss *range, const struct kind *ki
 {
     const size_t n = strlen(kind->head);
     const char *first = n > 0 ? kind->head : "a";
-    return key_compare(range->key.bytes, number_least(range->key.len, n), kind->head, n) <= 0 &&
+    return key_compare(range->key.bytes, number_min(range->key.len, n), kind->head, n) <= 0 &&
            (range->before.len == 0 ||
             key_compare(first, strlen(first), range->before.bytes, range->before.len) < 0);
 }

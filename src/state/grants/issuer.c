@@ -276,7 +276,7 @@ size_t issuer_users_room(const struct grants *grants)
     if (n >= ISSUER_USERS_MAX || grants->users.n >= GRANTS_USERS_MAX) {
         return 0;
     }
-    return number_least(ISSUER_USERS_MAX - n, GRANTS_USERS_MAX - grants->users.n);
+    return number_min(ISSUER_USERS_MAX - n, GRANTS_USERS_MAX - grants->users.n);
 }
 
 bool issuer_user_is_at_risk(const struct grants *grants, const struct grants_issuer *issuer,

@@ -234,7 +234,7 @@ static int cluster_change(void *context, const char *key, const void *value, siz
     if (strcmp(key, CLUSTER_KEY_BEFORE) == 0) {
         reset_bump_revision(state);
     } else if (strcmp(key, CLUSTER_KEY) == 0) {
-        naming_registry_forget(state->names.registry, store->revision);
+        catalog_registry_forget(state->names.registry, store->revision);
     }
     return error;
 }

@@ -21,7 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static_assert(3 + NAMING_NODE_BYTES_MAX + NAMING_ID_BYTES_MAX + COMMAND_ID_BYTES <=
+static_assert(3 + CATALOG_NODE_BYTES_MAX + CATALOG_ID_BYTES_MAX + COMMAND_ID_BYTES <=
                   TIERS_KEY_BYTES_MAX,
               "the key of a row has room for every item");
 
@@ -35,28 +35,28 @@ static unsigned char *lower_put(unsigned char *at, const char *text)
     return at;
 }
 
-size_t catalog_rows_key(const struct naming_item *item, unsigned char key[TIERS_KEY_BYTES_MAX])
+size_t catalog_rows_key(const struct catalog_item *item, unsigned char key[TIERS_KEY_BYTES_MAX])
 {
     key[0] = STORE_ROW_NAMING;
     key[1] = (unsigned char)item->kind;
     unsigned char *end = lower_put(key + 2, item->node);
     *end++ = '\0';
-    if (item->kind != NAMING_NODE) {
+    if (item->kind != CATALOG_NODE) {
         end = lower_put(end, item->id);
     }
-    if (item->kind == NAMING_SESSION_CHECK) {
+    if (item->kind == CATALOG_SESSION_CHECK) {
         command_id_encode(item->lease, end);
         end += COMMAND_ID_BYTES;
     }
     return (size_t)(end - key);
 }
 
-static int row_set(struct store *store, const struct naming_item *item, bool exists)
+static int row_set(struct store *store, const struct catalog_item *item, bool exists)
 {
     unsigned char key[TIERS_KEY_BYTES_MAX];
     const size_t key_len = catalog_rows_key(item, key);
     size_t n;
-    const void *bytes = naming_item_bytes(item, &n);
+    const void *bytes = catalog_item_bytes(item, &n);
     if (!exists) {
         return store_row_delete(store, key, key_len);
     }
@@ -65,14 +65,14 @@ static int row_set(struct store *store, const struct naming_item *item, bool exi
 
 static int row_load(void *context, const struct tiers_row *row)
 {
-    struct naming_item item;
-    if (row->value == NULL || !naming_item_decode(row->value, row->value_len, &item)) {
+    struct catalog_item item;
+    if (row->value == NULL || !catalog_item_decode(row->value, row->value_len, &item)) {
         return TIERS_CORRUPT;
     }
-    return naming_catalog_add(context, &item) ? 0 : TIERS_NO_MEMORY;
+    return catalog_add(context, &item) ? 0 : TIERS_NO_MEMORY;
 }
 
-int catalog_rows_load(struct store *store, struct naming_catalog *catalog)
+int catalog_rows_load(struct store *store, struct catalog *catalog)
 {
     static const char from = STORE_ROW_NAMING, to = STORE_ROW_NAMING + 1;
     return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, row_load, catalog);
@@ -82,7 +82,7 @@ int catalog_rows_open(struct catalog_rows *rows, struct store *store,
                       const struct state_hooks *hooks, const struct member_table *members)
 {
     *rows = (struct catalog_rows){
-        .store = store, .hooks = hooks, .registry = naming_registry_new(store->revision)};
+        .store = store, .hooks = hooks, .registry = catalog_registry_new(store->revision)};
     if (rows->registry == NULL) {
         return TIERS_NO_MEMORY;
     }
@@ -99,9 +99,9 @@ int catalog_rows_open(struct catalog_rows *rows, struct store *store,
 
 void catalog_rows_close(struct catalog_rows *rows)
 {
-    naming_registry_free(rows->registry);
-    naming_catalog_free(&rows->stored);
-    naming_catalog_free(&rows->members);
+    catalog_registry_free(rows->registry);
+    catalog_free(&rows->stored);
+    catalog_free(&rows->members);
 }
 
 /* ---- Starting and ending the leases of check timers and sessions ---- */
@@ -111,12 +111,12 @@ void catalog_rows_close(struct catalog_rows *rows)
  * twice. */
 uint64_t catalog_rows_first_timer(uint64_t index)
 {
-    return NAMING_TIMER_FIRST + (index * UINT64_C(0x9e3779b97f4a7c15) >> 24);
+    return CATALOG_TIMER_FIRST + (index * UINT64_C(0x9e3779b97f4a7c15) >> 24);
 }
 
 void catalog_rows_begin(struct catalog_rows *rows, uint64_t index)
 {
-    rows->timer = catalog_rows_first_timer(index) - NAMING_TIMER_FIRST;
+    rows->timer = catalog_rows_first_timer(index) - CATALOG_TIMER_FIRST;
 }
 
 /* Returns an unused lease id for the timer of a check, or 0 if a look-up fails. */
@@ -125,7 +125,7 @@ static uint64_t timer_new(void *context)
     struct catalog_rows *rows = context;
     uint64_t id = 0;
     for (bool is_taken = true; is_taken;) {
-        id = NAMING_TIMER_FIRST + rows->timer++ % NAMING_TIMERS;
+        id = CATALOG_TIMER_FIRST + rows->timer++ % CATALOG_TIMERS;
         if (store_lease_exists(rows->store, id, &is_taken) != 0) {
             return 0;
         }
@@ -143,17 +143,17 @@ static void report_lease(const struct catalog_rows *rows, const struct state_lea
 
 static void sessions_touch(struct catalog_rows *rows, uint64_t lease)
 {
-    if (rows->store->taken && !naming_is_timer(lease)) {
-        naming_registry_touch(rows->registry, naming_topic(NAMING_OF_SESSIONS, ""));
+    if (rows->store->taken && !catalog_is_timer(lease)) {
+        catalog_registry_touch(rows->registry, catalog_topic(CATALOG_OF_SESSIONS, ""));
     }
 }
 
-static int timer_start(struct catalog_rows *rows, const struct naming_item *check)
+static int timer_start(struct catalog_rows *rows, const struct catalog_item *check)
 {
     unsigned char id[COMMAND_ID_BYTES];
     command_id_encode(check->lease, id);
     const struct command_op op = {
-        .key = id, .key_len = sizeof(id), .flags = naming_timer_ms(check)};
+        .key = id, .key_len = sizeof(id), .flags = catalog_timer_ms(check)};
     struct state_lease lease;
     int status;
     const int error = lease_set(rows->store, &op, &lease, &status);
@@ -180,31 +180,31 @@ static int lease_stop(struct catalog_rows *rows, uint64_t id)
 
 static void topic_touch(void *context, uint32_t topic)
 {
-    naming_registry_touch(context, topic);
+    catalog_registry_touch(context, topic);
 }
 
 /* Notes that the results of queries about `item` may have changed. `item` may be NULL. A client's
  * item can hide the built-in item of a cluster member that has the same id but another name. The
  * queries about that built-in item are then marked, too. */
-static void item_touch(struct catalog_rows *rows, const struct naming_item *item)
+static void item_touch(struct catalog_rows *rows, const struct catalog_item *item)
 {
-    const struct naming_item *both[] = {item, item != NULL ? naming_find_same(&rows->members, item)
-                                                           : NULL};
+    const struct catalog_item *both[] = {
+        item, item != NULL ? catalog_find_same(&rows->members, item) : NULL};
     for (size_t i = 0; i < 2 && both[i] != NULL; i++) {
-        naming_topics_of(&rows->stored, both[i], topic_touch, rows->registry);
-        naming_topics_of(&rows->members, both[i], topic_touch, rows->registry);
+        catalog_topics_of(&rows->stored, both[i], topic_touch, rows->registry);
+        catalog_topics_of(&rows->members, both[i], topic_touch, rows->registry);
     }
 }
 
 /* Stores one change of the catalog: writes or deletes the item's row, ends its previous lease, and
  * starts its new timer. Takes a revision only if clients can see the change. */
-static int change_store(struct catalog_rows *rows, const struct naming_change *change)
+static int change_store(struct catalog_rows *rows, const struct catalog_change *change)
 {
-    const struct naming_item *before = change->before, *after = change->after;
+    const struct catalog_item *before = change->before, *after = change->after;
     const uint64_t lease_before = before != NULL ? before->lease : 0;
     const uint64_t lease_after = after != NULL ? after->lease : 0;
     assert(before != NULL || after != NULL);
-    if (naming_change_shows(change)) {
+    if (catalog_change_shows(change)) {
         const uint64_t revision = store_revision(rows->store);
         assert(after == NULL || after->modified == revision);
         item_touch(rows, before);
@@ -220,7 +220,7 @@ static int change_store(struct catalog_rows *rows, const struct naming_change *c
             return error;
         }
     }
-    if (lease_after != 0 && after->kind == NAMING_CHECK) {
+    if (lease_after != 0 && after->kind == CATALOG_CHECK) {
         return timer_start(rows, after);
     }
     return 0;
@@ -228,7 +228,7 @@ static int change_store(struct catalog_rows *rows, const struct naming_change *c
 
 static struct catalog_txn catalog_begin(struct catalog_rows *rows)
 {
-    return (struct catalog_txn){.catalog = naming_catalog_copy(&rows->stored),
+    return (struct catalog_txn){.catalog = catalog_copy(&rows->stored),
                                 .members = &rows->members,
                                 .revision = rows->store->revision + !rows->store->taken,
                                 .timer_new = timer_new,
@@ -243,8 +243,8 @@ static int catalog_store(struct catalog_rows *rows, struct catalog_txn *txn)
     if (txn->failed) {
         return TIERS_NO_MEMORY;
     }
-    naming_catalog_free(&rows->stored);
-    rows->stored = naming_catalog_copy(&txn->catalog);
+    catalog_free(&rows->stored);
+    rows->stored = catalog_copy(&txn->catalog);
     rows->changed = rows->changed || txn->n_changes > 0;
     int error = 0;
     for (size_t i = 0; i < txn->n_changes && error == 0; i++) {
@@ -257,16 +257,16 @@ static int catalog_store(struct catalog_rows *rows, struct catalog_txn *txn)
 static int step_apply(struct catalog_rows *rows, struct catalog_txn *txn,
                       const struct command_op *op, struct state_result *result)
 {
-    struct naming_item item;
-    enum naming_refusal refusal = NAMING_INVALID;
-    const enum naming_verb verb = *(const unsigned char *)op->key;
-    /* NAMING_PROBE and the later values of enum naming_verb need cluster version 2, at which
+    struct catalog_item item;
+    enum catalog_refusal refusal = CATALOG_INVALID;
+    const enum catalog_verb verb = *(const unsigned char *)op->key;
+    /* CATALOG_PROBE and the later values of enum catalog_verb need cluster version 2, at which
      * has_limits is set. Refuse them before that: a stored log must be replayed as it was
      * applied. */
-    const bool is_known = verb < NAMING_PROBE || rows->store->has_limits;
-    if (op->value_len <= NAMING_ITEM_BYTES_MAX &&
-        naming_item_decode(op->value, op->value_len, &item)) {
-        if (item.kind == NAMING_SESSION_CHECK) {
+    const bool is_known = verb < CATALOG_PROBE || rows->store->has_limits;
+    if (op->value_len <= CATALOG_ITEM_BYTES_MAX &&
+        catalog_item_decode(op->value, op->value_len, &item)) {
+        if (item.kind == CATALOG_SESSION_CHECK) {
             bool lasts = true;
             const int error = store_lease_exists(rows->store, item.lease, &lasts);
             if (error != 0 || !lasts) {
@@ -282,7 +282,7 @@ static int step_apply(struct catalog_rows *rows, struct catalog_txn *txn,
         result->status = STATE_TOO_MANY;
         return 0;
     }
-    result->status = refusal == NAMING_ACCEPTED ? 0 : STATE_REFUSED;
+    result->status = refusal == CATALOG_ACCEPTED ? 0 : STATE_REFUSED;
     result->present = refusal;
     return txn->failed ? TIERS_NO_MEMORY : 0;
 }
@@ -317,7 +317,7 @@ int catalog_rows_apply(struct catalog_rows *rows, struct command_view command,
 int catalog_rows_lease_changed(struct catalog_rows *rows, const struct state_lease *lease)
 {
     sessions_touch(rows, lease->id);
-    if (lease->left_ms != 0 || naming_find_lease(&rows->stored, lease->id) == NULL) {
+    if (lease->left_ms != 0 || catalog_find_lease(&rows->stored, lease->id) == NULL) {
         return 0;
     }
     struct catalog_txn txn = catalog_begin(rows);
@@ -334,7 +334,7 @@ int catalog_rows_lease_changed(struct catalog_rows *rows, const struct state_lea
  * an instance of the service "consul". */
 static int member_add(struct catalog_rows *rows, const struct command_member *member)
 {
-    char key[MEMBER_KEY_BYTES + 1], host[sizeof(member->raft_address)], id[NAMING_UUID_BYTES];
+    char key[MEMBER_KEY_BYTES + 1], host[sizeof(member->raft_address)], id[CATALOG_UUID_BYTES];
     struct tiers_meta meta;
     member_table_key(member->raft_id, key);
     int error =
@@ -345,17 +345,17 @@ static int member_add(struct catalog_rows *rows, const struct command_member *me
     }
     const int brackets = *address == '[';
     snprintf(host, sizeof(host), "%.*s", (int)(colon - address) - 2 * brackets, address + brackets);
-    naming_uuid(member->raft_id, id);
-    struct naming_item items[] = {
-        {.kind = NAMING_NODE, .id = id, .address = host},
-        {.kind = NAMING_SERVICE,
+    catalog_uuid(member->raft_id, id);
+    struct catalog_item items[] = {
+        {.kind = CATALOG_NODE, .id = id, .address = host},
+        {.kind = CATALOG_SERVICE,
          .id = "consul",
          .name = "consul",
          .port = strtoul(colon + 1, NULL, 10),
          .weight_passing = 1,
          .weight_warning = 1},
-        {.kind = NAMING_CHECK,
-         .id = NAMING_MEMBER_CHECK,
+        {.kind = CATALOG_CHECK,
+         .id = CATALOG_MEMBER_CHECK,
          .name = "Serf Health Status",
          .output = "Member of the cluster"},
     };
@@ -363,16 +363,16 @@ static int member_add(struct catalog_rows *rows, const struct command_member *me
         items[i].node = member->name;
         items[i].created = meta.create_revision;
         items[i].modified = meta.mod_revision;
-        error = naming_catalog_add(&rows->members, &items[i]) ? 0 : TIERS_NO_MEMORY;
+        error = catalog_add(&rows->members, &items[i]) ? 0 : TIERS_NO_MEMORY;
     }
     return error;
 }
 
 static void members_touch(struct catalog_rows *rows)
 {
-    struct naming_cursor cursor;
-    naming_seek(&rows->members, NAMING_NODES, NULL, NULL, &cursor);
-    for (const struct naming_item *node; (node = naming_next(&cursor)) != NULL;) {
+    struct catalog_cursor cursor;
+    catalog_seek(&rows->members, CATALOG_NODES, NULL, NULL, &cursor);
+    for (const struct catalog_item *node; (node = catalog_next(&cursor)) != NULL;) {
         item_touch(rows, node);
     }
 }
@@ -380,7 +380,7 @@ static void members_touch(struct catalog_rows *rows)
 int catalog_rows_members_changed(struct catalog_rows *rows, const struct member_table *members)
 {
     members_touch(rows);
-    naming_catalog_free(&rows->members);
+    catalog_free(&rows->members);
     for (size_t i = 0; i < members->n; i++) {
         const int error = member_add(rows, &members->rows[i]);
         if (error != 0) {
@@ -394,14 +394,13 @@ int catalog_rows_members_changed(struct catalog_rows *rows, const struct member_
 
 /* Adds the items of the cluster's members to `shown`, except where a client has registered the same
  * item. Returns false if memory runs out. */
-static bool merge_members(const struct catalog_rows *rows, struct naming_catalog *shown)
+static bool merge_members(const struct catalog_rows *rows, struct catalog *shown)
 {
-    for (enum naming_index index = NAMING_NODES; index <= NAMING_CHECKS; index++) {
-        struct naming_cursor cursor;
-        naming_seek(&rows->members, index, NULL, NULL, &cursor);
-        for (const struct naming_item *item; (item = naming_next(&cursor)) != NULL;) {
-            if (naming_find_same(shown, item) == NULL &&
-                !naming_catalog_replace(shown, NULL, item)) {
+    for (enum catalog_index index = CATALOG_NODES; index <= CATALOG_CHECKS; index++) {
+        struct catalog_cursor cursor;
+        catalog_seek(&rows->members, index, NULL, NULL, &cursor);
+        for (const struct catalog_item *item; (item = catalog_next(&cursor)) != NULL;) {
+            if (catalog_find_same(shown, item) == NULL && !catalog_replace(shown, NULL, item)) {
                 return false;
             }
         }
@@ -412,15 +411,15 @@ static bool merge_members(const struct catalog_rows *rows, struct naming_catalog
 int catalog_rows_publish(struct catalog_rows *rows)
 {
     if (!rows->changed) {
-        naming_registry_publish(rows->registry, NULL, rows->store->revision);
+        catalog_registry_publish(rows->registry, NULL, rows->store->revision);
         return 0;
     }
-    struct naming_catalog shown = naming_catalog_copy(&rows->stored);
+    struct catalog shown = catalog_copy(&rows->stored);
     if (!merge_members(rows, &shown)) {
-        naming_catalog_free(&shown);
+        catalog_free(&shown);
         return TIERS_NO_MEMORY;
     }
-    naming_registry_publish(rows->registry, &shown, rows->store->revision);
+    catalog_registry_publish(rows->registry, &shown, rows->store->revision);
     rows->changed = false;
     return 0;
 }

@@ -19,8 +19,9 @@
 struct catalog_rows {
     struct store *store;
     const struct state_hooks *hooks;
-    struct naming_registry *registry; /* Publishes the catalog. Other modules may read this field */
-    struct naming_catalog stored, members;
+    struct catalog_registry
+        *registry; /* Publishes the catalog. Other modules may read this field */
+    struct catalog stored, members;
     bool changed;   /* The catalog has changed since the last catalog_rows_publish */
     uint64_t timer; /* Counter from which the next timer's lease id is made */
 };
@@ -32,15 +33,15 @@ int catalog_rows_open(struct catalog_rows *rows, struct store *store,
 void catalog_rows_close(struct catalog_rows *rows);
 
 /* Adds the items of all rows to a catalog. */
-int catalog_rows_load(struct store *store, struct naming_catalog *catalog);
+int catalog_rows_load(struct store *store, struct catalog *catalog);
 /* Writes the key of the item's row. Returns its length. */
-size_t catalog_rows_key(const struct naming_item *item, unsigned char key[TIERS_KEY_BYTES_MAX]);
+size_t catalog_rows_key(const struct catalog_item *item, unsigned char key[TIERS_KEY_BYTES_MAX]);
 
 /* Returns the first lease id that the log entry at `index` tries for a new timer. */
 uint64_t catalog_rows_first_timer(uint64_t index);
 /* Prepares the timer ids for the log entry at `index`. Call it before applying the entry. */
 void catalog_rows_begin(struct catalog_rows *rows, uint64_t index);
-/* Applies a COMMAND_NAMING. If it is refused, ret_result->present holds an enum naming_refusal. */
+/* Applies a COMMAND_NAMING. If it is refused, ret_result->present holds an enum catalog_refusal. */
 int catalog_rows_apply(struct catalog_rows *rows, struct command_view command,
                        struct state_result *ret_result);
 /* Updates the catalog after the current command has created a lease, ended it, or stored its

@@ -64,7 +64,7 @@ static int key_row_visit(void *context, const struct tiers_row *row)
 {
     struct key_rows *scan = context;
     memset(scan->from, 0, sizeof(scan->from));
-    memcpy(scan->from, row->key, number_least(row->key_len, STORE_ROW_KEY_BYTES));
+    memcpy(scan->from, row->key, number_min(row->key_len, STORE_ROW_KEY_BYTES));
     scan->from_len = sizeof(scan->from);
     if (scan->visit == NULL) {
         return 1;

@@ -22,7 +22,7 @@ static int lease_sort(void *context, const struct state_lease *lease)
 {
     const struct sorting *sorting = context;
     unsigned char id[COMMAND_ID_BYTES];
-    if (naming_is_timer(lease->id)) {
+    if (catalog_is_timer(lease->id)) {
         return 0;
     }
     const bool is_long = !lease->is_session && lease->ttl_ms > SHORT_TTL_MS_MAX;

@@ -137,9 +137,9 @@ static void lease_keys_add(struct preload *preload, uint64_t lease)
 
 /* Announces the row of a catalog item, the row of its node, and its lease (a timer or a session).
  */
-static void item_add(struct preload *preload, const struct naming_item *item)
+static void item_add(struct preload *preload, const struct catalog_item *item)
 {
-    const struct naming_item node = {.kind = NAMING_NODE, .node = item->node};
+    const struct catalog_item node = {.kind = CATALOG_NODE, .node = item->node};
     unsigned char key[TIERS_KEY_BYTES_MAX];
     (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, key, catalog_rows_key(item, key));
     (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, key, catalog_rows_key(&node, key));
@@ -153,9 +153,9 @@ static void item_add(struct preload *preload, const struct naming_item *item)
 static void sessions_add(struct preload *preload, const struct catalog_rows *names,
                          const char *node, const char *check)
 {
-    struct naming_cursor cursor;
-    naming_seek(&names->stored, NAMING_SESSION_CHECKS, node, check, &cursor);
-    for (const struct naming_item *session; (session = naming_next(&cursor)) != NULL;) {
+    struct catalog_cursor cursor;
+    catalog_seek(&names->stored, CATALOG_SESSION_CHECKS, node, check, &cursor);
+    for (const struct catalog_item *session; (session = catalog_next(&cursor)) != NULL;) {
         item_add(preload, session);
         lease_keys_add(preload, session->lease);
     }
@@ -166,9 +166,9 @@ static void sessions_add(struct preload *preload, const struct catalog_rows *nam
 static void checks_add(struct preload *preload, const struct catalog_rows *names, const char *node,
                        const char *service)
 {
-    struct naming_cursor cursor;
-    naming_seek(&names->stored, NAMING_CHECKS_BY_SERVICE, node, service, &cursor);
-    for (const struct naming_item *check; (check = naming_next(&cursor)) != NULL;) {
+    struct catalog_cursor cursor;
+    catalog_seek(&names->stored, CATALOG_CHECKS_BY_SERVICE, node, service, &cursor);
+    for (const struct catalog_item *check; (check = catalog_next(&cursor)) != NULL;) {
         item_add(preload, check);
         if (service != NULL) {
             sessions_add(preload, names, node, check->id);
@@ -182,14 +182,14 @@ static void checks_add(struct preload *preload, const struct catalog_rows *names
 /* Announces the rows that may be removed together with a catalog item. The kinds of items are
  * ordered: node, service, check, session check. This announces all rows of the item's node whose
  * kind comes after the item's. */
-static void dependents_add(struct preload *preload, const struct naming_item *item)
+static void dependents_add(struct preload *preload, const struct catalog_item *item)
 {
-    const struct naming_item node = {.kind = NAMING_NODE, .node = item->node};
+    const struct catalog_item node = {.kind = CATALOG_NODE, .node = item->node};
     unsigned char from[TIERS_KEY_BYTES_MAX], to[TIERS_KEY_BYTES_MAX];
     const size_t n = catalog_rows_key(&node, from);
     memcpy(to, from, n);
     to[n - 1]++;
-    for (uint64_t kind = item->kind + 1; kind <= NAMING_SESSION_CHECK; kind++) {
+    for (uint64_t kind = item->kind + 1; kind <= CATALOG_SESSION_CHECK; kind++) {
         from[1] = to[1] = (unsigned char)kind;
         range_add(preload, TIERS_SPACE_SYSTEM, from, n, to, n, COMMAND_RANGE_KEYS_MAX, false);
     }
@@ -199,23 +199,23 @@ static void dependents_add(struct preload *preload, const struct naming_item *it
 static void step_add(struct preload *preload, const struct catalog_rows *names,
                      const struct command_op *op)
 {
-    struct naming_item item;
-    if (op->value_len > NAMING_ITEM_BYTES_MAX ||
-        !naming_item_decode(op->value, op->value_len, &item)) {
+    struct catalog_item item;
+    if (op->value_len > CATALOG_ITEM_BYTES_MAX ||
+        !catalog_item_decode(op->value, op->value_len, &item)) {
         return;
     }
-    const struct naming_item *stored = naming_find_same(&names->stored, &item);
+    const struct catalog_item *stored = catalog_find_same(&names->stored, &item);
     const unsigned char verb = *(const unsigned char *)op->key;
     item_add(preload, stored != NULL ? stored : &item);
-    if (stored != NULL && (verb == NAMING_REMOVE || verb == NAMING_TRIM)) {
+    if (stored != NULL && (verb == CATALOG_REMOVE || verb == CATALOG_TRIM)) {
         dependents_add(preload, stored);
-        if (stored->kind <= NAMING_SERVICE) {
+        if (stored->kind <= CATALOG_SERVICE) {
             checks_add(preload, names, stored->node,
-                       stored->kind == NAMING_SERVICE ? stored->id : NULL);
+                       stored->kind == CATALOG_SERVICE ? stored->id : NULL);
         }
     }
-    if (stored != NULL && stored->kind == NAMING_CHECK &&
-        (verb == NAMING_REMOVE || item.status == NAMING_CRITICAL)) {
+    if (stored != NULL && stored->kind == CATALOG_CHECK &&
+        (verb == CATALOG_REMOVE || item.status == CATALOG_CRITICAL)) {
         sessions_add(preload, names, stored->node, stored->id);
     }
 }
@@ -252,16 +252,16 @@ static void lease_op_add(struct preload *preload, const struct catalog_rows *nam
     rows_add(preload, STORE_ROW_LEASE, lease, lease, 1, false);
     if (command->type == COMMAND_LEASE_END) {
         lease_keys_add(preload, lease);
-        const struct naming_item *item = naming_find_lease(&names->stored, lease);
+        const struct catalog_item *item = catalog_find_lease(&names->stored, lease);
         if (item != NULL) {
             item_add(preload, item);
         }
-        if (item != NULL && item->kind == NAMING_CHECK) {
+        if (item != NULL && item->kind == CATALOG_CHECK) {
             /* The ending lease is the timer of a health check. Either the check will turn critical,
              * or its service will be removed. So announce the rows of the service and of its
              * checks. */
-            const struct naming_item service = {
-                .kind = NAMING_SERVICE, .node = item->node, .id = item->service};
+            const struct catalog_item service = {
+                .kind = CATALOG_SERVICE, .node = item->node, .id = item->service};
             item_add(preload, &service);
             checks_add(preload, names, item->node, item->service);
         }

@@ -154,34 +154,34 @@ static int keys_reconcile(struct store *store)
 
 /* ---- Making the service catalog consistent ---- */
 
-static bool has_parent(const struct naming_catalog *catalog, const struct naming_item *item)
+static bool has_parent(const struct catalog *catalog, const struct catalog_item *item)
 {
-    if (item->kind == NAMING_CHECK && *item->service != '\0') {
-        return naming_find(catalog, NAMING_SERVICES, item->node, item->service) != NULL;
+    if (item->kind == CATALOG_CHECK && *item->service != '\0') {
+        return catalog_find(catalog, CATALOG_SERVICES, item->node, item->service) != NULL;
     }
-    if (item->kind == NAMING_SESSION_CHECK && *item->id != '\0') {
-        return naming_find(catalog, NAMING_CHECKS, item->node, item->id) != NULL;
+    if (item->kind == CATALOG_SESSION_CHECK && *item->id != '\0') {
+        return catalog_find(catalog, CATALOG_CHECKS, item->node, item->id) != NULL;
     }
-    return naming_find(catalog, NAMING_NODES, item->node, NULL) != NULL;
+    return catalog_find(catalog, CATALOG_NODES, item->node, NULL) != NULL;
 }
 
 /* Removes a catalog item from `kept` and from the store if its parent or session is lost. Recreates
  * the missing timer of a check that stays. */
-static int item_reconcile(struct store *store, struct naming_catalog *kept,
-                          const struct naming_item *item)
+static int item_reconcile(struct store *store, struct catalog *kept,
+                          const struct catalog_item *item)
 {
     unsigned char key[TIERS_KEY_BYTES_MAX];
     bool stays = has_parent(kept, item);
     int error = 0;
-    if (stays && item->kind == NAMING_CHECK) {
-        error = ensure_lease(store, item->lease, naming_timer_ms(item), false);
-    } else if (stays && item->kind == NAMING_SESSION_CHECK) {
+    if (stays && item->kind == CATALOG_CHECK) {
+        error = ensure_lease(store, item->lease, catalog_timer_ms(item), false);
+    } else if (stays && item->kind == CATALOG_SESSION_CHECK) {
         error = store_lease_exists(store, item->lease, &stays);
     }
     if (error || stays) {
         return error;
     }
-    if (!naming_catalog_replace(kept, item, NULL)) {
+    if (!catalog_replace(kept, item, NULL)) {
         return TIERS_NO_MEMORY;
     }
     return store_row_delete(store, key, catalog_rows_key(item, key));
@@ -191,21 +191,22 @@ static int item_reconcile(struct store *store, struct naming_catalog *kept,
  * item depends only on earlier kinds. */
 static int catalog_reconcile(struct store *store)
 {
-    struct naming_catalog all = {0}, kept = {0};
+    struct catalog all = {0}, kept = {0};
     int error = catalog_rows_load(store, &all);
     if (error == 0) {
-        kept = naming_catalog_copy(&all);
+        kept = catalog_copy(&all);
     }
-    for (enum naming_index kind = NAMING_SERVICES; kind <= NAMING_SESSION_CHECKS && error == 0;
+    for (enum catalog_index kind = CATALOG_SERVICES; kind <= CATALOG_SESSION_CHECKS && error == 0;
          kind++) {
-        struct naming_cursor cursor;
-        naming_seek(&all, kind, NULL, NULL, &cursor);
-        for (const struct naming_item *item; error == 0 && (item = naming_next(&cursor)) != NULL;) {
+        struct catalog_cursor cursor;
+        catalog_seek(&all, kind, NULL, NULL, &cursor);
+        for (const struct catalog_item *item;
+             error == 0 && (item = catalog_next(&cursor)) != NULL;) {
             error = item_reconcile(store, &kept, item);
         }
     }
-    naming_catalog_free(&kept);
-    naming_catalog_free(&all);
+    catalog_free(&kept);
+    catalog_free(&all);
     return error;
 }
 

@@ -168,14 +168,14 @@ static int leased_add(void *keys, const struct tiers_row *row)
 
 int restore_rollback_rollouts(struct tiers *tiers)
 {
-    char end[] = FORM_STAGE;
+    char end[] = DOCUMENT_STAGE;
     struct store_keys keys = {0};
     struct tiers_position position;
     struct store store;
-    end[FORM_STAGE_BYTES - 1]++;
+    end[DOCUMENT_STAGE_BYTES - 1]++;
     tiers_position_applied(tiers, &position);
-    int error = tiers_scan_keys(tiers, TIERS_SPACE_USER, FORM_STAGE, FORM_STAGE_BYTES, end,
-                                FORM_STAGE_BYTES, leased_add, &keys);
+    int error = tiers_scan_keys(tiers, TIERS_SPACE_USER, DOCUMENT_STAGE, DOCUMENT_STAGE_BYTES, end,
+                                DOCUMENT_STAGE_BYTES, leased_add, &keys);
     if (error != 0 || keys.n == 0) {
         goto done;
     }

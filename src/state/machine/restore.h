@@ -59,7 +59,7 @@ int restore_rollback_put(struct store *store, uint64_t index,
                          const struct restore_rollback_key *earlier);
 
 /* Deletes the keys of unfinished rollouts (staged changes of a value), because a rollout may have
- * been aborted since the backup. These are the keys with a lease under the prefix FORM_STAGE; the
+ * been aborted since the backup. These are the keys with a lease under the prefix DOCUMENT_STAGE; the
  * other keys there belong to the user, and stay. Each deletion uses up one log index. Returns 0 or
  * a TIERS_ code. */
 int restore_rollback_rollouts(struct tiers *tiers);

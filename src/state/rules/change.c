@@ -126,14 +126,14 @@ int rule_row_decode(const char *name, uint64_t version, const void *row, size_t 
     }
     read.schema_len = bytes_left(&in);
     const char *schema = bytes_take(&in, read.schema_len);
-    if (in.failed || syntax > FORM_ENV || flags > (ROW_SECRET | ROW_TEAM) ||
+    if (in.failed || syntax > DOCUMENT_ENV || flags > (ROW_SECRET | ROW_TEAM) ||
         read.team.granted_len > strlen(name) ||
         !is_text(prefix, read.prefix_len, RULE_PREFIX_BYTES_MAX) ||
         !is_text(suffix, read.suffix_len, RULE_SUFFIX_BYTES_MAX) ||
         !is_text(schema, read.schema_len, RULE_BYTES_MAX)) {
         return RULES_INVALID;
     }
-    read.syntax = (enum form_syntax)syntax;
+    read.syntax = (enum document_syntax)syntax;
     read.kinds = rule_kinds(&read);
 
     /* The strings follow the struct. `bytes` also counts the row's numeric fields, which leaves

@@ -150,7 +150,7 @@ size_t rule_place(const struct rule *const *sorted, size_t n, const struct rule 
 size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
                    const struct rule *ret_matches[static RULES_MAX])
 {
-    const bool is_staged = text_begins(key, key_len, FORM_STAGE);
+    const bool is_staged = text_begins(key, key_len, DOCUMENT_STAGE);
     size_t n = 0;
     if ((rules->kinds & kinds) == 0) {
         return n;
@@ -158,8 +158,9 @@ size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, s
     const struct prefix_tree_node *node = NULL;
     while ((node = prefix_tree_next(&rules->tree, node, key, key_len)) != NULL) {
         struct rule *const *items = rules->items + node->first;
-        const unsigned wanted =
-            is_staged && node->depth < FORM_STAGE_BYTES ? kinds & (RULE_ROOM | RULE_SECRET) : kinds;
+        const unsigned wanted = is_staged && node->depth < DOCUMENT_STAGE_BYTES
+                                    ? kinds & (RULE_ROOM | RULE_SECRET)
+                                    : kinds;
         for (size_t i = 0; i < node->n; i++) {
             if ((items[i]->kinds & wanted) != 0 &&
                 (rule_has_suffix(items[i], key, key_len) ||

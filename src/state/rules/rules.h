@@ -48,7 +48,7 @@ struct rule {
     uint64_t version; /* Version of the rule set at which this rule was last set */
     unsigned kinds;   /* Bits of enum rule_kind, from rule_kinds() */
 
-    enum form_syntax syntax;
+    enum document_syntax syntax;
     char *schema;                                         /* A JSON Schema, or NULL */
     uint64_t bytes_max, keys_max, write_bytes_per_second; /* Quotas; 0 means no limit */
     bool is_secret;
@@ -64,7 +64,7 @@ enum rule_kind { RULE_FORM = 1, RULE_ROOM = 2, RULE_SECRET = 4, RULE_SETTINGS = 
 static inline unsigned rule_kinds(const struct rule *rule)
 {
     const bool has_room = (rule->bytes_max | rule->keys_max | rule->write_bytes_per_second) != 0;
-    return (rule->syntax != FORM_NONE ? RULE_FORM : 0u) | (has_room ? RULE_ROOM : 0u) |
+    return (rule->syntax != DOCUMENT_NONE ? RULE_FORM : 0u) | (has_room ? RULE_ROOM : 0u) |
            (rule->is_secret ? RULE_SECRET : 0u);
 }
 
@@ -125,9 +125,9 @@ const struct rule *rules_find(const struct rules *rules, const char *name);
 /* Stores the rules that match the key and have one of the bits in `kinds` in `ret_matches`, and
  * returns their number. A key without rules costs one look-up.
  *
- * Keys under FORM_STAGE are special. That folder holds the plans of rollouts (gradual changes of a
+ * Keys under DOCUMENT_STAGE are special. That folder holds the plans of rollouts (gradual changes of a
  * value), and their new values. A format rule applies in the folder only if its prefix lies
- * within FORM_STAGE, because a plan is not a user's document, and writes to the real keys are
+ * within DOCUMENT_STAGE, because a plan is not a user's document, and writes to the real keys are
  * checked anyway.
  */
 size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
@@ -151,7 +151,7 @@ struct rule_document {
      * itself is NULL, the first refusal fails the operation. */
     struct rule_refusal **refusals;
     size_t n_changed, n_now, n;
-    struct form_key keys[];
+    struct document_key keys[];
 };
 
 /* `document` may be NULL. */
@@ -161,8 +161,8 @@ void rules_document_free(struct rule_document *document);
 struct rule_refusal {
     enum { RULE_BREAKS_FORM, RULE_OVER_BYTES, RULE_OVER_KEYS, RULE_OVER_RATE } cause;
     char rule[RULE_NAME_BYTES_MAX + 1];
-    struct form_fault fault; /* Details of the refusal. fault.message is set for every cause. */
-    uint64_t retry_after_ms; /* How long to wait before a retry; only set for RULE_OVER_RATE. */
+    struct document_fault fault; /* Details of the refusal. fault.message is set for every cause. */
+    uint64_t retry_after_ms;     /* How long to wait before a retry; only set for RULE_OVER_RATE. */
     size_t key_len;
     unsigned char key[];
 };

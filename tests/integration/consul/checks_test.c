@@ -156,7 +156,7 @@ static int stop(void **state)
 
 static int catalog_clear(void **state)
 {
-    naming_client = NULL;
+    catalog_client = NULL;
     naming_put("/v1/catalog/deregister", "{'Node':'127.0.0.1'}");
     naming_put("/v1/catalog/deregister", "{'Node':'127.0.0.2'}");
     return 0;
@@ -394,9 +394,9 @@ TEST_WITH(registering_again_keeps_the_status_or_replaces_the_checks, NULL, catal
     snprintf(body, sizeof(body), "{'Name':'web','Check':{'TCP':'127.0.0.1:%u'," EVERY "}}", port);
     naming_register(body);
     expect("service:web", "passing", "Success");
-    const uint64_t index = naming_index_of("/v1/agent/checks");
+    const uint64_t index = catalog_index_of("/v1/agent/checks");
     naming_register(body);
-    assert_int_equal(naming_index_of("/v1/agent/checks"), index);
+    assert_int_equal(catalog_index_of("/v1/agent/checks"), index);
     naming_put(SERVICE "?replace-existing-checks", "{'Name':'web'}");
     EXPECT_PICK("/v1/agent/checks", "", "{}");
 }
@@ -419,7 +419,7 @@ TEST_WITH(a_check_calls_only_its_client_and_the_networks_of_the_setting, NULL, c
     assert_int_equal(targets[1].connections, 0);
     assert_true(metric("tierkv_check_refused_total") > 0);
 
-    naming_client = "127.0.0.2"; /* The leader hears of it from a member at 127.0.0.1 */
+    catalog_client = "127.0.0.2"; /* The leader hears of it from a member at 127.0.0.1 */
     REFUSE("check-networks", EVERY ",'TCP':'127.0.0.1:%u'", port);
     REFUSE("check-networks", EVERY ",'TCP':':%u'", port);
     ADD("own", "'TCP':'127.0.0.2:%u'", port);
@@ -471,7 +471,7 @@ TEST_WITH(checks_and_heartbeats_from_elsewhere_need_the_right_on_their_service, 
                     text_of("{'Name':'c','ServiceID':'db','TCP':'127.0.0.1:%u'," EVERY "}", port),
                     403, "Permission denied");
     ADD("c", "'ServiceID':'web','TCP':'127.0.0.1:%u','Status':'passing'", port);
-    naming_client = "127.0.0.2";
+    catalog_client = "127.0.0.2";
     naming_put(CHECK "pass/service:web", "");
     naming_put_gets(CHECK "pass/service:db", "", 403, "Permission denied");
     consul_token = rights.root;

@@ -110,10 +110,10 @@ TEST_WITH(a_blind_leader_keeps_a_service_until_it_fails, NULL, clear)
     web_register(hosts_address(SERVICE_HOST), "'Timeout':'5m'");
     WAIT_UNTIL(shows("Status", "passing"));
     assert_true(shows("Output", "not by the leader"));
-    const uint64_t index = naming_index_of("/v1/health/checks/web");
+    const uint64_t index = catalog_index_of("/v1/health/checks/web");
     const uint64_t overruled = metric(0, OVERRULED);
     WAIT_UNTIL(metric(0, OVERRULED) >= overruled + 2);
-    assert_int_equal(naming_index_of("/v1/health/checks/web"), index);
+    assert_int_equal(catalog_index_of("/v1/health/checks/web"), index);
     cluster_wait_logged(consul_cluster, 0, LOGGED, 1);
     assert_in_range(cluster_logged(consul_cluster, 0, LOGGED), 1, 2);
 

@@ -44,8 +44,8 @@ static void expect_quiet(const char *path, uint64_t index)
     char query[256];
     snprintf(query, sizeof(query), "%s%cindex=%llu&wait=20ms", path,
              strchr(path, '?') != NULL ? '&' : '?', (unsigned long long)index);
-    assert_true(naming_index_of(path) > index);
-    assert_int_equal(naming_index_of(query), index);
+    assert_true(catalog_index_of(path) > index);
+    assert_int_equal(catalog_index_of(query), index);
 }
 
 /* ---- Keys ---- */
@@ -142,7 +142,7 @@ TEST(hidden_keys_wake_no_query)
 {
     tree_put();
     as_user("ann", TWO_PARTS);
-    const uint64_t index = naming_index_of("/v1/kv/t/?keys");
+    const uint64_t index = catalog_index_of("/v1/kv/t/?keys");
     struct consul_poll poll;
     consul_poll_start(&poll, "/v1/kv/t/?keys", index);
     root_put("/v1/kv/t/b/2", "v");
@@ -156,14 +156,14 @@ TEST(an_open_query_follows_its_rights)
     tree_put();
     as_user("ann", TWO_PARTS);
     struct consul_poll list, key;
-    consul_poll_start(&list, "/v1/kv/t/?keys", naming_index_of("/v1/kv/t/?keys"));
-    consul_poll_start(&key, "/v1/kv/t/c/x", naming_index_of("/v1/kv/t/c/x"));
+    consul_poll_start(&list, "/v1/kv/t/?keys", catalog_index_of("/v1/kv/t/?keys"));
+    consul_poll_start(&key, "/v1/kv/t/c/x", catalog_index_of("/v1/kv/t/c/x"));
     as_user("ann", "{'prefix':'t/a/','allow':['read','watch']}");
     root_put("/v1/kv/t/c/x", "later");
     consul_poll_end(&key, 403, DENIED);
     consul_poll_end(&list, 200, "[\"t/a/1\"]");
 
-    consul_poll_start(&list, "/v1/kv/t/?keys", naming_index_of("/v1/kv/t/?keys"));
+    consul_poll_start(&list, "/v1/kv/t/?keys", catalog_index_of("/v1/kv/t/?keys"));
     as_user("ann", "{'prefix':'t/a/','allow':['read']}");
     consul_poll_end(&list, 403, "lacks the right watch");
 }
@@ -189,10 +189,10 @@ TEST(a_write_does_not_tell_whether_it_has_guessed_the_value)
 {
     tree_put();
     as_user("ann", TWO_PARTS ",{'prefix':'t/','allow':['write']}");
-    const uint64_t index = naming_index_of("/v1/kv/t/?keys");
+    const uint64_t index = catalog_index_of("/v1/kv/t/?keys");
     naming_put("/v1/kv/t/d", "v");
     naming_put("/v1/txn", "[{'KV':{'Verb':'set','Key':'t/d','Value':'dg=='}}]");
-    assert_int_equal(naming_index_of("/v1/kv/t/?keys"), index + 2);
+    assert_int_equal(catalog_index_of("/v1/kv/t/?keys"), index + 2);
 }
 
 /* ---- Sessions ---- */
@@ -241,7 +241,7 @@ TEST(a_stranger_neither_lists_nor_ends_a_session)
     consul_token = bob;
 
     struct consul_poll poll;
-    consul_poll_start(&poll, "/v1/session/list", naming_index_of("/v1/session/list"));
+    consul_poll_start(&poll, "/v1/session/list", catalog_index_of("/v1/session/list"));
     rights_do(&rights, "DELETE", "/users/bob", NULL);
     consul_poll_end(&poll, 403, "ACL not found");
 
@@ -318,14 +318,14 @@ TEST(each_user_gets_an_answer_of_its_own)
 TEST(an_old_index_does_not_tell_a_hidden_service_from_an_absent_one)
 {
     as_user("ann", WEB);
-    const uint64_t index = naming_index_of("/v1/health/service/late");
+    const uint64_t index = catalog_index_of("/v1/health/service/late");
     root_put("/v1/catalog/register", "{'Node':'late','Address':'a','Service':{'Service':'late'}}");
     char hidden[96], absent[96];
     snprintf(hidden, sizeof(hidden), "/v1/health/service/late?wait=20ms&index=%llu",
              (unsigned long long)index);
     snprintf(absent, sizeof(absent), "/v1/health/service/never?wait=20ms&index=%llu",
              (unsigned long long)index);
-    assert_int_equal(naming_index_of(hidden), naming_index_of(absent));
+    assert_int_equal(catalog_index_of(hidden), catalog_index_of(absent));
 }
 
 TEST(a_hidden_check_binds_no_session)
@@ -342,17 +342,17 @@ TEST(a_query_of_services_wakes_for_readable_ones_and_for_its_rights)
     services_register();
     as_user("ann", WEB);
     struct consul_poll poll;
-    consul_poll_start(&poll, "/v1/catalog/nodes", naming_index_of("/v1/catalog/nodes"));
+    consul_poll_start(&poll, "/v1/catalog/nodes", catalog_index_of("/v1/catalog/nodes"));
     root_put("/v1/catalog/register",
              "{'Node':'other','Address':'a','Service':{'Service':'vault'}}");
     root_put("/v1/catalog/register", "{'Node':'other','Address':'a','Service':{'Service':'web'}}");
     consul_poll_end(&poll, 200, "\"other\"");
 
     const char *const path = "/v1/health/service/vault";
-    consul_poll_start(&poll, path, naming_index_of(path));
+    consul_poll_start(&poll, path, catalog_index_of(path));
     as_user("ann", "{'service':'vault','allow':['read']}");
     consul_poll_end(&poll, 200, "\"safe\"");
-    consul_poll_start(&poll, path, naming_index_of(path));
+    consul_poll_start(&poll, path, catalog_index_of(path));
     as_user("ann", "");
     root_put("/v1/catalog/deregister", "{'Node':'other'}");
     consul_poll_end(&poll, 403, DENIED);

@@ -160,7 +160,7 @@ TEST(a_backup_has_the_catalog)
     naming_put("/v1/agent/check/fail/service:kept", "");
 
     static struct consul_poll poll; /* A node that stops answers those who wait */
-    consul_poll_start(&poll, KEPT, naming_index_of(KEPT));
+    consul_poll_start(&poll, KEPT, catalog_index_of(KEPT));
     cluster_stop(consul_cluster);
     consul_poll_end(&poll, 200, "critical");
     consul_cluster = before;
@@ -169,7 +169,7 @@ TEST(a_backup_has_the_catalog)
 TEST(without_a_leader_waiting_ends_but_stale_reads_go_on)
 {
     static struct consul_poll poll;
-    consul_poll_start(&poll, KEPT "?stale", naming_index_of(KEPT "?stale"));
+    consul_poll_start(&poll, KEPT "?stale", catalog_index_of(KEPT "?stale"));
     cluster_node_kill(consul_cluster, 1);
     cluster_node_kill(consul_cluster, 2);
     consul_poll_end(&poll, 500, "No cluster leader");

@@ -19,7 +19,7 @@
 
 static int catalog_clear(void **state)
 {
-    naming_client = NULL;
+    catalog_client = NULL;
     naming_put("/v1/catalog/deregister", "{'Node':'127.0.0.1'}");
     naming_put("/v1/catalog/deregister", "{'Node':'127.0.0.2'}");
     naming_put("/v1/catalog/deregister", "{'Node':'far'}");
@@ -46,7 +46,7 @@ TEST_WITH(members_of_a_body_may_have_any_case, NULL, catalog_clear)
 TEST_WITH(the_address_of_the_client_is_its_agent, NULL, catalog_clear)
 {
     naming_register("{'Name':'web','Port':1,'Check':{'TTL':'2m'}}");
-    naming_client = "127.0.0.2";
+    catalog_client = "127.0.0.2";
     naming_register("{'Name':'web','Port':2,'Check':{'TTL':'2m'}}");
     naming_put(CHECK "pass/service:web", "");
     EXPECT_PICK("/v1/agent/services", "*.Port", "2");
@@ -99,7 +99,7 @@ TEST_WITH(the_worst_own_instance_gives_the_status_of_http, NULL, catalog_clear)
     EXPECT_PICK(VERDICT "name/web?format=text", "", "503 critical");
     naming_put("/v1/agent/maintenance?enable=true", "");
     EXPECT_PICK(VERDICT "id/b?format=text", "", "503 maintenance");
-    naming_client = "127.0.0.2";
+    catalog_client = "127.0.0.2";
     EXPECT_PICK(VERDICT "name/web", "", "404 []");
     assert_memory_equal(naming_pick(VERDICT "id/a", ""), "404 No such", 11);
 }
@@ -122,9 +122,9 @@ TEST_WITH(registering_again_keeps_status_index_and_maintenance, NULL, catalog_cl
     static const char body[] = "{'Name':'web','Checks':[{'TTL':'2m'},{'TTL':'2m'}]}";
     naming_register(body);
     naming_put(CHECK "update/service:web:2", "{'Status':'warning','Output':'slow'}");
-    const uint64_t index = naming_index_of(HEALTH);
+    const uint64_t index = catalog_index_of(HEALTH);
     naming_register(body);
-    assert_int_equal(naming_index_of(HEALTH), index);
+    assert_int_equal(catalog_index_of(HEALTH), index);
     EXPECT_PICK("/v1/health/checks/web", "Status", "critical warning");
     naming_put(SERVICE "maintenance/web?enable=true&reason=a%FF", "");
     naming_register(body);
@@ -148,7 +148,7 @@ TEST_WITH(replacing_the_checks_ends_the_maintenance_of_the_service, NULL, catalo
 TEST_WITH(refusals_name_their_cause_and_change_nothing, NULL, catalog_clear)
 {
     static char large[70000];
-    const uint64_t index = naming_index_of(HEALTH);
+    const uint64_t index = catalog_index_of(HEALTH);
     naming_put_gets(SERVICE "register", "", 400, "Missing service name");
     naming_put_gets(SERVICE "register", "{", 400, "Request decode failed");
     naming_put_gets(SERVICE "register", "{'Name':'web','name':'db'}", 400, "given twice");
@@ -172,7 +172,7 @@ TEST_WITH(refusals_name_their_cause_and_change_nothing, NULL, catalog_clear)
     naming_put_gets(CHECK "register", "{'Name':'c','TTL':'1s','ServiceID':'web'}", 500,
                     "ServiceID \"web\" does not exist");
     naming_put_gets(HEALTH, "", 405, "method PUT not allowed");
-    assert_int_equal(naming_index_of(HEALTH), index);
+    assert_int_equal(catalog_index_of(HEALTH), index);
 }
 
 TEST_WITH(services_are_neither_keys_nor_leases, NULL, catalog_clear)
@@ -200,13 +200,13 @@ TEST_WITH(heartbeats_come_by_get_too_but_not_from_web_pages, NULL, catalog_clear
 TEST_WITH(a_heartbeat_from_elsewhere_finds_the_only_check_with_its_id, NULL, catalog_clear)
 {
     naming_register("{'Name':'web','Check':{'TTL':'2m'}}");
-    naming_client = "127.0.0.3";
+    catalog_client = "127.0.0.3";
     naming_put(CHECK "pass/service:web", "");
     naming_put(CHECK "pass/service:web", "");
     EXPECT_PICK(HEALTH "?passing", "Node.Node", "127.0.0.1");
-    naming_client = "127.0.0.2";
+    catalog_client = "127.0.0.2";
     naming_register("{'Name':'web','Check':{'TTL':'2m'}}");
-    naming_client = "127.0.0.3";
+    catalog_client = "127.0.0.3";
     naming_put_gets(CHECK "warn/service:web", "", 404, "several other nodes have one");
     EXPECT_PICK(HEALTH, "Checks.Status", "passing critical");
 }
@@ -250,7 +250,7 @@ TEST_WITH(a_query_wakes_only_for_what_it_asked, NULL, catalog_clear)
 {
     static struct consul_poll health, instances, names;
     naming_register("{'Name':'web','Tags':['x']," PASSING "}");
-    const uint64_t index = naming_index_of(HEALTH);
+    const uint64_t index = catalog_index_of(HEALTH);
     consul_poll_start(&health, HEALTH "?tag=x", index);
     consul_poll_start(&instances, CATALOG "?tag=x&stale", index);
     consul_poll_start(&names, "/v1/catalog/services", index);
@@ -297,7 +297,7 @@ TEST_WITH(a_filter_joins_the_other_conditions_and_has_its_own_cached_answer, NUL
 TEST_WITH(a_filtered_query_wakes_only_for_its_matches, NULL, catalog_clear)
 {
     static struct consul_poll poll;
-    consul_poll_start(&poll, HEALTH "?filter=Service.Port==2", naming_index_of(HEALTH));
+    consul_poll_start(&poll, HEALTH "?filter=Service.Port==2", catalog_index_of(HEALTH));
     naming_register("{'Name':'web','Port':1}");
     EXPECT_PICK(HEALTH, "Service.Port", "1");
     naming_register("{'Name':'web','Port':2}");
@@ -313,7 +313,7 @@ static uint64_t index_after(uint64_t index, const char *wait)
 
 TEST_WITH(the_index_stays_unless_something_has_happened, NULL, catalog_clear)
 {
-    const uint64_t index = naming_index_of(HEALTH);
+    const uint64_t index = catalog_index_of(HEALTH);
     naming_register("{'Name':'db'}");
     assert_int_equal(index_after(index, "10ms"), index);
     assert_int_equal(index_after(index + 1000, "5m"), index + 1); /* Of another cluster */
@@ -362,7 +362,7 @@ TEST_WITH(a_lock_ends_when_its_check_fails_or_goes, NULL, catalog_clear)
         consul_expect_lock("lock", "acquire", session, "", "true");
         naming_put(CHECK "warn/service:web", "");
         assert_true(consul_is_held_by("lock", session));
-        consul_poll_start(&poll, "/v1/kv/lock", naming_index_of("/v1/kv/lock"));
+        consul_poll_start(&poll, "/v1/kv/lock", catalog_index_of("/v1/kv/lock"));
         naming_put(ends[i], "");
         consul_poll_end(&poll, 200, "");
         assert_true(consul_is_held_by("lock", NULL));

@@ -48,7 +48,7 @@ void story_value_fill(struct story *story, void *value, size_t value_len)
     if (dictionary == NULL) {
         return;
     }
-    const size_t known = number_least(value_len * 3 / 4, DICTIONARY_BYTES);
+    const size_t known = number_min(value_len * 3 / 4, DICTIONARY_BYTES);
     memcpy(bytes, dictionary->bytes, known);
     for (size_t i = known; i < value_len; i++) {
         bytes[i] = '0' + bytes[i] % 64;

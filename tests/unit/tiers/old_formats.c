@@ -56,7 +56,7 @@ static void line_append(struct item_builder *builder, const struct warm_entry *e
                         const struct warm_block_key *key)
 {
     const size_t item_len = entry->item.mv_size;
-    const size_t first_len = number_least(item_len, WARM_ITEM_LEN_SPLIT);
+    const size_t first_len = number_min(item_len, WARM_ITEM_LEN_SPLIT);
     unsigned char *out = builder->directory + builder->fill.directory_bytes;
     out = length_put(out, key->shared);
     out = length_put(out, key->rest_len);

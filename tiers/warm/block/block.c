@@ -222,7 +222,7 @@ __attribute__((always_inline)) static inline int format_search(const struct warm
             break;
         }
         const size_t left = key->mv_size - matched, rest_len = line.key.rest_len;
-        const size_t n = key_shared(line.key.rest, wanted + matched, number_least(left, rest_len));
+        const size_t n = key_shared(line.key.rest, wanted + matched, number_min(left, rest_len));
         if (n == left || (n < rest_len && line.key.rest[n] > wanted[matched + n])) {
             is_equal = n == rest_len;
             break;
@@ -260,7 +260,7 @@ bool warm_block_advance(struct warm_block *block, const MDB_val *last, const MDB
                         struct warm_entry *ret_entry)
 {
     const size_t matched =
-        key_shared(last->mv_data, key->mv_data, number_least(last->mv_size, key->mv_size));
+        key_shared(last->mv_data, key->mv_data, number_min(last->mv_size, key->mv_size));
     struct search search;
     if (warm_val_compare(last, key) >= 0 || block_search(block, key, matched, &search) != 0 ||
         !search.is_equal) {
@@ -296,7 +296,7 @@ int warm_block_skip(struct warm_block *block, const MDB_val *key, struct warm_na
                     struct warm_entry *ret_entry)
 {
     const size_t matched =
-        key_shared(name->bytes + 1, key->mv_data, number_least(name->len - 1, key->mv_size));
+        key_shared(name->bytes + 1, key->mv_data, number_min(name->len - 1, key->mv_size));
     struct search search;
     if (block_search(block, key, matched, &search) != 0) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
@@ -327,7 +327,7 @@ bool warm_builder_add(struct warm_builder *builder, const struct warm_entry *ent
     struct warm_name *name = &builder->name;
     const unsigned char *bytes = entry->key.mv_data;
     const size_t len = entry->key.mv_size;
-    const size_t shared = key_shared(name->bytes + 1, bytes, number_least(len, name->len - 1));
+    const size_t shared = key_shared(name->bytes + 1, bytes, number_min(len, name->len - 1));
     const struct warm_block_key key = {
         .shared = shared, .rest = bytes + shared, .rest_len = len - shared};
     const bool is_wide = builder->has_large || entry->item.mv_size > WARM_BLOCK_ITEM_BYTES_MAX;

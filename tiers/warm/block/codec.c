@@ -106,7 +106,7 @@ bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *s
         return false;
     }
     const size_t stored_len = item->frame != NULL ? warm_frame_whole_len(set, item) : value_len;
-    const size_t room = number_least(stored_len - stored_len / SAVED_SHARE - 1, value_len);
+    const size_t room = number_min(stored_len - stored_len / SAVED_SHARE - 1, value_len);
     if ((encoder->context == NULL && (encoder->context = ZSTD_createCCtx()) == NULL) ||
         !buffer_reserve(&encoder->frame, value_len)) {
         return false;

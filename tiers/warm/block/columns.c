@@ -129,8 +129,8 @@ void warm_columns_widen(struct warm_columns *table, size_t column, uint64_t numb
     struct warm_column_range *range = &shape->ranges[column];
     shape->head_bytes -= head_bytes(range);
     shape->line_bits -= width_of(range);
-    range->least = number_least(range->least, number);
-    range->most = number_most(range->most, number);
+    range->least = number_min(range->least, number);
+    range->most = number_max(range->most, number);
     shape->head_bytes += head_bytes(range);
     shape->line_bits += width_of(range);
 }
@@ -155,7 +155,7 @@ static unsigned char *differences_write(const struct warm_columns *table, size_t
     uint64_t word = 0;
     unsigned bits = 0; /* The bits of `word` that are taken */
     for (size_t line = 0; line < table->shape.n_lines; line++) {
-        const uint64_t difference = number_most(table->lines[line][column], base) - base;
+        const uint64_t difference = number_max(table->lines[line][column], base) - base;
         word |= difference << bits;
         bits += width;
         if (bits >= 64) {

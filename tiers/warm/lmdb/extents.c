@@ -98,10 +98,10 @@ static int ranges_rewrite(struct warm *warm, int fd, struct fiemap *map, void *b
     uint64_t left = STEP_BYTES;
     for (size_t i = 0; i < map->fm_mapped_extents && left > 0; i++) {
         const struct fiemap_extent *range = &map->fm_extents[i];
-        const uint64_t from = number_most(range->fe_logical, rewrite->next);
+        const uint64_t from = number_max(range->fe_logical, rewrite->next);
         uint64_t bytes = range->fe_logical + range->fe_length - from;
         if ((range->fe_flags & FIEMAP_EXTENT_SHARED) == 0) {
-            bytes = number_least(bytes, left);
+            bytes = number_min(bytes, left);
             left -= bytes;
             const int error = range_rewrite(warm, fd, buffer, from, bytes);
             if (error) {

@@ -56,7 +56,7 @@ static enum use use_of(const struct raw_reader_reader *reader, uint64_t page)
 static void use_set(struct raw_reader_reader *reader, uint64_t first, uint64_t n, enum use use)
 {
     assert(use == USE_FREE || use == USE_TAKEN);
-    for (uint64_t page = first; page < number_least(first + n, reader->pages.file_pages); page++) {
+    for (uint64_t page = first; page < number_min(first + n, reader->pages.file_pages); page++) {
         const unsigned shift = page % 4 * 2;
         reader->uses[page / 4] =
             (unsigned char)((reader->uses[page / 4] & ~(3u << shift)) | (unsigned)use << shift);
@@ -144,8 +144,8 @@ static MDB_val rest_of_page(const struct raw_reader_reader *reader, const unsign
  * damaged. */
 static size_t nodes_count(const struct raw_reader_reader *reader, const unsigned char *page)
 {
-    const size_t lower = number_least(layout_number_get(page, LAYOUT_PAGE_LOWER_AT, 2),
-                                      reader->pages.meta.page_bytes);
+    const size_t lower =
+        number_min(layout_number_get(page, LAYOUT_PAGE_LOWER_AT, 2), reader->pages.meta.page_bytes);
     return lower > LAYOUT_PAGE_HEADER_BYTES ? (lower - LAYOUT_PAGE_HEADER_BYTES) / 2 : 0;
 }
 
@@ -343,7 +343,7 @@ static int visit_stray_leaf(struct raw_reader_reader *reader,
 static int visit_strays(struct raw_reader_reader *reader, const struct raw_reader_visitor *visitor,
                         bool needs_keys)
 {
-    const uint64_t end = number_least(reader->last_page + 1, reader->pages.file_pages);
+    const uint64_t end = number_min(reader->last_page + 1, reader->pages.file_pages);
     unsigned char *page = reader->level_pages;
     int error = 0;
     for (uint64_t number = 2; number < end && reader->trusts_free_list && error == 0; number++) {

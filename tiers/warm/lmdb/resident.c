@@ -147,7 +147,7 @@ static bool data_resident(const struct lookup *lookup, const MDB_val *data)
 static bool directory_resident(const struct lookup *lookup, const MDB_val *block)
 {
     const MDB_val first =
-        warm_val(block->mv_data, number_least(block->mv_size, WARM_BLOCK_BYTES_MAX));
+        warm_val(block->mv_data, number_min(block->mv_size, WARM_BLOCK_BYTES_MAX));
     return data_resident(lookup, &first);
 }
 

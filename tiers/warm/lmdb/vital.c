@@ -103,7 +103,7 @@ static bool list_read(struct vital *vital)
     if (file_read(vital->fd, vital->row, LIST_BYTES, 0) != LIST_BYTES) {
         return false;
     }
-    list->n = number_least(layout_number_get(vital->row, offsetof(struct list, n), 8), SLOTS_MAX);
+    list->n = number_min(layout_number_get(vital->row, offsetof(struct list, n), 8), SLOTS_MAX);
     const MDB_val row = warm_val(vital->row, 8 * (numbers_in(list) + 1));
     return warm_numbers_decode(&seed, &row, (uint64_t *)list, numbers_in(list)) == 0 &&
            list->magic == MAGIC && list->n <= SLOTS_MAX && list->page_bytes >= LAYOUT_PAGE_MIN &&
@@ -198,8 +198,7 @@ static void overflow_want(struct vital *vital, const struct warm_node *node)
     const uint64_t n = vital->list.page_bytes,
                    end = LAYOUT_PAGE_HEADER_BYTES + (uint64_t)node->data_len;
     uint64_t page = layout_number_get(node->data, 0, 8);
-    for (uint64_t at = 0; at < end && page_want(vital, page, number_least(end - at, n), n);
-         at += n) {
+    for (uint64_t at = 0; at < end && page_want(vital, page, number_min(end - at, n), n); at += n) {
         page++;
     }
 }

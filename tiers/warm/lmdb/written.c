@@ -47,9 +47,9 @@ void warm_written_count(const struct warm_write *write, uint64_t used_bytes)
     struct warm *warm = write->view.warm;
     const uint64_t page = warm->page_bytes;
     const uint64_t after = write->usage.used_bytes / page + freed_pages(warm);
-    const uint64_t pages = after - number_least(used_bytes / page, after);
+    const uint64_t pages = after - number_min(used_bytes / page, after);
     const uint64_t with_items =
-        number_least((write->spilled_bytes + write->changed_bytes + page - 1) / page, pages);
+        number_min((write->spilled_bytes + write->changed_bytes + page - 1) / page, pages);
     pthread_mutex_lock(&warm->mutex);
     warm->written.commits++;
     warm->written.bytes += (pages + 1) * page;

@@ -24,7 +24,7 @@ struct trial {
     struct catalog_txn draft;
     /* The data of the final step, which restricts the change to certain services. limit.tags lists
      * the services for which the caller's right has been checked so far. */
-    struct naming_item limit;
+    struct catalog_item limit;
     size_t names_bytes;
     char names[NAMES_BYTES_MAX];
 };
@@ -40,7 +40,7 @@ static bool service_permit(void *context, const char *service)
 {
     struct trial *trial = context;
     const size_t size = strlen(service) + 1;
-    if (*service == '\0' || naming_has_tag(&trial->limit, service)) {
+    if (*service == '\0' || catalog_has_tag(&trial->limit, service)) {
         return true; /* Already checked, or a step that has only the service's id and no name */
     }
     if (size > NAMES_BYTES_MAX - trial->names_bytes) {
@@ -56,38 +56,39 @@ static bool service_permit(void *context, const char *service)
 /* Whether the item sets an address or a node-wide check on a node that may belong to another
  * client. That client may later register any service on the node, and the service would inherit the
  * address and the check. */
-static bool affects_other_client(const struct trial *trial, const struct naming_item *item)
+static bool affects_other_client(const struct trial *trial, const struct catalog_item *item)
 {
-    const bool is_of_node = item->kind == NAMING_NODE
+    const bool is_of_node = item->kind == CATALOG_NODE
                                 ? strcasecmp(item->address, item->node) != 0
-                                : item->kind == NAMING_CHECK && *item->service == '\0';
+                                : item->kind == CATALOG_CHECK && *item->service == '\0';
     return is_of_node && strcmp(item->node, trial->access->agent) != 0 &&
-           naming_may_be_agent(trial->access->replica, item->node);
+           catalog_may_be_agent(trial->access->replica, item->node);
 }
 
 /* Whether the item is a node that would replace a cluster member in the catalog. Members are shown
  * in the catalog without being stored. So a stored node with the same name hides the member, even
  * if the step seems to change nothing. */
-static bool hides_member(const struct trial *trial, const struct naming_item *item)
+static bool hides_member(const struct trial *trial, const struct catalog_item *item)
 {
-    const struct naming_item *service =
-        naming_find(&trial->draft.catalog, NAMING_SERVICES, item->node, MEMBER_SERVICE);
-    return item->kind == NAMING_NODE && (item->flags & NAMING_OF_AGENT) == 0 && service != NULL &&
+    const struct catalog_item *service =
+        catalog_find(&trial->draft.catalog, CATALOG_SERVICES, item->node, MEMBER_SERVICE);
+    return item->kind == CATALOG_NODE && (item->flags & CATALOG_OF_AGENT) == 0 && service != NULL &&
            strcmp(service->name, MEMBER_SERVICE) == 0;
 }
 
 /* Checks the rights for one step. A service or check that the step names needs the right even if it
  * stays unchanged. An unchanged node needs no right on the services that it hosts. */
-static bool step_permit(struct trial *trial, enum naming_verb verb, const struct naming_item *item)
+static bool step_permit(struct trial *trial, enum catalog_verb verb,
+                        const struct catalog_item *item)
 {
-    const struct naming_catalog *catalog = &trial->draft.catalog;
-    const struct naming_item *present = naming_find_same(catalog, item);
-    const bool registers = verb == NAMING_SET || verb == NAMING_DEFINE || verb == NAMING_PROBE ||
-                           (verb == NAMING_ADD && present == NULL);
+    const struct catalog *catalog = &trial->draft.catalog;
+    const struct catalog_item *present = catalog_find_same(catalog, item);
+    const bool registers = verb == CATALOG_SET || verb == CATALOG_DEFINE || verb == CATALOG_PROBE ||
+                           (verb == CATALOG_ADD && present == NULL);
     if (registers && affects_other_client(trial, item) && !may_write(trial->access, SERVICES_ALL)) {
         return false;
     }
-    if (item->kind == NAMING_NODE) {
+    if (item->kind == CATALOG_NODE) {
         return !hides_member(trial, item) || service_permit(trial, MEMBER_SERVICE);
     }
     return affected_services_of_item(catalog, present, service_permit, trial) &&
@@ -97,7 +98,7 @@ static bool step_permit(struct trial *trial, enum naming_verb verb, const struct
 static uint64_t timer_new(void *context)
 {
     (void)context;
-    return NAMING_TIMER_FIRST;
+    return CATALOG_TIMER_FIRST;
 }
 
 /* Applies the steps to the trial's copy of the catalog, and checks the rights for each step and for
@@ -105,19 +106,19 @@ static uint64_t timer_new(void *context)
 static bool steps_try(struct trial *trial, const struct form *form)
 {
     for (size_t i = 0; i < form->steps.size; i++) {
-        const struct naming_item item = form_step_item(form, i);
-        const enum naming_verb verb = form_step_verb(form, i);
+        const struct catalog_item item = form_step_item(form, i);
+        const enum catalog_verb verb = form_step_verb(form, i);
         if (*item.node == '\0') {
             break; /* The step's item is invalid */
         }
         if (!step_permit(trial, verb, &item)) {
             return false;
         }
-        const enum naming_refusal refusal = catalog_txn_step(&trial->draft, verb, &item);
+        const enum catalog_refusal refusal = catalog_txn_step(&trial->draft, verb, &item);
         if (trial->draft.failed) {
             return true;
         }
-        if (refusal != NAMING_ACCEPTED) {
+        if (refusal != CATALOG_ACCEPTED) {
             /* The step fails on this copy of the catalog. Report no error here: the state machine
              * decides when it applies the change, and its catalog may be newer. */
             break;
@@ -126,7 +127,7 @@ static bool steps_try(struct trial *trial, const struct form *form)
     return affected_services_of_txn(&trial->draft, service_permit, trial);
 }
 
-bool access_check_steps(struct access_check *access, const struct naming_catalog *catalog,
+bool access_check_steps(struct access_check *access, const struct catalog *catalog,
                         struct form *form)
 {
     struct trial *trial = malloc(sizeof(*trial));
@@ -135,16 +136,15 @@ bool access_check_steps(struct access_check *access, const struct naming_catalog
         return true;
     }
     trial->access = access;
-    trial->draft =
-        (struct catalog_txn){.catalog = naming_catalog_copy(catalog), .timer_new = timer_new};
-    trial->limit = (struct naming_item){
-        .kind = NAMING_NODE, .node = "*", .flags = NAMING_LIMIT, .tags.first = trial->names};
+    trial->draft = (struct catalog_txn){.catalog = catalog_copy(catalog), .timer_new = timer_new};
+    trial->limit = (struct catalog_item){
+        .kind = CATALOG_NODE, .node = "*", .flags = CATALOG_LIMIT, .tags.first = trial->names};
     trial->names_bytes = 0;
     const bool may = steps_try(trial, form);
     if (trial->draft.failed) {
         form_fail(form, 500, "out of memory");
     } else if (may) {
-        form_step(form, NAMING_EXPECT, &trial->limit);
+        form_step(form, CATALOG_EXPECT, &trial->limit);
     }
     catalog_txn_free(&trial->draft);
     free(trial);
@@ -153,35 +153,35 @@ bool access_check_steps(struct access_check *access, const struct naming_catalog
 
 /* ---- Checking that the caller may read the health checks that a session depends on ---- */
 
-static bool is_hidden(const struct naming_catalog *catalog, const struct naming_filter *filter,
-                      const struct naming_item *check)
+static bool is_hidden(const struct catalog *catalog, const struct catalog_filter *filter,
+                      const struct catalog_item *check)
 {
-    if (check == NULL || strcmp(check->id, NAMING_MEMBER_CHECK) == 0) {
+    if (check == NULL || strcmp(check->id, CATALOG_MEMBER_CHECK) == 0) {
         /* Every caller may see serfHealth, Consul's built-in check that a node is alive, because
          * sessions depend on that check by default. */
         return false;
     }
-    const struct naming_item *service =
-        naming_find(catalog, NAMING_SERVICES, check->node, check->service);
+    const struct catalog_item *service =
+        catalog_find(catalog, CATALOG_SERVICES, check->node, check->service);
     return service != NULL ? !filter->shows(filter, service->name)
-                           : naming_node_shown(catalog, filter, check->node) == NULL;
+                           : catalog_node_shown(catalog, filter, check->node) == NULL;
 }
 
-size_t access_check_session(const struct access_check *access, const struct naming_catalog *catalog,
+size_t access_check_session(const struct access_check *access, const struct catalog *catalog,
                             const struct form *form)
 {
-    const struct naming_query query = {.subject = NAMING_OF_CHECKS};
+    const struct catalog_query query = {.subject = CATALOG_OF_CHECKS};
     struct services_reader reader;
-    const struct naming_filter *filter =
+    const struct catalog_filter *filter =
         services_filter(access->grants, access->identity, &query, &reader);
     for (size_t i = 0; filter != NULL && i < form->steps.size; i++) {
-        const struct naming_item session_check = form_step_item(form, i);
-        const struct naming_item *check =
-            naming_find(catalog, NAMING_CHECKS, session_check.node, session_check.id);
+        const struct catalog_item session_check = form_step_item(form, i);
+        const struct catalog_item *check =
+            catalog_find(catalog, CATALOG_CHECKS, session_check.node, session_check.id);
         if (is_hidden(catalog, filter,
                       check != NULL ? check
-                                    : naming_find(catalog, NAMING_CHECKS, session_check.address,
-                                                  session_check.id))) {
+                                    : catalog_find(catalog, CATALOG_CHECKS, session_check.address,
+                                                   session_check.id))) {
             return i;
         }
     }

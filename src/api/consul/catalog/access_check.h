@@ -22,16 +22,16 @@ struct access_check {
     const char *agent; /* The name of the client's own node in the catalog */
     /* Output after a refusal: the services on which the identity lacks GRANTS_RIGHT_WRITE */
     struct grants_scope lacking;
-    char name[NAMING_ID_BYTES_MAX];
+    char name[CATALOG_ID_BYTES_MAX];
 };
 
 /* Returns false if the identity lacks a right for the form's steps. Otherwise appends the final
  * step that lists the checked services, or sets the form's error if out of memory. */
-bool access_check_steps(struct access_check *access, const struct naming_catalog *catalog,
+bool access_check_steps(struct access_check *access, const struct catalog *catalog,
                         struct form *form);
 /* Checks the steps that bind a session to health checks. Returns the index of the first step whose
  * health check the identity may not read, or SIZE_MAX if there is none. */
-size_t access_check_session(const struct access_check *access, const struct naming_catalog *catalog,
+size_t access_check_session(const struct access_check *access, const struct catalog *catalog,
                             const struct form *form);
 
 #endif

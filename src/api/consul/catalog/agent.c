@@ -9,7 +9,7 @@
 #include <arpa/inet.h>
 #include <strings.h>
 
-const char *naming_client_address(h2o_req_t *req)
+const char *catalog_client_address(h2o_req_t *req)
 {
     union {
         struct sockaddr any;
@@ -37,19 +37,19 @@ const char *naming_client_address(h2o_req_t *req)
  */
 static bool has_registered(const struct loop *loop, const char *address)
 {
-    struct naming_catalog catalog = {0};
+    struct catalog catalog = {0};
     if (loop->server->options.naming != NULL) {
-        naming_registry_read(loop->server->options.naming, &catalog);
+        catalog_registry_read(loop->server->options.naming, &catalog);
     }
-    const struct naming_item *node = naming_find(&catalog, NAMING_NODES, address, NULL);
-    const bool found = node != NULL && (node->flags & NAMING_OF_AGENT) != 0;
-    naming_catalog_free(&catalog);
+    const struct catalog_item *node = catalog_find(&catalog, CATALOG_NODES, address, NULL);
+    const bool found = node != NULL && (node->flags & CATALOG_OF_AGENT) != 0;
+    catalog_free(&catalog);
     return found;
 }
 
-const char *naming_agent(h2o_req_t *req, const struct loop *loop)
+const char *catalog_agent(h2o_req_t *req, const struct loop *loop)
 {
-    const char *address = naming_client_address(req);
+    const char *address = catalog_client_address(req);
     struct replica_status status;
     struct address here;
     if (!networks_contain(NETWORKS_LOCALHOST, address) || has_registered(loop, address)) {
@@ -62,7 +62,7 @@ const char *naming_agent(h2o_req_t *req, const struct loop *loop)
     return h2o_strdup(&req->pool, here.host, SIZE_MAX).base;
 }
 
-bool naming_may_be_agent(const struct replica *replica, const char *node)
+bool catalog_may_be_agent(const struct replica *replica, const char *node)
 {
     struct replica_status status = {0};
     struct address member;

@@ -7,13 +7,13 @@
 #include "front/loop/loop.h"
 
 /* Returns the client's IP address, allocated in the request's pool. */
-const char *naming_client_address(h2o_req_t *req);
+const char *catalog_client_address(h2o_req_t *req);
 /* Returns the name of the client's node, which is also the node's address, allocated in the
  * request's pool. That is the client's IP address. For a client on localhost it is normally the
  * host of this member's Raft address. */
-const char *naming_agent(h2o_req_t *req, const struct loop *loop);
-/* Whether `node` is a name that naming_agent() could return on some cluster member: an IP address,
+const char *catalog_agent(h2o_req_t *req, const struct loop *loop);
+/* Whether `node` is a name that catalog_agent() could return on some cluster member: an IP address,
  * or the host of a member's Raft address. `replica` may be NULL. */
-bool naming_may_be_agent(const struct replica *replica, const char *node);
+bool catalog_may_be_agent(const struct replica *replica, const char *node);
 
 #endif

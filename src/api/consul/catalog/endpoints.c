@@ -16,54 +16,54 @@
 
 #include <string.h>
 
-struct naming_call {
+struct catalog_call {
     h2o_req_t *req;
     struct loop *loop;
-    const struct naming_route *route;
+    const struct catalog_route *route;
     const char *argument; /* The rest of the path, decoded */
     struct form form;
 };
 
 /* ---- Reads ---- */
 
-void naming_catalog_get(struct naming_call *call)
+void catalog_endpoint_get(struct catalog_call *call)
 {
-    const struct naming_query query = {.subject = call->route->what, .name = call->argument};
-    naming_read(call->req, call->loop, query, call->route->shape);
+    const struct catalog_query query = {.subject = call->route->what, .name = call->argument};
+    catalog_serve_read(call->req, call->loop, query, call->route->shape);
 }
 
-void naming_agent_get(struct naming_call *call)
+void catalog_agent_get(struct catalog_call *call)
 {
-    const struct naming_query query = {.subject = call->route->what,
-                                       .name = naming_agent(call->req, call->loop),
-                                       .id = *call->argument != '\0' ? call->argument : NULL};
-    naming_read(call->req, call->loop, query, call->route->shape);
+    const struct catalog_query query = {.subject = call->route->what,
+                                        .name = catalog_agent(call->req, call->loop),
+                                        .id = *call->argument != '\0' ? call->argument : NULL};
+    catalog_serve_read(call->req, call->loop, query, call->route->shape);
 }
 
-void naming_verdict_get(struct naming_call *call)
+void catalog_verdict_get(struct catalog_call *call)
 {
     service_health_respond(call->req, call->loop, call->argument,
                            call->route->shape == RENDER_VERDICT);
 }
 
-void naming_state_get(struct naming_call *call)
+void catalog_state_get(struct catalog_call *call)
 {
-    struct naming_query query = {.subject = call->route->what, .name = ""};
+    struct catalog_query query = {.subject = call->route->what, .name = ""};
     uint64_t status;
     if (strcmp(call->argument, "any") != 0) {
         query.unwanted = render_status_read(call->argument, &status) ? ~(1u << status) : ~0u;
     }
-    naming_read(call->req, call->loop, query, call->route->shape);
+    catalog_serve_read(call->req, call->loop, query, call->route->shape);
 }
 
 /* ---- Writes ---- */
 
-static json_t *body_of(struct naming_call *call)
+static json_t *body_of(struct catalog_call *call)
 {
     return form_parse(&call->form, call->req->entity);
 }
 
-static bool flag_of(struct naming_call *call, const char *name)
+static bool flag_of(struct catalog_call *call, const char *name)
 {
     const char *value = query_value(call->req, name).base;
     bool is_set = false;
@@ -73,70 +73,70 @@ static bool flag_of(struct naming_call *call, const char *name)
     return is_set;
 }
 
-static const char *text_of(struct naming_call *call, const char *name)
+static const char *text_of(struct catalog_call *call, const char *name)
 {
     const char *value = query_value(call->req, name).base;
     return value != NULL ? value : "";
 }
 
-static void agent_write(const struct naming_call *call)
+static void agent_write(const struct catalog_call *call)
 {
-    naming_write(call->req, call->loop, &call->form, false);
+    catalog_serve_write(call->req, call->loop, &call->form, false);
 }
 
-void naming_service_register(struct naming_call *call)
+void catalog_service_register(struct catalog_call *call)
 {
-    call->form.client = naming_client_address(call->req);
-    registration_of_service(&call->form, body_of(call), naming_agent(call->req, call->loop),
+    call->form.client = catalog_client_address(call->req);
+    registration_of_service(&call->form, body_of(call), catalog_agent(call->req, call->loop),
                             &call->loop->server->options, flag_of(call, "replace-existing-checks"));
     agent_write(call);
 }
 
-void naming_check_register(struct naming_call *call)
+void catalog_check_register(struct catalog_call *call)
 {
-    call->form.client = naming_client_address(call->req);
-    registration_of_check(&call->form, body_of(call), naming_agent(call->req, call->loop),
+    call->form.client = catalog_client_address(call->req);
+    registration_of_check(&call->form, body_of(call), catalog_agent(call->req, call->loop),
                           &call->loop->server->options);
     agent_write(call);
 }
 
-void naming_item_deregister(struct naming_call *call)
+void catalog_item_deregister(struct catalog_call *call)
 {
-    const struct naming_item item = {.kind = call->route->what,
-                                     .node = naming_agent(call->req, call->loop),
-                                     .id = call->argument};
-    form_step(&call->form, NAMING_EXPECT, &item);
-    form_step(&call->form, NAMING_REMOVE, &item);
+    const struct catalog_item item = {.kind = call->route->what,
+                                      .node = catalog_agent(call->req, call->loop),
+                                      .id = call->argument};
+    form_step(&call->form, CATALOG_EXPECT, &item);
+    form_step(&call->form, CATALOG_REMOVE, &item);
     agent_write(call);
 }
 
-void naming_maintenance_set(struct naming_call *call)
+void catalog_maintenance_set(struct catalog_call *call)
 {
     if (!query_has(call->req, "enable")) {
         form_fail(&call->form, 400, "Missing value for enable");
     }
-    registration_of_maintenance(&call->form, naming_agent(call->req, call->loop), call->argument,
+    registration_of_maintenance(&call->form, catalog_agent(call->req, call->loop), call->argument,
                                 flag_of(call, "enable") ? text_of(call, "reason") : NULL);
     agent_write(call);
 }
 
-static void heartbeat_send(struct naming_call *call, uint64_t status, const char *output)
+static void heartbeat_send(struct catalog_call *call, uint64_t status, const char *output)
 {
-    const struct naming_item report = {.kind = NAMING_CHECK,
-                                       .node = naming_agent(call->req, call->loop),
-                                       .id = call->argument,
-                                       .status = status,
-                                       .output = form_output(&call->form, output)};
-    form_step(&call->form, NAMING_REPORT, &report);
+    const struct catalog_item report = {.kind = CATALOG_CHECK,
+                                        .node = catalog_agent(call->req, call->loop),
+                                        .id = call->argument,
+                                        .status = status,
+                                        .output = form_output(&call->form, output)};
+    form_step(&call->form, CATALOG_REPORT, &report);
     agent_write(call);
 }
 
-void naming_check_report(struct naming_call *call)
+void catalog_check_report(struct catalog_call *call)
 {
     heartbeat_send(call, call->route->what, text_of(call, "note"));
 }
 
-void naming_check_update(struct naming_call *call)
+void catalog_check_update(struct catalog_call *call)
 {
     json_t *body = body_of(call);
     const char *name = form_text(&call->form, body, "Status", "");
@@ -147,7 +147,7 @@ void naming_check_update(struct naming_call *call)
     heartbeat_send(call, status, form_text(&call->form, body, "Output", ""));
 }
 
-static void catalog_write(struct naming_call *call,
+static void catalog_write(struct catalog_call *call,
                           void (*translate)(struct form *form, json_t *body))
 {
     json_t *body = body_of(call);
@@ -156,15 +156,15 @@ static void catalog_write(struct naming_call *call,
         form_fail(&call->form, 500, "No path to datacenter");
     }
     translate(&call->form, body);
-    naming_write(call->req, call->loop, &call->form, true);
+    catalog_serve_write(call->req, call->loop, &call->form, true);
 }
 
-void naming_catalog_register(struct naming_call *call)
+void catalog_endpoint_register(struct catalog_call *call)
 {
     catalog_write(call, registration_in_catalog);
 }
 
-void naming_catalog_deregister(struct naming_call *call)
+void catalog_endpoint_deregister(struct catalog_call *call)
 {
     catalog_write(call, registration_out_of_catalog);
 }
@@ -185,10 +185,10 @@ static const char *methods_allowed(const h2o_req_t *req, const struct route *rou
     return strstr(route->methods, "PUT") != NULL && is_from_browser(req) ? "PUT" : route->methods;
 }
 
-static void call_begin(struct naming_call *call, const char *methods, const char *rest,
+static void call_begin(struct catalog_call *call, const char *methods, const char *rest,
                        size_t length)
 {
-    const struct naming_route *route = call->route;
+    const struct catalog_route *route = call->route;
     h2o_req_t *req = call->req;
     char *argument = h2o_mem_alloc_pool(&req->pool, length + 1);
     const long n = uri_decode(rest, length, argument);
@@ -205,9 +205,10 @@ static void call_begin(struct naming_call *call, const char *methods, const char
     }
 }
 
-void naming_endpoint(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
+void catalog_endpoint(h2o_req_t *req, struct loop *loop, const struct route *route,
+                      h2o_iovec_t path)
 {
-    struct naming_call call = {
+    struct catalog_call call = {
         .req = req, .loop = loop, .route = route->own, .form.pool = &req->pool};
 
     if (loop->server->options.naming == NULL) {

@@ -21,12 +21,12 @@
 struct element {
     /* The element is in match->check. A tag or a metadata pair is wrapped in a dummy health check,
      * so that all kinds of element are read in the same way. */
-    const struct naming_match *match;
+    const struct catalog_match *match;
     uint64_t index;
 };
 
 struct filter {
-    struct naming_condition condition; /* Must be first: callbacks cast it to this struct */
+    struct catalog_condition condition; /* Must be first: callbacks cast it to this struct */
     const struct expression *expression;
     struct regexes *regexes;
     const char *datacenter;
@@ -38,7 +38,7 @@ struct filter {
 
 static bool spend(struct filter *filter, size_t n_steps)
 {
-    filter->steps_left -= number_least(n_steps, filter->steps_left);
+    filter->steps_left -= number_min(n_steps, filter->steps_left);
     return filter->steps_left > 0;
 }
 
@@ -64,7 +64,7 @@ static bool text_fits(struct filter *filter, const struct expression *comparison
 
 /* Returns the string in `texts` that equals `wanted`, or NULL. A `stride` of 2 searches only the
  * keys of key-value pairs. */
-static const char *texts_find(struct filter *filter, struct naming_texts texts, size_t stride,
+static const char *texts_find(struct filter *filter, struct catalog_texts texts, size_t stride,
                               const char *wanted)
 {
     const char *text = texts.first;
@@ -72,17 +72,17 @@ static const char *texts_find(struct filter *filter, struct naming_texts texts, 
         if (i % stride == 0 && strcmp(text, wanted) == 0) {
             return text;
         }
-        text = naming_text_next(text);
+        text = catalog_text_next(text);
     }
     return NULL;
 }
 
 static bool texts_fit(struct filter *filter, const struct expression *comparison,
-                      struct naming_texts texts, size_t stride)
+                      struct catalog_texts texts, size_t stride)
 {
     if (comparison->key != NULL) {
         const char *name = texts_find(filter, texts, stride, comparison->key);
-        return text_fits(filter, comparison, name != NULL ? naming_text_next(name) : NULL);
+        return text_fits(filter, comparison, name != NULL ? catalog_text_next(name) : NULL);
     }
     if (comparison->verb == EXPRESSION_IS_EMPTY) {
         return texts.n == 0;
@@ -118,21 +118,21 @@ static bool addresses_fit(struct filter *filter, const struct expression *compar
     return fits;
 }
 
-static const struct naming_item *item_of(const struct selector *selector,
-                                         const struct naming_match *match)
+static const struct catalog_item *item_of(const struct selector *selector,
+                                          const struct catalog_match *match)
 {
-    static const struct naming_item blank = {.id = "", .name = "", .details = ""};
-    const struct naming_item *items[] = {[SELECTOR_OF_NODE] = match->node,
-                                         [SELECTOR_OF_SERVICE] = match->service,
-                                         [SELECTOR_OF_CHECK] = match->check};
+    static const struct catalog_item blank = {.id = "", .name = "", .details = ""};
+    const struct catalog_item *items[] = {[SELECTOR_OF_NODE] = match->node,
+                                          [SELECTOR_OF_SERVICE] = match->service,
+                                          [SELECTOR_OF_CHECK] = match->check};
     return items[selector->item] != NULL ? items[selector->item] : &blank;
 }
 
 static bool value_fits(struct filter *filter, const struct expression *comparison,
-                       const struct naming_match *match)
+                       const struct catalog_match *match)
 {
     const struct selector *selector = comparison->selector;
-    const struct naming_item *item = item_of(selector, match);
+    const struct catalog_item *item = item_of(selector, match);
     const void *member = (const char *)item + selector->offset;
     switch (selector->kind) {
     case SELECTOR_STATUS:
@@ -144,7 +144,7 @@ static bool value_fits(struct filter *filter, const struct expression *compariso
     case SELECTOR_INDEX:
         return filter->elements[comparison->loop].index == comparison->number;
     case SELECTOR_TAG_OVERRIDE:
-        return ((item->flags & NAMING_TAG_OVERRIDE) != 0) == (comparison->number != 0);
+        return ((item->flags & CATALOG_TAG_OVERRIDE) != 0) == (comparison->number != 0);
     case SELECTOR_TAGS:
         return texts_fit(filter, comparison, item->tags, 1);
     case SELECTOR_META:
@@ -164,7 +164,7 @@ struct search {
     bool found;
 };
 
-static bool check_try(void *context, const struct naming_match *match)
+static bool check_try(void *context, const struct catalog_match *match)
 {
     struct search *search = context;
     const struct expression *comparison = search->comparison;
@@ -174,7 +174,7 @@ static bool check_try(void *context, const struct naming_match *match)
 }
 
 static bool comparison_holds(struct filter *filter, const struct expression *comparison,
-                             const struct naming_catalog *catalog, const struct naming_match *match)
+                             const struct catalog *catalog, const struct catalog_match *match)
 {
     if (!comparison->is_of_checks && comparison->selector->kind != SELECTOR_CHECKS) {
         match = comparison->loop != 0 ? filter->elements[comparison->loop].match : match;
@@ -183,25 +183,24 @@ static bool comparison_holds(struct filter *filter, const struct expression *com
     struct search search = {filter, comparison, false};
     /* Charge 32 steps for the two lookups in the catalog that find the entry's health checks. */
     if (spend(filter, 32)) {
-        naming_select_checks(catalog, match, check_try, &search);
+        catalog_select_checks(catalog, match, check_try, &search);
     }
     return comparison->is_of_checks ? search.found : search.found == comparison->is_opposite;
 }
 
 static bool expression_holds(struct filter *filter, const struct expression *expression,
-                             const struct naming_catalog *catalog,
-                             const struct naming_match *match);
+                             const struct catalog *catalog, const struct catalog_match *match);
 
 struct round {
     struct filter *filter;
     const struct expression *loop;
-    const struct naming_catalog *catalog;
-    const struct naming_match *match;
+    const struct catalog *catalog;
+    const struct catalog_match *match;
     uint64_t n_tried;
     bool found;
 };
 
-static bool element_try(void *context, const struct naming_match *element)
+static bool element_try(void *context, const struct catalog_match *element)
 {
     struct round *round = context;
     struct element *slot = &round->filter->elements[round->loop->loop];
@@ -219,20 +218,20 @@ static bool loop_holds(struct round round)
     const struct selector *selector = round.loop->selector;
     if (selector->kind == SELECTOR_CHECKS) {
         if (spend(round.filter, 32)) {
-            naming_select_checks(round.catalog, round.match, element_try, &round);
+            catalog_select_checks(round.catalog, round.match, element_try, &round);
         }
         return round.found;
     }
     const bool is_map = selector->kind == SELECTOR_META;
-    const struct naming_item *item = item_of(selector, round.match);
-    const struct naming_texts texts = is_map ? item->meta : item->tags;
+    const struct catalog_item *item = item_of(selector, round.match);
+    const struct catalog_texts texts = is_map ? item->meta : item->tags;
     const char *text = texts.first;
     for (size_t i = 0; i < texts.n; i += is_map ? 2 : 1) {
-        const struct naming_item pair = {.id = text,
-                                         .name = is_map ? naming_text_next(text) : text};
-        text = naming_text_next(pair.name);
+        const struct catalog_item pair = {.id = text,
+                                          .name = is_map ? catalog_text_next(text) : text};
+        text = catalog_text_next(pair.name);
         if (!spend(round.filter, (size_t)(text - pair.id) / STEP_BYTES) ||
-            !element_try(&round, &(struct naming_match){.check = &pair})) {
+            !element_try(&round, &(struct catalog_match){.check = &pair})) {
             break;
         }
     }
@@ -240,7 +239,7 @@ static bool loop_holds(struct round round)
 }
 
 static bool expression_holds(struct filter *filter, const struct expression *expression,
-                             const struct naming_catalog *catalog, const struct naming_match *match)
+                             const struct catalog *catalog, const struct catalog_match *match)
 {
     if (!spend(filter, 1)) {
         return false;
@@ -261,8 +260,8 @@ static bool expression_holds(struct filter *filter, const struct expression *exp
     return holds != expression->is_negated;
 }
 
-static bool filter_holds(struct naming_condition *condition, const struct naming_catalog *catalog,
-                         const struct naming_match *match)
+static bool filter_holds(struct catalog_condition *condition, const struct catalog *catalog,
+                         const struct catalog_match *match)
 {
     struct filter *filter = (struct filter *)condition;
     return expression_holds(filter, filter->expression, catalog, match) && filter->steps_left > 0;
@@ -275,8 +274,8 @@ static void filter_dispose(void *filter)
     regexes_free(((struct filter *)filter)->regexes);
 }
 
-struct naming_condition *filter_new(struct form *form, h2o_iovec_t text, enum render_shape shape,
-                                    const char *datacenter)
+struct catalog_condition *filter_new(struct form *form, h2o_iovec_t text, enum render_shape shape,
+                                     const char *datacenter)
 {
     if (text.len == 0 || selectors_of(shape) == NULL) {
         return NULL;
@@ -296,7 +295,7 @@ struct naming_condition *filter_new(struct form *form, h2o_iovec_t text, enum re
     return filter->expression != NULL ? &filter->condition : NULL;
 }
 
-size_t filter_bytes(const struct naming_condition *condition)
+size_t filter_bytes(const struct catalog_condition *condition)
 {
     const struct filter *filter = (const struct filter *)condition;
     return filter != NULL
@@ -304,7 +303,7 @@ size_t filter_bytes(const struct naming_condition *condition)
                : 0;
 }
 
-bool filter_pass_end(struct naming_condition *condition)
+bool filter_pass_end(struct catalog_condition *condition)
 {
     struct filter *filter = (struct filter *)condition;
     if (filter != NULL) {
@@ -314,7 +313,7 @@ bool filter_pass_end(struct naming_condition *condition)
     return !filter_is_exhausted(condition);
 }
 
-bool filter_is_exhausted(const struct naming_condition *condition)
+bool filter_is_exhausted(const struct catalog_condition *condition)
 {
     return condition != NULL && ((const struct filter *)condition)->steps_left == 0;
 }

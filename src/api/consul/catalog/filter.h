@@ -16,17 +16,17 @@
 /* Parses `text` into a condition, which lives in form->pool and borrows `datacenter`. Returns NULL
  * if the text is empty, if this kind of response (`shape`) supports no filter, or after recording
  * an error in `form`. */
-struct naming_condition *filter_new(struct form *form, h2o_iovec_t text, enum render_shape shape,
-                                    const char *datacenter);
+struct catalog_condition *filter_new(struct form *form, h2o_iovec_t text, enum render_shape shape,
+                                     const char *datacenter);
 
 /* The next functions accept a NULL `condition`. */
 
 /* Estimates the memory of the filter. */
-size_t filter_bytes(const struct naming_condition *condition);
+size_t filter_bytes(const struct catalog_condition *condition);
 /* Refills the budget of steps. Call it after each pass through the catalog. Returns false, and
  * refills nothing, if the filter has run out of steps. */
-bool filter_pass_end(struct naming_condition *condition);
+bool filter_pass_end(struct catalog_condition *condition);
 /* Whether any pass ran out of steps. */
-bool filter_is_exhausted(const struct naming_condition *condition);
+bool filter_is_exhausted(const struct catalog_condition *condition);
 
 #endif

@@ -20,7 +20,7 @@
 #define BODY_BYTES_MAX (512 * 1024)
 /* The most steps in one request: one for each health check, one each for the node and the service,
  * and two that remove old checks for ?replace-existing-checks. */
-#define STEPS_MAX (NAMING_CHECKS_MAX + 4)
+#define STEPS_MAX (CATALOG_CHECKS_MAX + 4)
 
 void form_fail(struct form *form, int status, const char *format, ...)
 {
@@ -51,47 +51,47 @@ const char *form_print(struct form *form, const char *format, ...)
     return copy;
 }
 
-void form_step(struct form *form, enum naming_verb verb, const struct naming_item *item)
+void form_step(struct form *form, enum catalog_verb verb, const struct catalog_item *item)
 {
-    const size_t n = naming_item_size(item);
-    if (strlen(item->node) > NAMING_NODE_BYTES_MAX) {
-        form_fail(form, 400, "A node's name has at most %d bytes", NAMING_NODE_BYTES_MAX);
-    } else if (item->id != NULL && strlen(item->id) > NAMING_ID_BYTES_MAX) {
-        form_fail(form, 400, "An ID has at most %d bytes", NAMING_ID_BYTES_MAX);
-    } else if (n > NAMING_ITEM_BYTES_MAX) {
+    const size_t n = catalog_item_size(item);
+    if (strlen(item->node) > CATALOG_NODE_BYTES_MAX) {
+        form_fail(form, 400, "A node's name has at most %d bytes", CATALOG_NODE_BYTES_MAX);
+    } else if (item->id != NULL && strlen(item->id) > CATALOG_ID_BYTES_MAX) {
+        form_fail(form, 400, "An ID has at most %d bytes", CATALOG_ID_BYTES_MAX);
+    } else if (n > CATALOG_ITEM_BYTES_MAX) {
         form_fail(form, 413, "A node, service or check is too large: the limit is %d bytes",
-                  NAMING_ITEM_BYTES_MAX);
-    } else if (form->steps.size == STEPS_MAX && (item->flags & NAMING_LIMIT) == 0) {
-        form_fail(form, 400, "A request has at most %d checks", NAMING_CHECKS_MAX);
+                  CATALOG_ITEM_BYTES_MAX);
+    } else if (form->steps.size == STEPS_MAX && (item->flags & CATALOG_LIMIT) == 0) {
+        form_fail(form, 400, "A request has at most %d checks", CATALOG_CHECKS_MAX);
     }
     if (form->status != 0) {
         return;
     }
     unsigned char *bytes = h2o_mem_alloc_pool(form->pool, 1 + n);
     bytes[0] = (unsigned char)verb;
-    naming_item_encode(item, bytes + 1);
+    catalog_item_encode(item, bytes + 1);
     h2o_vector_reserve(form->pool, &form->steps, form->steps.size + 1);
-    const bool needs_room =
-        verb == NAMING_SET || verb == NAMING_ADD || verb == NAMING_DEFINE || verb == NAMING_PROBE;
+    const bool needs_room = verb == CATALOG_SET || verb == CATALOG_ADD || verb == CATALOG_DEFINE ||
+                            verb == CATALOG_PROBE;
     form->steps.entries[form->steps.size++] =
         (struct kv_change){.type = needs_room ? KV_CHANGE_PUT : KV_CHANGE_DELETE,
                            .key = {(char *)bytes, 1},
                            .value = {(char *)bytes + 1, n}};
 }
 
-enum naming_verb form_step_verb(const struct form *form, size_t step)
+enum catalog_verb form_step_verb(const struct form *form, size_t step)
 {
     assert(step < form->steps.size);
     return *(const unsigned char *)form->steps.entries[step].key.at;
 }
 
-struct naming_item form_step_item(const struct form *form, size_t step)
+struct catalog_item form_step_item(const struct form *form, size_t step)
 {
-    struct naming_item item = {
+    struct catalog_item item = {
         .node = "", .id = "", .name = "", .address = "", .service = "", .output = ""};
     assert(step < form->steps.size);
     const struct kv_change *op = &form->steps.entries[step];
-    (void)naming_item_decode(op->value.at, op->value.n, &item);
+    (void)catalog_item_decode(op->value.at, op->value.n, &item);
     return item;
 }
 
@@ -260,10 +260,10 @@ uint64_t form_duration_ms(struct form *form, json_t *object, const char *name)
             form_fail(form, 400, "Request decode failed: time: invalid duration \"%s\"", text);
         }
     }
-    return ms < NAMING_TIME_MS_MAX ? ms : NAMING_TIME_MS_MAX;
+    return ms < CATALOG_TIME_MS_MAX ? ms : CATALOG_TIME_MS_MAX;
 }
 
-struct naming_texts form_join(struct form *form, const char *const *texts, size_t n)
+struct catalog_texts form_join(struct form *form, const char *const *texts, size_t n)
 {
     size_t size = 1;
     for (size_t i = 0; i < n; i++) {
@@ -273,10 +273,10 @@ struct naming_texts form_join(struct form *form, const char *const *texts, size_
     for (size_t i = 0; i < n; i++) {
         at = stpcpy(at, texts[i]) + 1;
     }
-    return (struct naming_texts){.first = first, .n = n};
+    return (struct catalog_texts){.first = first, .n = n};
 }
 
-struct naming_texts form_list(struct form *form, json_t *object, const char *name)
+struct catalog_texts form_list(struct form *form, json_t *object, const char *name)
 {
     const json_t *list = form_member(form, object, name, JSON_ARRAY);
     const size_t n = json_array_size(list);
@@ -292,7 +292,7 @@ static int pair_compare(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-struct naming_texts form_pairs(struct form *form, json_t *object, const char *name)
+struct catalog_texts form_pairs(struct form *form, json_t *object, const char *name)
 {
     json_t *pairs = form_member(form, object, name, JSON_OBJECT);
     const char **texts =

@@ -31,9 +31,9 @@ void form_fail(struct form *form, int status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 const char *form_print(struct form *form, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-void form_step(struct form *form, enum naming_verb verb, const struct naming_item *item);
-enum naming_verb form_step_verb(const struct form *form, size_t step);
-struct naming_item form_step_item(const struct form *form, size_t step);
+void form_step(struct form *form, enum catalog_verb verb, const struct catalog_item *item);
+enum catalog_verb form_step_verb(const struct form *form, size_t step);
+struct catalog_item form_step_item(const struct form *form, size_t step);
 /* Returns a copy of a health check's output that is valid UTF-8, and is truncated to about
  * FORM_OUTPUT_BYTES_MAX. */
 const char *form_output(struct form *form, const char *text);
@@ -63,11 +63,11 @@ const char *form_text(struct form *form, json_t *object, const char *name, const
 bool form_flag(struct form *form, json_t *object, const char *name);
 uint16_t form_u16(struct form *form, json_t *object, const char *name);
 uint64_t form_duration_ms(struct form *form, json_t *object, const char *name);
-struct naming_texts form_list(struct form *form, json_t *object, const char *name);
+struct catalog_texts form_list(struct form *form, json_t *object, const char *name);
 /* Reads a field that is an object of strings. Returns key, value, key, value, …, sorted by key. */
-struct naming_texts form_pairs(struct form *form, json_t *object, const char *name);
+struct catalog_texts form_pairs(struct form *form, json_t *object, const char *name);
 /* Returns a field that is an object as compact JSON text, or "" if it is absent or empty. */
 const char *form_json(struct form *form, json_t *object, const char *name);
-struct naming_texts form_join(struct form *form, const char *const *texts, size_t n);
+struct catalog_texts form_join(struct form *form, const char *const *texts, size_t n);
 
 #endif

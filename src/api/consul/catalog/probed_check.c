@@ -35,7 +35,7 @@ static const char *headers_read(struct form *form, json_t *object)
         if (!json_is_array(values) && !json_is_null(values)) {
             form_fail(form, 400, "Request decode failed: expected lists in Header");
         }
-        for (size_t i = 0; i < json_array_size(values) && lines.n <= NAMING_ITEM_BYTES_MAX; i++) {
+        for (size_t i = 0; i < json_array_size(values) && lines.n <= CATALOG_ITEM_BYTES_MAX; i++) {
             const char *value =
                 json_string_value(form_element(form, values, i, "Header", JSON_STRING));
             if (value == NULL || !consists_of(name, TOKEN_LETTERS) ||
@@ -218,7 +218,7 @@ static void target_verify(struct form *form, const char *url, const struct allow
 }
 
 bool probed_check_read(struct form *form, json_t *object,
-                       const struct front_server_options *options, struct naming_item *check)
+                       const struct front_server_options *options, struct catalog_item *check)
 {
     struct check_definition definition = {
         .method = "", .headers = "", .from = form->client, .member_host = ""};
@@ -251,7 +251,7 @@ bool probed_check_read(struct form *form, json_t *object,
         form_fail(form, 500, "out of memory");
     }
     check->details = form_print(form, "%s", text != NULL ? text : "");
-    check->flags = NAMING_PROBED;
+    check->flags = CATALOG_PROBED;
     free(text);
     return true;
 }

@@ -13,6 +13,6 @@
  * the leader.
  */
 bool probed_check_read(struct form *form, json_t *object,
-                       const struct front_server_options *options, struct naming_item *check);
+                       const struct front_server_options *options, struct catalog_item *check);
 
 #endif

@@ -41,7 +41,7 @@ struct reading {
     uint64_t rights_hash; /* Hash of the caller's read rights when the wait began */
     /* The part of the memory budget that was reserved for the response, if the request had to wait
      * for memory. Otherwise NULL. */
-    struct room *room;
+    struct reservation *reservation;
     uint64_t index; /* The X-Consul-Index of a response that waits for memory */
 };
 
@@ -49,10 +49,10 @@ struct reading {
  * services which the caller may not read. The users and roles are fetched after the snapshot, so
  * they are at least as new as the catalog. The filter is valid only until this thread fetches the
  * users and roles again with loop_grants(). */
-static uint64_t catalog_take(struct reading *reading, struct naming_catalog *ret_catalog)
+static uint64_t catalog_take(struct reading *reading, struct catalog *ret_catalog)
 {
     struct response_cache_question *asked = &reading->asked;
-    const uint64_t revision = naming_registry_read(asked->registry, ret_catalog);
+    const uint64_t revision = catalog_registry_read(asked->registry, ret_catalog);
     asked->query.filter = services_filter(loop_grants(reading->loop), &reading->caller->identity,
                                           &asked->query, &asked->reader);
     return revision;
@@ -66,7 +66,7 @@ static uint64_t rights_hash_of(const struct reading *reading)
     if (reading->asked.query.filter == NULL) {
         return 0;
     }
-    if (naming_is_of_one_service(&reading->asked.query)) {
+    if (catalog_is_of_one_service(&reading->asked.query)) {
         return 1;
     }
     return view_fingerprint(reader->grants, reader->identity, SERVICES_ALL) | 1;
@@ -75,23 +75,24 @@ static uint64_t rights_hash_of(const struct reading *reading)
 /* ---- Responses ---- */
 
 static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *loop,
-                        const struct naming_catalog *catalog, uint64_t revision, uint64_t index);
+                        const struct catalog *catalog, uint64_t revision, uint64_t index);
 
 /* Sends a response that had to wait for free memory. The body is built from the current catalog,
  * but X-Consul-Index has its value from before the wait. If the catalog has changed meanwhile, the
  * only effect is that the client's next blocking query may return at once. */
-static void room_found(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
+static void room_found(void *own, h2o_req_t *req, struct loop *loop,
+                       struct reservation *reservation)
 {
     struct reading *reading = own;
-    struct naming_catalog catalog;
-    if (room == NULL) {
+    struct catalog catalog;
+    if (reservation == NULL) {
         respond_no_room(req, loop);
         return;
     }
-    reading->room = room;
+    reading->reservation = reservation;
     const uint64_t revision = catalog_take(reading, &catalog);
     answer_send(reading, req, loop, &catalog, revision, reading->index);
-    naming_catalog_free(&catalog);
+    catalog_free(&catalog);
 }
 
 static void json_send(h2o_req_t *req, struct loop *loop, struct blob *json)
@@ -115,17 +116,17 @@ static void json_send(h2o_req_t *req, struct loop *loop, struct blob *json)
 /* Renders the result, and sends it with `index` as X-Consul-Index. If the memory budget has no
  * room, waits for memory once, and continues in room_found(). */
 static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *loop,
-                        const struct naming_catalog *catalog, uint64_t revision, uint64_t index)
+                        const struct catalog *catalog, uint64_t revision, uint64_t index)
 {
     struct form *form = &reading->form;
     struct budget_account account = {.budget = loop->server->budget,
-                                     .forces = reading->room != NULL};
+                                     .forces = reading->reservation != NULL};
     size_t bytes;
     struct blob *json = response_cache_answer(&reading->asked, catalog, revision,
                                               loop->server->options.datacenter, &account, &bytes);
     budget_account_settle(&account);
-    if (reading->room != NULL) {
-        room_leave(reading->room);
+    if (reading->reservation != NULL) {
+        reservation_leave(reading->reservation);
     }
     if (filter_is_exhausted(reading->asked.query.condition)) {
         blob_release(json);
@@ -134,8 +135,9 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
                     "service or one node");
         return;
     }
-    const bool is_too_large = bytes > RENDER_BYTES_MAX || bytes > room_bytes_max(loop->server);
-    if (json == NULL && bytes > 0 && !is_too_large && reading->room == NULL) {
+    const bool is_too_large =
+        bytes > RENDER_BYTES_MAX || bytes > reservation_bytes_max(loop->server);
+    if (json == NULL && bytes > 0 && !is_too_large && reading->reservation == NULL) {
         reading->index = index;
         request_room_await(req, loop, bytes, room_found, reading);
         return;
@@ -171,23 +173,23 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
 static bool is_news(void *context)
 {
     struct reading *reading = context;
-    struct naming_catalog catalog;
+    struct catalog catalog;
     const uint64_t revision = catalog_take(reading, &catalog);
     const bool differs =
         rights_hash_of(reading) != reading->rights_hash ||
         response_cache_fingerprint(&reading->asked, &catalog, revision) != reading->fingerprint;
-    naming_catalog_free(&catalog);
+    catalog_free(&catalog);
     return differs || filter_is_exhausted(reading->asked.query.condition);
 }
 
 static void waited_answer(struct reading *reading, h2o_req_t *req)
 {
-    struct naming_catalog catalog;
+    struct catalog catalog;
     const uint64_t revision = catalog_take(reading, &catalog);
     const uint64_t index = reading->poll.options.index;
     answer_send(reading, req, reading->loop, &catalog, revision,
                 reading->poll.is_over && index != 0 ? index : revision);
-    naming_catalog_free(&catalog);
+    catalog_free(&catalog);
 }
 
 static void waited_read(struct runner *runner)
@@ -216,7 +218,7 @@ static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum to
 /* Whether the request is a blocking query whose ?index or ?hash shows that the client already has
  * the current result. */
 static bool client_has_result(const struct reading *reading, h2o_req_t *req,
-                              const struct naming_catalog *catalog, uint64_t revision)
+                              const struct catalog *catalog, uint64_t revision)
 {
     const h2o_iovec_t hash = query_value(req, "hash");
     if (reading->asked.shape == RENDER_SERVICE && hash.len > 0) {
@@ -225,14 +227,13 @@ static bool client_has_result(const struct reading *reading, h2o_req_t *req,
     }
     const uint64_t index = reading->poll.options.index;
     return index != 0 && index <= revision &&
-           naming_registry_stamp(reading->asked.registry,
-                                 naming_topic_of_query(&reading->asked.query)) <= index;
+           catalog_registry_stamp(reading->asked.registry,
+                                  catalog_topic_of_query(&reading->asked.query)) <= index;
 }
 
 /* Saves the hashes of the current result and of the caller's rights, to detect a change later.
  * Returns false if ?filter has exceeded its work limit, in which case the request must not wait. */
-static bool save_hashes(struct reading *reading, const struct naming_catalog *catalog,
-                        uint64_t revision)
+static bool save_hashes(struct reading *reading, const struct catalog *catalog, uint64_t revision)
 {
     reading->fingerprint = response_cache_fingerprint(&reading->asked, catalog, revision);
     reading->rights_hash = rights_hash_of(reading);
@@ -245,13 +246,13 @@ static void catalog_read(struct runner *runner)
     struct request *request = runner->request;
     struct loop *loop = runner->loop;
     const struct query_read *options = &reading->poll.options;
-    struct naming_catalog catalog;
+    struct catalog catalog;
     const uint64_t revision = catalog_take(reading, &catalog);
     if (options->index > revision && options->level == URI_LEVEL_STALE) {
         poll_confirm(runner);
     } else if (client_has_result(reading, request->req, &catalog, revision) &&
                save_hashes(reading, &catalog, revision)) {
-        const struct topic_wait wait = {.topic = naming_topic_of_query(&reading->asked.query),
+        const struct topic_wait wait = {.topic = catalog_topic_of_query(&reading->asked.query),
                                         .after = revision,
                                         .until_ms = reading->poll.until_ms,
                                         .rights = GRANTS_RIGHT_READ,
@@ -266,15 +267,15 @@ static void catalog_read(struct runner *runner)
     } else {
         answer_send(reading, request_take(request), loop, &catalog, revision, revision);
     }
-    naming_catalog_free(&catalog);
+    catalog_free(&catalog);
 }
 
 /* ---- Query parameters ---- */
 
 /* Returns all non-empty values of a repeated query parameter. With `are_pairs`, each value has the
  * form NAME:VALUE, and is split into two strings. */
-static struct naming_texts values_read(struct form *form, h2o_req_t *req, const char *name,
-                                       bool are_pairs)
+static struct catalog_texts values_read(struct form *form, h2o_req_t *req, const char *name,
+                                        bool are_pairs)
 {
     const char *texts[2 * CONDITIONS_MAX];
     size_t n = 0, place = 0;
@@ -294,25 +295,25 @@ static struct naming_texts values_read(struct form *form, h2o_req_t *req, const 
     return form_join(form, texts, n);
 }
 
-static void conditions_read(struct form *form, h2o_req_t *req, struct naming_query *query)
+static void conditions_read(struct form *form, h2o_req_t *req, struct catalog_query *query)
 {
     query->node_meta = values_read(form, req, "node-meta", true);
-    if (query->subject == NAMING_OF_INSTANCES || query->subject == NAMING_OF_HEALTH) {
+    if (query->subject == CATALOG_OF_INSTANCES || query->subject == CATALOG_OF_HEALTH) {
         query->tags = values_read(form, req, "tag", false);
     }
     const char *passing = query_value(req, "passing").base;
     bool only_passing = false;
-    if (query->subject == NAMING_OF_HEALTH && passing != NULL &&
+    if (query->subject == CATALOG_OF_HEALTH && passing != NULL &&
         !parameter_flag_read(passing, &only_passing)) {
         form_fail(form, 400, "Invalid value for ?passing");
     }
     if (only_passing) {
-        query->unwanted = ~(1u << NAMING_PASSING);
+        query->unwanted = ~(1u << CATALOG_PASSING);
     }
 }
 
-void naming_read(h2o_req_t *req, struct loop *loop, struct naming_query query,
-                 enum render_shape shape)
+void catalog_serve_read(h2o_req_t *req, struct loop *loop, struct catalog_query query,
+                        enum render_shape shape)
 {
     struct reading *reading = h2o_mem_alloc_pool(&req->pool, sizeof(*reading));
     *reading = (struct reading){

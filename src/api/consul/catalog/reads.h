@@ -8,7 +8,7 @@
 
 /* Narrows `query` by the request's parameters (?tag, ?node-meta, ?passing, ?filter), runs it, and
  * responds now or later. The strings of `query` must live in the request's pool. */
-void naming_read(h2o_req_t *req, struct loop *loop, struct naming_query query,
-                 enum render_shape shape);
+void catalog_serve_read(h2o_req_t *req, struct loop *loop, struct catalog_query query,
+                        enum render_shape shape);
 
 #endif

@@ -63,21 +63,21 @@ static const char *meta_pair_check(const char *name, const char *value)
     return NULL;
 }
 
-static void meta_check(struct form *form, struct naming_texts meta)
+static void meta_check(struct form *form, struct catalog_texts meta)
 {
     if (meta.n > 2 * META_PAIRS_MAX) {
         form_fail(form, 400, "Invalid Service Meta: more than %d key/value pairs", META_PAIRS_MAX);
     }
     const char *name = meta.first;
     for (size_t i = 0; i < meta.n; i += 2) {
-        const char *value = naming_text_next(name);
+        const char *value = catalog_text_next(name);
         const char *fault = meta_pair_check(name, value);
         if (fault != NULL) {
             form_fail(form, 400,
                       "Invalid Service Meta: Couldn't load metadata pair ('%.128s', '%.128s'): %s",
                       name, value, fault);
         }
-        name = naming_text_next(value);
+        name = catalog_text_next(value);
     }
 }
 
@@ -118,12 +118,12 @@ static uint16_t weight_read(struct form *form, json_t *weights, const char *name
     return form_u16(form, weights, name);
 }
 
-static struct naming_item service_read(struct form *form, json_t *object, const char *node,
-                                       const char *name)
+static struct catalog_item service_read(struct form *form, json_t *object, const char *node,
+                                        const char *name)
 {
     json_t *weights = form_member(form, object, "Weights", JSON_OBJECT);
-    const struct naming_item service = {
-        .kind = NAMING_SERVICE,
+    const struct catalog_item service = {
+        .kind = CATALOG_SERVICE,
         .node = node,
         .id = form_text(form, object, "ID", name),
         .name = name,
@@ -131,7 +131,7 @@ static struct naming_item service_read(struct form *form, json_t *object, const 
         .details = service_addresses_read(form, object),
         .tags = form_list(form, object, "Tags"),
         .meta = form_pairs(form, object, "Meta"),
-        .flags = form_flag(form, object, "EnableTagOverride") ? NAMING_TAG_OVERRIDE : 0,
+        .flags = form_flag(form, object, "EnableTagOverride") ? CATALOG_TAG_OVERRIDE : 0,
         .port = form_u16(form, object, "Port"),
         .weight_passing = weight_read(form, weights, "Passing"),
         .weight_warning = weight_read(form, weights, "Warning")};
@@ -151,15 +151,15 @@ static struct naming_item service_read(struct form *form, json_t *object, const 
     return service;
 }
 
-static struct naming_item check_read(struct form *form, json_t *object, const char *node)
+static struct catalog_item check_read(struct form *form, json_t *object, const char *node)
 {
     const char *name = form_text(form, object, "Name", "");
-    struct naming_item check = {.kind = NAMING_CHECK,
-                                .node = node,
-                                .id = form_text(form, object, "CheckID", name),
-                                .name = name,
-                                .service = form_text(form, object, "ServiceID", ""),
-                                .notes = form_text(form, object, "Notes", "")};
+    struct catalog_item check = {.kind = CATALOG_CHECK,
+                                 .node = node,
+                                 .id = form_text(form, object, "CheckID", name),
+                                 .name = name,
+                                 .service = form_text(form, object, "ServiceID", ""),
+                                 .notes = form_text(form, object, "Notes", "")};
     if (!render_status_read(form_text(form, object, "Status", "critical"), &check.status)) {
         form_fail(form, 400, "Bad check status");
     }
@@ -169,7 +169,7 @@ static struct naming_item check_read(struct form *form, json_t *object, const ch
 /* Collects the objects of the fields "Check" and "Checks", and returns their number. An empty
  * "Check" is skipped. */
 static size_t checks_find(struct form *form, json_t *body,
-                          json_t *ret_checks[static NAMING_CHECKS_MAX])
+                          json_t *ret_checks[static CATALOG_CHECKS_MAX])
 {
     const json_t *list = form_member(form, body, "Checks", JSON_ARRAY);
     size_t n = 0;
@@ -183,8 +183,8 @@ static size_t checks_find(struct form *form, json_t *body,
             check = form_element(form, list, i - 1, "Checks", JSON_OBJECT);
             counts = check != NULL;
         }
-        if (counts && n == NAMING_CHECKS_MAX) {
-            form_fail(form, 400, "A request has at most %d checks", NAMING_CHECKS_MAX);
+        if (counts && n == CATALOG_CHECKS_MAX) {
+            form_fail(form, 400, "A request has at most %d checks", CATALOG_CHECKS_MAX);
         } else if (counts) {
             ret_checks[n++] = check;
         }
@@ -198,15 +198,15 @@ static size_t checks_find(struct form *form, json_t *body,
  * Traefik uses it to tell apart services that have the same id. */
 static void agent_add(struct form *form, const char *agent)
 {
-    char id[NAMING_UUID_BYTES];
-    naming_uuid(XXH3_64bits(agent, strlen(agent)), id);
-    const struct naming_item node = {
-        .kind = NAMING_NODE, .node = agent, .id = id, .address = agent, .flags = NAMING_OF_AGENT};
-    form_step(form, NAMING_ADD, &node);
+    char id[CATALOG_UUID_BYTES];
+    catalog_uuid(XXH3_64bits(agent, strlen(agent)), id);
+    const struct catalog_item node = {
+        .kind = CATALOG_NODE, .node = agent, .id = id, .address = agent, .flags = CATALOG_OF_AGENT};
+    form_step(form, CATALOG_ADD, &node);
 }
 
-static struct naming_item agent_check_read(struct form *form, json_t *object, const char *agent,
-                                           const struct front_server_options *options)
+static struct catalog_item agent_check_read(struct form *form, json_t *object, const char *agent,
+                                            const struct front_server_options *options)
 {
     static const char *const others[] = {"UDP",    "H2PING",    "Args",         "ScriptArgs",
                                          "Script", "AliasNode", "AliasService", "OSService"};
@@ -219,7 +219,7 @@ static struct naming_item agent_check_read(struct form *form, json_t *object, co
                 others[i]);
         }
     }
-    struct naming_item check = check_read(form, object, agent);
+    struct catalog_item check = check_read(form, object, agent);
     check.deregister_ms = form_duration_ms(form, object, "DeregisterCriticalServiceAfter");
     if (probed_check_read(form, object, options, &check)) {
         return check;
@@ -232,9 +232,9 @@ static struct naming_item agent_check_read(struct form *form, json_t *object, co
     return check;
 }
 
-static void agent_check_add(struct form *form, const struct naming_item *check)
+static void agent_check_add(struct form *form, const struct catalog_item *check)
 {
-    form_step(form, (check->flags & NAMING_PROBED) != 0 ? NAMING_PROBE : NAMING_DEFINE, check);
+    form_step(form, (check->flags & CATALOG_PROBED) != 0 ? CATALOG_PROBE : CATALOG_DEFINE, check);
 }
 
 static const char *maintenance_id(struct form *form, const char *service)
@@ -247,16 +247,16 @@ static const char *maintenance_id(struct form *form, const char *service)
 
 /* Adds steps that remove the service's checks that are not in `ids`, for ?replace-existing-checks.
  * That also ends maintenance mode, which Consul treats as one of the checks. */
-static void other_checks_remove(struct form *form, const struct naming_item *service,
-                                struct naming_texts ids)
+static void other_checks_remove(struct form *form, const struct catalog_item *service,
+                                struct catalog_texts ids)
 {
-    const struct naming_item kept = {
-        .kind = NAMING_SERVICE, .node = service->node, .id = service->id, .tags = ids};
-    const struct naming_item maintenance = {
-        .kind = NAMING_CHECK, .node = service->node, .id = maintenance_id(form, service->id)};
-    form_step(form, NAMING_TRIM, &kept);
-    if (!naming_has_tag(&kept, maintenance.id)) {
-        form_step(form, NAMING_REMOVE, &maintenance);
+    const struct catalog_item kept = {
+        .kind = CATALOG_SERVICE, .node = service->node, .id = service->id, .tags = ids};
+    const struct catalog_item maintenance = {
+        .kind = CATALOG_CHECK, .node = service->node, .id = maintenance_id(form, service->id)};
+    form_step(form, CATALOG_TRIM, &kept);
+    if (!catalog_has_tag(&kept, maintenance.id)) {
+        form_step(form, CATALOG_REMOVE, &maintenance);
     }
 }
 
@@ -269,12 +269,12 @@ void registration_of_service(struct form *form, json_t *body, const char *agent,
     if (*name == '\0') {
         form_fail(form, 400, "Missing service name");
     }
-    const struct naming_item service = service_read(form, body, agent, name);
+    const struct catalog_item service = service_read(form, body, agent, name);
     agent_add(form, agent);
-    form_step(form, NAMING_SET, &service);
+    form_step(form, CATALOG_SET, &service);
 
-    json_t *objects[NAMING_CHECKS_MAX];
-    const char *ids[NAMING_CHECKS_MAX];
+    json_t *objects[CATALOG_CHECKS_MAX];
+    const char *ids[CATALOG_CHECKS_MAX];
     const size_t n = checks_find(form, body, objects);
     for (size_t i = 0; i < n; i++) {
         const char *default_id;
@@ -289,7 +289,7 @@ void registration_of_service(struct form *form, json_t *body, const char *agent,
         other_checks_remove(form, &service, form_join(form, ids, n));
     }
     for (size_t i = 0; i < n; i++) {
-        struct naming_item check = agent_check_read(form, objects[i], agent, options);
+        struct catalog_item check = agent_check_read(form, objects[i], agent, options);
         check.id = ids[i];
         if (*check.name == '\0') {
             check.name = form_print(form, "Service '%s' check", name);
@@ -305,7 +305,7 @@ void registration_of_check(struct form *form, json_t *body, const char *agent,
     if (*form_text(form, body, "Name", "") == '\0') {
         form_fail(form, 400, "Missing check name");
     }
-    struct naming_item check = agent_check_read(form, body, agent, options);
+    struct catalog_item check = agent_check_read(form, body, agent, options);
     check.id = form_text(form, body, "ID", check.id);
     agent_add(form, agent);
     agent_check_add(form, &check);
@@ -315,17 +315,17 @@ void registration_of_maintenance(struct form *form, const char *agent, const cha
                                  const char *reason)
 {
     const bool of_node = *service == '\0';
-    struct naming_item check = {.kind = NAMING_CHECK,
-                                .node = agent,
-                                .id = maintenance_id(form, service),
-                                .name =
-                                    of_node ? "Node Maintenance Mode" : "Service Maintenance Mode",
-                                .service = service,
-                                .type = "maintenance",
-                                .status = NAMING_CRITICAL};
+    struct catalog_item check = {.kind = CATALOG_CHECK,
+                                 .node = agent,
+                                 .id = maintenance_id(form, service),
+                                 .name =
+                                     of_node ? "Node Maintenance Mode" : "Service Maintenance Mode",
+                                 .service = service,
+                                 .type = "maintenance",
+                                 .status = CATALOG_CRITICAL};
     if (!of_node) {
-        form_step(form, NAMING_EXPECT,
-                  &(struct naming_item){.kind = NAMING_SERVICE, .node = agent, .id = service});
+        form_step(form, CATALOG_EXPECT,
+                  &(struct catalog_item){.kind = CATALOG_SERVICE, .node = agent, .id = service});
     }
     if (reason != NULL) {
         if (*reason != '\0') {
@@ -335,7 +335,7 @@ void registration_of_maintenance(struct form *form, const char *agent, const cha
         }
         agent_add(form, agent);
     }
-    form_step(form, reason != NULL ? NAMING_ADD : NAMING_REMOVE, &check);
+    form_step(form, reason != NULL ? CATALOG_ADD : CATALOG_REMOVE, &check);
 }
 
 /* ---- Registration through /v1/catalog/ ---- */
@@ -369,7 +369,7 @@ static const char *node_id_read(struct form *form, json_t *body)
  * reporting the check's status periodically. */
 static void catalog_check_add(struct form *form, json_t *object, const char *node)
 {
-    struct naming_item check = check_read(form, object, node);
+    struct catalog_item check = check_read(form, object, node);
     const char *own_node = form_text(form, object, "Node", node);
     if (strcasecmp(own_node, node) != 0) {
         form_fail(form, 500, "check node \"%s\" does not match node \"%s\"", own_node, node);
@@ -379,24 +379,24 @@ static void catalog_check_add(struct form *form, json_t *object, const char *nod
     check.type = form_text(form, object, "Type", "");
     check.ttl_ms = form_duration_ms(form, object, "HeartbeatTTL");
     check.output = form_output(form, form_text(form, object, "Output", ""));
-    form_step(form, NAMING_SET, &check);
+    form_step(form, CATALOG_SET, &check);
 }
 
 void registration_in_catalog(struct form *form, json_t *body)
 {
-    const struct naming_item node = {.kind = NAMING_NODE,
-                                     .node = node_name_read(form, body),
-                                     .id = node_id_read(form, body),
-                                     .address = address_read(form, body),
-                                     .details = form_json(form, body, "TaggedAddresses"),
-                                     .meta = form_pairs(form, body, "NodeMeta")};
+    const struct catalog_item node = {.kind = CATALOG_NODE,
+                                      .node = node_name_read(form, body),
+                                      .id = node_id_read(form, body),
+                                      .address = address_read(form, body),
+                                      .details = form_json(form, body, "TaggedAddresses"),
+                                      .meta = form_pairs(form, body, "NodeMeta")};
     /* Only validates that all tagged addresses are strings. */
     (void)form_pairs(form, body, "TaggedAddresses");
     const bool keeps_node = form_flag(form, body, "SkipNodeUpdate");
     if (*node.address == '\0' && !keeps_node) {
         form_fail(form, 500, "Must provide address if SkipNodeUpdate is not set");
     }
-    form_step(form, keeps_node ? NAMING_ADD : NAMING_SET, &node);
+    form_step(form, keeps_node ? CATALOG_ADD : CATALOG_SET, &node);
 
     json_t *object = form_member(form, body, "Service", JSON_OBJECT);
     if (form_is_set(object)) {
@@ -404,10 +404,10 @@ void registration_in_catalog(struct form *form, json_t *body)
         if (*name == '\0') {
             form_fail(form, 500, "Must provide service name with ID");
         }
-        const struct naming_item service = service_read(form, object, node.node, name);
-        form_step(form, NAMING_SET, &service);
+        const struct catalog_item service = service_read(form, object, node.node, name);
+        form_step(form, CATALOG_SET, &service);
     }
-    json_t *checks[NAMING_CHECKS_MAX];
+    json_t *checks[CATALOG_CHECKS_MAX];
     for (size_t i = 0, n = checks_find(form, body, checks); i < n; i++) {
         catalog_check_add(form, checks[i], node.node);
     }
@@ -417,12 +417,12 @@ void registration_out_of_catalog(struct form *form, json_t *body)
 {
     const char *service = form_text(form, body, "ServiceID", "");
     const char *check = form_text(form, body, "CheckID", "");
-    const struct naming_item item = {.kind = *service != '\0' ? NAMING_SERVICE
-                                             : *check != '\0' ? NAMING_CHECK
-                                                              : NAMING_NODE,
-                                     .node = node_name_read(form, body),
-                                     .id = *service != '\0' ? service : check};
-    form_step(form, NAMING_REMOVE, &item);
+    const struct catalog_item item = {.kind = *service != '\0' ? CATALOG_SERVICE
+                                              : *check != '\0' ? CATALOG_CHECK
+                                                               : CATALOG_NODE,
+                                      .node = node_name_read(form, body),
+                                      .id = *service != '\0' ? service : check};
+    form_step(form, CATALOG_REMOVE, &item);
 }
 
 /* ---- Making a session depend on a node and its health checks ---- */
@@ -431,13 +431,13 @@ void registration_of_session(struct form *form, json_t *body, const char *agent,
                              uint64_t lease)
 {
     static const char *const lists[] = {"Checks", "NodeChecks", "ServiceChecks"};
-    struct naming_item session_check = {.kind = NAMING_SESSION_CHECK,
-                                        .node = form_text(form, body, "Node", member),
-                                        .address = agent,
-                                        .lease = lease};
+    struct catalog_item session_check = {.kind = CATALOG_SESSION_CHECK,
+                                         .node = form_text(form, body, "Node", member),
+                                         .address = agent,
+                                         .lease = lease};
     const bool is_here = strcasecmp(session_check.node, member) == 0;
     if (!is_here) {
-        form_step(form, NAMING_SET, &session_check);
+        form_step(form, CATALOG_SET, &session_check);
     }
     bool has_list = false;
     for (size_t k = 0; k < sizeof(lists) / sizeof(lists[0]); k++) {
@@ -453,13 +453,13 @@ void registration_of_session(struct form *form, json_t *body, const char *agent,
             }
             if (session_check.id == NULL || *session_check.id == '\0') {
                 form_fail(form, 500, "Missing check '' registration");
-            } else if (!is_here || strcmp(session_check.id, NAMING_MEMBER_CHECK) != 0) {
-                form_step(form, NAMING_SET, &session_check);
+            } else if (!is_here || strcmp(session_check.id, CATALOG_MEMBER_CHECK) != 0) {
+                form_step(form, CATALOG_SET, &session_check);
             }
         }
     }
     if (!is_here && !has_list) {
-        session_check.id = NAMING_MEMBER_CHECK;
-        form_step(form, NAMING_SET, &session_check);
+        session_check.id = CATALOG_MEMBER_CHECK;
+        form_step(form, CATALOG_SET, &session_check);
     }
 }

@@ -1,6 +1,6 @@
 /* Turns the bodies of Consul's registration requests into the steps of a catalog command. Each
  * function adds steps to the form, or sets the form's error. `agent` is the name of the client's
- * own node, from naming_agent(). Runs on the event loop's thread.
+ * own node, from catalog_agent(). Runs on the event loop's thread.
  *
  * form.h defines the terms.
  */

@@ -22,7 +22,7 @@ const char *render_status_name(uint64_t status)
 
 bool render_status_read(const char *name, uint64_t *ret_status)
 {
-    for (size_t i = 0; i <= NAMING_CRITICAL; i++) {
+    for (size_t i = 0; i <= CATALOG_CRITICAL; i++) {
         if (strcmp(name, statuses[i]) == 0) {
             *ret_status = i;
             return true;
@@ -31,18 +31,18 @@ bool render_status_read(const char *name, uint64_t *ret_status)
     return false;
 }
 
-static bool maintenance_note(void *context, const struct naming_match *match)
+static bool maintenance_note(void *context, const struct catalog_match *match)
 {
     bool *found = context;
-    *found = match->status == NAMING_CRITICAL && strcmp(match->check->type, "maintenance") == 0;
+    *found = match->status == CATALOG_CRITICAL && strcmp(match->check->type, "maintenance") == 0;
     return !*found;
 }
 
-const char *render_verdict(const struct naming_catalog *catalog, const struct naming_match *match)
+const char *render_verdict(const struct catalog *catalog, const struct catalog_match *match)
 {
     bool in_maintenance = false;
-    naming_select_checks(catalog, match, maintenance_note, &in_maintenance);
-    return in_maintenance ? "maintenance" : statuses[naming_worst(catalog, match)];
+    catalog_select_checks(catalog, match, maintenance_note, &in_maintenance);
+    return in_maintenance ? "maintenance" : statuses[catalog_worst(catalog, match)];
 }
 
 struct page {
@@ -51,8 +51,8 @@ struct page {
     /* The bytes flushed from `json` so far, including those for which the blob had no room. */
     size_t flushed_bytes;
     bool is_short; /* The blob ran out of room, and is incomplete */
-    const struct naming_catalog *catalog;
-    const struct naming_query *query;
+    const struct catalog *catalog;
+    const struct catalog_query *query;
     const char *datacenter;
     bool by_id;    /* Results form a JSON object keyed by id, not an array */
     json_t *names; /* For RENDER_NAMES: maps each service name to its set of tags */
@@ -85,18 +85,18 @@ static void put_number(struct page *page, const char *before, uint64_t number)
     text_add(&page->json, digits, (size_t)(json_number_write(digits, number) - digits));
 }
 
-static void put_texts(struct page *page, const char *before, struct naming_texts texts, bool pairs)
+static void put_texts(struct page *page, const char *before, struct catalog_texts texts, bool pairs)
 {
     const char *text = texts.first;
     put(page, before);
     put(page, pairs ? "{" : "[");
-    for (size_t i = 0; i < texts.n; i++, text = naming_text_next(text)) {
+    for (size_t i = 0; i < texts.n; i++, text = catalog_text_next(text)) {
         put_text(page, i == 0 ? "" : pairs && i % 2 == 1 ? ":" : ",", text);
     }
     put(page, pairs ? "}" : "]");
 }
 
-static void put_details(struct page *page, const char *before, const struct naming_item *item)
+static void put_details(struct page *page, const char *before, const struct catalog_item *item)
 {
     put(page, before);
     put(page, *item->details != '\0' ? item->details : "{}");
@@ -140,7 +140,7 @@ static void element_begin(struct page *page, const char *name)
 
 /* ---- Nodes and services ---- */
 
-static bool item_end(struct page *page, const struct naming_item *item)
+static bool item_end(struct page *page, const struct catalog_item *item)
 {
     put_number(page, ",\"CreateIndex\":", item->created);
     put_number(page, ",\"ModifyIndex\":", item->modified);
@@ -148,7 +148,7 @@ static bool item_end(struct page *page, const struct naming_item *item)
     return has_room(page);
 }
 
-static void node_begin(struct page *page, const struct naming_item *node)
+static void node_begin(struct page *page, const struct catalog_item *node)
 {
     put_text(page, "{\"ID\":", node->id);
     put_text(page, ",\"Node\":", node->node);
@@ -157,7 +157,7 @@ static void node_begin(struct page *page, const struct naming_item *node)
     put_details(page, ",\"TaggedAddresses\":", node);
 }
 
-static bool node_write(struct page *page, const char *before, const struct naming_item *node)
+static bool node_write(struct page *page, const char *before, const struct catalog_item *node)
 {
     put(page, before);
     node_begin(page, node);
@@ -169,7 +169,7 @@ static bool node_write(struct page *page, const char *before, const struct namin
  * fields share one object (`is_flat`). */
 #define MEMBER(name) (is_flat ? ",\"Service" name "\":" : ",\"" name "\":")
 
-static void service_begin(struct page *page, const struct naming_item *service, bool is_flat)
+static void service_begin(struct page *page, const struct catalog_item *service, bool is_flat)
 {
     put_text(page, is_flat ? ",\"ServiceKind\":\"\",\"ServiceID\":" : "{\"ID\":", service->id);
     put_text(page, is_flat ? ",\"ServiceName\":" : ",\"Service\":", service->name);
@@ -183,31 +183,31 @@ static void service_begin(struct page *page, const struct naming_item *service, 
     put_number(page, ",\"Warning\":", service->weight_warning);
     put(page, "}");
     put(page, MEMBER("EnableTagOverride"));
-    put(page, (service->flags & NAMING_TAG_OVERRIDE) != 0 ? "true" : "false");
+    put(page, (service->flags & CATALOG_TAG_OVERRIDE) != 0 ? "true" : "false");
 }
 
 /* ---- Callbacks that write one result each ---- */
 
-static bool node_visit(void *context, const struct naming_match *match)
+static bool node_visit(void *context, const struct catalog_match *match)
 {
     element_begin(context, NULL);
     return node_write(context, "", match->node);
 }
 
-static bool service_visit(void *context, const struct naming_match *match)
+static bool service_visit(void *context, const struct catalog_match *match)
 {
     struct page *page = context;
     element_begin(page, page->by_id ? match->service->id : NULL);
     service_begin(page, match->service, false);
     if (page->query->id != NULL) {
         char hash[17];
-        snprintf(hash, sizeof(hash), "%" PRIx64, naming_fingerprint(page->catalog, page->query));
+        snprintf(hash, sizeof(hash), "%" PRIx64, catalog_fingerprint(page->catalog, page->query));
         put_text(page, ",\"ContentHash\":", hash);
     }
     return item_end(page, match->service);
 }
 
-static bool instance_visit(void *context, const struct naming_match *match)
+static bool instance_visit(void *context, const struct catalog_match *match)
 {
     struct page *page = context;
     element_begin(page, NULL);
@@ -217,12 +217,12 @@ static bool instance_visit(void *context, const struct naming_match *match)
     return item_end(page, match->service);
 }
 
-static bool check_visit(void *context, const struct naming_match *match)
+static bool check_visit(void *context, const struct catalog_match *match)
 {
-    static const struct naming_item none = {.name = ""};
+    static const struct catalog_item none = {.name = ""};
     struct page *page = context;
-    const struct naming_item *check = match->check;
-    const struct naming_item *service = match->service != NULL ? match->service : &none;
+    const struct catalog_item *check = match->check;
+    const struct catalog_item *service = match->service != NULL ? match->service : &none;
     element_begin(page, page->by_id ? check->id : NULL);
     put_text(page, "{\"Node\":", check->node);
     put_text(page, ",\"CheckID\":", check->id);
@@ -238,18 +238,18 @@ static bool check_visit(void *context, const struct naming_match *match)
     return item_end(page, check);
 }
 
-static bool health_end(struct page *page, const struct naming_match *match)
+static bool health_end(struct page *page, const struct catalog_match *match)
 {
     put(page, ",\"Service\":");
     service_begin(page, match->service, false);
     item_end(page, match->service);
     put(page, ",\"Checks\":[");
-    naming_select_checks(page->catalog, match, check_visit, page);
+    catalog_select_checks(page->catalog, match, check_visit, page);
     put(page, "]}");
     return has_room(page);
 }
 
-static bool health_visit(void *context, const struct naming_match *match)
+static bool health_visit(void *context, const struct catalog_match *match)
 {
     struct page *page = context;
     element_begin(page, NULL);
@@ -257,7 +257,7 @@ static bool health_visit(void *context, const struct naming_match *match)
     return health_end(page, match);
 }
 
-static bool verdict_visit(void *context, const struct naming_match *match)
+static bool verdict_visit(void *context, const struct catalog_match *match)
 {
     struct page *page = context;
     element_begin(page, NULL);
@@ -267,16 +267,16 @@ static bool verdict_visit(void *context, const struct naming_match *match)
 
 /* ---- Service names with their tags ---- */
 
-static bool name_visit(void *context, const struct naming_match *match)
+static bool name_visit(void *context, const struct catalog_match *match)
 {
     struct page *page = context;
-    const struct naming_item *service = match->service;
+    const struct catalog_item *service = match->service;
     if (json_object_get(page->names, service->name) == NULL) {
         page->json.failed |= json_object_set_new(page->names, service->name, json_object()) != 0;
     }
     json_t *tags = json_object_get(page->names, service->name);
     const char *tag = service->tags.first;
-    for (size_t i = 0; i < service->tags.n; i++, tag = naming_text_next(tag)) {
+    for (size_t i = 0; i < service->tags.n; i++, tag = catalog_text_next(tag)) {
         page->json.failed |= json_object_set_new(tags, tag, json_null()) != 0;
     }
     return has_room(page);
@@ -303,7 +303,7 @@ static void names_write(struct page *page)
 
 static const struct {
     const char *begin;
-    naming_visit visit;
+    catalog_visit visit;
     const char *end;
 } shapes[] = {
     [RENDER_NODES] = {"[", node_visit, "]"},
@@ -322,10 +322,10 @@ static const struct {
 
 static void page_write(struct page *page, enum render_shape shape)
 {
-    const struct naming_query *query = page->query;
+    const struct catalog_query *query = page->query;
     if (shape == RENDER_NODE || shape == RENDER_NODE_WITH_LIST) {
-        const struct naming_item *node =
-            naming_node_shown(page->catalog, query->filter, query->name);
+        const struct catalog_item *node =
+            catalog_node_shown(page->catalog, query->filter, query->name);
         if (node == NULL) {
             put(page, "null");
             return;
@@ -338,14 +338,14 @@ static void page_write(struct page *page, enum render_shape shape)
         page->names = json_object();
     }
     put(page, shapes[shape].begin);
-    naming_select(page->catalog, query, shapes[shape].visit, page);
+    catalog_select(page->catalog, query, shapes[shape].visit, page);
     if (shape == RENDER_NAMES) {
         names_write(page);
     }
     put(page, shapes[shape].end);
 }
 
-struct text render_answer(const struct naming_catalog *catalog, const struct naming_query *query,
+struct text render_answer(const struct catalog *catalog, const struct catalog_query *query,
                           enum render_shape shape, const char *datacenter)
 {
     struct page page = {.catalog = catalog, .query = query, .datacenter = datacenter};
@@ -353,7 +353,7 @@ struct text render_answer(const struct naming_catalog *catalog, const struct nam
     return page.json;
 }
 
-struct blob *render_blob(const struct naming_catalog *catalog, const struct naming_query *query,
+struct blob *render_blob(const struct catalog *catalog, const struct catalog_query *query,
                          enum render_shape shape, const char *datacenter,
                          struct budget_account *account, size_t *ret_bytes)
 {

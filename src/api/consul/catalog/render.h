@@ -27,20 +27,20 @@ enum render_shape {
 
 /* Runs the query, and returns its result as JSON. The caller frees the bytes. A result longer than
  * RENDER_BYTES_MAX is truncated, and must not be sent. */
-struct text render_answer(const struct naming_catalog *catalog, const struct naming_query *query,
+struct text render_answer(const struct catalog *catalog, const struct catalog_query *query,
                           enum render_shape shape, const char *datacenter);
 /* Like render_answer(), but returns the JSON as a reference-counted blob, and sets *ret_bytes to
  * its size. The blob is charged to the memory budget through `account`. Returns NULL if the size
  * exceeds the free budget or RENDER_BYTES_MAX. NULL with a size of 0 means that an allocation has
  * failed. */
-struct blob *render_blob(const struct naming_catalog *catalog, const struct naming_query *query,
+struct blob *render_blob(const struct catalog *catalog, const struct catalog_query *query,
                          enum render_shape shape, const char *datacenter,
                          struct budget_account *account, size_t *ret_bytes);
 /* Returns a service instance's aggregated status: "maintenance", or else the name of the worst
  * status of its checks. */
-const char *render_verdict(const struct naming_catalog *catalog, const struct naming_match *match);
+const char *render_verdict(const struct catalog *catalog, const struct catalog_match *match);
 const char *render_status_name(uint64_t status);
-/* Parses "passing", "warning" or "critical" into an enum naming_status. Returns false for any other
+/* Parses "passing", "warning" or "critical" into an enum catalog_status. Returns false for any other
  * name. */
 bool render_status_read(const char *name, uint64_t *ret_status);
 

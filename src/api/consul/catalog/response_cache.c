@@ -66,7 +66,7 @@ static struct entry *entries_of_thread(void)
 static void key_add(struct text *key, const char *text, size_t n)
 {
     text_add(key, (const char *)&n, sizeof(n));
-    for (size_t i = 0; i < n; i++, text = naming_text_next(text)) {
+    for (size_t i = 0; i < n; i++, text = catalog_text_next(text)) {
         text_add(key, text, strlen(text) + 1);
     }
 }
@@ -75,7 +75,7 @@ static void key_add(struct text *key, const char *text, size_t n)
  * slot is reset to an empty entry. Returns NULL if out of memory. */
 static struct entry *entry_find(const struct response_cache_question *question, uint64_t revision)
 {
-    const struct naming_query *query = &question->query;
+    const struct catalog_query *query = &question->query;
     const unsigned numbers[] = {question->shape, query->subject, query->unwanted};
     struct text key = {0};
     text_add(&key, (const char *)numbers, sizeof(numbers));
@@ -98,7 +98,8 @@ static struct entry *entry_find(const struct response_cache_question *question, 
     }
     struct entry *entry =
         entries != NULL ? &entries[XXH3_64bits(key.bytes, key.n) % ENTRIES] : NULL;
-    const uint64_t stamp = naming_registry_stamp(question->registry, naming_topic_of_query(query));
+    const uint64_t stamp =
+        catalog_registry_stamp(question->registry, catalog_topic_of_query(query));
     if (entry == NULL || (stamp <= entry->revision && entry->key.n == key.n &&
                           memcmp(entry->key.bytes, key.bytes, key.n) == 0)) {
         free(key.bytes);
@@ -110,13 +111,13 @@ static struct entry *entry_find(const struct response_cache_question *question, 
 }
 
 uint64_t response_cache_fingerprint(const struct response_cache_question *question,
-                                    const struct naming_catalog *catalog, uint64_t revision)
+                                    const struct catalog *catalog, uint64_t revision)
 {
     struct entry *entry = entry_find(question, revision);
     if (entry != NULL && entry->fingerprint != 0) {
         return entry->fingerprint;
     }
-    const uint64_t fingerprint = naming_fingerprint(catalog, &question->query);
+    const uint64_t fingerprint = catalog_fingerprint(catalog, &question->query);
     if (filter_pass_end(question->query.condition) && entry != NULL) {
         entry->fingerprint = fingerprint;
     }
@@ -124,7 +125,7 @@ uint64_t response_cache_fingerprint(const struct response_cache_question *questi
 }
 
 struct blob *response_cache_answer(const struct response_cache_question *question,
-                                   const struct naming_catalog *catalog, uint64_t revision,
+                                   const struct catalog *catalog, uint64_t revision,
                                    const char *datacenter, struct budget_account *account,
                                    size_t *ret_bytes)
 {

@@ -6,7 +6,7 @@
 
 /* clang-format off */
 #define AT(name, kind, item, member) \
-    {name, SELECTOR_##kind, SELECTOR_OF_##item, offsetof(struct naming_item, member), NULL}
+    {name, SELECTOR_##kind, SELECTOR_OF_##item, offsetof(struct catalog_item, member), NULL}
 #define WITH(name, kind, item, members) {name, SELECTOR_##kind, SELECTOR_OF_##item, 0, members}
 #define BLANK(name) AT(name, TEXT, NOTHING, id)
 

@@ -31,12 +31,12 @@ struct selector {
     const char *name; /* NULL ends a table */
     enum selector_kind kind;
     enum selector_item item;
-    size_t offset; /* The value's offset in struct naming_item */
+    size_t offset; /* The value's offset in struct catalog_item */
     const struct selector *members;
 };
 
 /* A filter can loop over tags or metadata pairs with `any` or `all`. These two selectors read the
- * key and the value of the loop's current element. Selectors can only read a struct naming_item, so
+ * key and the value of the loop's current element. Selectors can only read a struct catalog_item, so
  * filter.c stores the element in a dummy item. */
 extern const struct selector selector_key, selector_value;
 

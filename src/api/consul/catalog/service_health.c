@@ -21,19 +21,19 @@ struct health_request {
     struct poll poll;
     const char *service;
     bool is_id;
-    struct naming_catalog catalog; /* A snapshot, valid only within verdict_send() */
-    int status;                    /* The HTTP status for the worst instance so far */
+    struct catalog catalog; /* A snapshot, valid only within verdict_send() */
+    int status;             /* The HTTP status for the worst instance so far */
     /* The status name, such as "warning", of the least healthy instance so far; NULL if no instance
      * was found. */
     const char *text;
 };
 
-static bool instance_judge(void *context, const struct naming_match *match)
+static bool instance_judge(void *context, const struct catalog_match *match)
 {
     static const int statuses[] = {
-        [NAMING_PASSING] = 200, [NAMING_WARNING] = 429, [NAMING_CRITICAL] = 503};
+        [CATALOG_PASSING] = 200, [CATALOG_WARNING] = 429, [CATALOG_CRITICAL] = 503};
     struct health_request *verdict = context;
-    const int status = statuses[naming_worst(&verdict->catalog, match)];
+    const int status = statuses[catalog_worst(&verdict->catalog, match)];
     if (verdict->text == NULL || status > verdict->status) {
         verdict->status = status;
         verdict->text = render_verdict(&verdict->catalog, match);
@@ -59,16 +59,16 @@ static request_room_go_on room_found;
 /* Sends the JSON response, or drops it and waits if the memory budget is exhausted. `room` is the
  * memory reserved by such a wait, or NULL at the first attempt. */
 static void json_send(struct health_request *verdict, h2o_req_t *req, struct loop *loop,
-                      struct room *room, struct text *json)
+                      struct reservation *reservation, struct text *json)
 {
     if (json->n > RENDER_BYTES_MAX) {
         free(json->bytes);
         answer_too_large(req, loop);
         return;
     }
-    if (room != NULL) {
+    if (reservation != NULL) {
         buffers_count(loop, json->n);
-        room_leave(room);
+        reservation_leave(reservation);
     } else if (!answer_has_room(loop, json->n)) {
         free(json->bytes);
         request_room_await(req, loop, json->n, room_found, verdict);
@@ -78,42 +78,44 @@ static void json_send(struct health_request *verdict, h2o_req_t *req, struct loo
 }
 
 static void verdict_send(struct health_request *verdict, h2o_req_t *req, struct loop *loop,
-                         struct room *room)
+                         struct reservation *reservation)
 {
     verdict->status = 404;
     verdict->text = NULL;
-    const char *node = naming_agent(req, loop);
+    const char *node = catalog_agent(req, loop);
     const bool is_id = verdict->is_id;
-    struct naming_query query = {.subject = is_id ? NAMING_OF_NODE_SERVICES : NAMING_OF_INSTANCES,
-                                 .name = is_id ? node : verdict->service,
-                                 .id = is_id ? verdict->service : node};
-    naming_registry_read(loop->server->options.naming, &verdict->catalog);
+    struct catalog_query query = {.subject =
+                                      is_id ? CATALOG_OF_NODE_SERVICES : CATALOG_OF_INSTANCES,
+                                  .name = is_id ? node : verdict->service,
+                                  .id = is_id ? verdict->service : node};
+    catalog_registry_read(loop->server->options.naming, &verdict->catalog);
     struct services_reader reader;
     query.filter = services_filter(loop_grants(loop), &caller_of(req)->identity, &query, &reader);
-    naming_select(&verdict->catalog, &query, instance_judge, verdict);
+    catalog_select(&verdict->catalog, &query, instance_judge, verdict);
     const bool is_text = wants_text(req) || (is_id && verdict->text == NULL);
     struct text json = {0};
     if (!is_text) {
         json = render_answer(&verdict->catalog, &query, is_id ? RENDER_VERDICT : RENDER_VERDICTS,
                              loop->server->options.datacenter);
     }
-    naming_catalog_free(&verdict->catalog);
+    catalog_free(&verdict->catalog);
     if (is_text) {
         answer_text(req, loop, verdict->status,
                     verdict->text != NULL ? verdict->text
                                           : "No such service was registered from this address");
     } else {
-        json_send(verdict, req, loop, room, &json);
+        json_send(verdict, req, loop, reservation, &json);
     }
 }
 
-static void room_found(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
+static void room_found(void *own, h2o_req_t *req, struct loop *loop,
+                       struct reservation *reservation)
 {
-    if (room == NULL) {
+    if (reservation == NULL) {
         respond_no_room(req, loop);
         return;
     }
-    verdict_send(own, req, loop, room);
+    verdict_send(own, req, loop, reservation);
 }
 
 static void verdict_read(struct runner *runner)

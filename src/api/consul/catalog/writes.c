@@ -43,47 +43,47 @@ struct writing {
 };
 
 /* Sets the form's error to Consul's status and message for a refused step. */
-static void refusal_explain(struct form *form, size_t step, enum naming_refusal refusal)
+static void refusal_explain(struct form *form, size_t step, enum catalog_refusal refusal)
 {
-    const struct naming_item item = form_step_item(form, step);
+    const struct catalog_item item = form_step_item(form, step);
     switch (refusal) {
-    case NAMING_NO_NODE:
+    case CATALOG_NO_NODE:
         form_fail(form, 500, "Missing node registration");
         break;
-    case NAMING_NO_SERVICE:
-        if (item.kind == NAMING_SERVICE) {
+    case CATALOG_NO_SERVICE:
+        if (item.kind == CATALOG_SERVICE) {
             form_fail(form, 404, "Unknown service ID \"%s\" on node %s", item.id, item.node);
         } else {
             form_fail(form, 500, "ServiceID \"%s\" does not exist", item.service);
         }
         break;
-    case NAMING_NO_CHECK:
-        if (item.kind == NAMING_SESSION_CHECK) {
+    case CATALOG_NO_CHECK:
+        if (item.kind == CATALOG_SESSION_CHECK) {
             form_fail(form, 500, "Missing check '%s' registration", item.id);
         } else {
             form_fail(form, 404, "Unknown check ID \"%s\" on node %s", item.id, item.node);
         }
         break;
-    case NAMING_NO_TTL:
+    case CATALOG_NO_TTL:
         form_fail(form, 500, "CheckID \"%s\" does not have associated TTL", item.id);
         break;
-    case NAMING_IS_CRITICAL:
+    case CATALOG_IS_CRITICAL:
         form_fail(form, 500, "Check '%s' is in critical state", item.id);
         break;
-    case NAMING_TOO_MANY_CHECKS:
-        form_fail(form, 400, "A service or a node has at most %d checks", NAMING_CHECKS_MAX);
+    case CATALOG_TOO_MANY_CHECKS:
+        form_fail(form, 400, "A service or a node has at most %d checks", CATALOG_CHECKS_MAX);
         break;
-    case NAMING_FULL:
+    case CATALOG_FULL:
         form_fail(form, 500,
                   "The catalog is full: it takes at most %d MiB, and its names and tags at most %d "
                   "MiB for DNS",
-                  (int)(NAMING_BYTES_MAX >> 20), (int)(NAMING_DNS_BYTES_MAX >> 20));
+                  (int)(CATALOG_BYTES_MAX >> 20), (int)(CATALOG_DNS_BYTES_MAX >> 20));
         break;
-    case NAMING_BEYOND_LIMIT:
+    case CATALOG_BEYOND_LIMIT:
         form_fail(form, 500, "The services of the node change too often: try again");
         break;
     default:
-        if (form_step_verb(form, step) == NAMING_PROBE && *item.node != '\0') {
+        if (form_step_verb(form, step) == CATALOG_PROBE && *item.node != '\0') {
             form_fail(form, 501, "HTTP, TCP and gRPC checks need version 0.3 on all members");
         }
         form_fail(form, 400, "Invalid registration");
@@ -119,14 +119,14 @@ static enum kv_step steps_applied(struct kv_call *call)
     if (call->status != REPLICA_REFUSED) {
         return kv_fail_with(call, KV_REPLICA, call->status);
     }
-    if (call->reply->present == NAMING_BEYOND_LIMIT && ++writing->attempts < ATTEMPTS_MAX) {
+    if (call->reply->present == CATALOG_BEYOND_LIMIT && ++writing->attempts < ATTEMPTS_MAX) {
         /* The catalog changed after the rights were checked, so the command would have affected
          * services that were not checked. Start again: this node's catalog now includes that
          * change. */
         return writing_begin(call);
     }
     refusal_explain(&writing->form, call->reply->refused_at,
-                    (enum naming_refusal)call->reply->present);
+                    (enum catalog_refusal)call->reply->present);
     return writing_finish(call);
 }
 
@@ -157,16 +157,16 @@ static enum kv_step timer_renewed(struct kv_call *call)
 /* Handles a heartbeat for a check that the client's node does not have. If exactly one other
  * catalog node has a TTL check with that id, applies the heartbeat to that check. Sets the form's
  * error if several nodes have one. */
-static void redirect_heartbeat(struct form *form, const struct naming_catalog *catalog)
+static void redirect_heartbeat(struct form *form, const struct catalog *catalog)
 {
-    struct naming_item report = form_step_item(form, 0);
-    if (naming_find(catalog, NAMING_CHECKS, report.node, report.id) != NULL) {
+    struct catalog_item report = form_step_item(form, 0);
+    if (catalog_find(catalog, CATALOG_CHECKS, report.node, report.id) != NULL) {
         return;
     }
-    const struct naming_item *found = NULL;
-    struct naming_cursor cursor;
-    naming_seek(catalog, NAMING_CHECKS_BY_ID, report.id, NULL, &cursor);
-    for (const struct naming_item *check; (check = naming_next(&cursor)) != NULL;) {
+    const struct catalog_item *found = NULL;
+    struct catalog_cursor cursor;
+    catalog_seek(catalog, CATALOG_CHECKS_BY_ID, report.id, NULL, &cursor);
+    for (const struct catalog_item *check; (check = catalog_next(&cursor)) != NULL;) {
         if (check->ttl_ms != 0 && found != NULL) {
             form_fail(form, 404,
                       "Unknown check ID \"%s\" on node %s, and several other nodes have one",
@@ -178,29 +178,30 @@ static void redirect_heartbeat(struct form *form, const struct naming_catalog *c
     if (found != NULL) {
         report.node = found->node;
         form->steps.size = 0;
-        form_step(form, NAMING_REPORT, &report);
+        form_step(form, CATALOG_REPORT, &report);
     }
 }
 
 /* Continues a heartbeat: writes a new status to the Raft log, renews the TTL timer, or confirms
  * with the leader that this node's catalog is current. */
-static enum kv_step heartbeat_take(struct kv_call *call, const struct naming_catalog *catalog)
+static enum kv_step heartbeat_take(struct kv_call *call, const struct catalog *catalog)
 {
     struct writing *writing = call->context;
-    const struct naming_item report = form_step_item(&writing->form, 0);
-    const struct naming_item *check = naming_find(catalog, NAMING_CHECKS, report.node, report.id);
+    const struct catalog_item report = form_step_item(&writing->form, 0);
+    const struct catalog_item *check =
+        catalog_find(catalog, CATALOG_CHECKS, report.node, report.id);
     const bool has_ttl = check != NULL && check->ttl_ms != 0;
     if (has_ttl && (notes_take(check, &report) || check->status != report.status)) {
         return steps_submit(call);
     }
-    if (has_ttl && check->status != NAMING_CRITICAL && check->lease != writing->renewed) {
+    if (has_ttl && check->status != CATALOG_CRITICAL && check->lease != writing->renewed) {
         return kv_submit(call, replica_lease_new(REPLICA_LEASE_RENEW, check->lease), timer_renewed);
     }
     if (!call->is_confirmed) {
         return kv_confirm(call, writing_begin);
     }
     if (!has_ttl) {
-        refusal_explain(&writing->form, 0, check == NULL ? NAMING_NO_CHECK : NAMING_NO_TTL);
+        refusal_explain(&writing->form, 0, check == NULL ? CATALOG_NO_CHECK : CATALOG_NO_TTL);
     }
     return KV_STEP_DONE;
 }
@@ -211,15 +212,15 @@ static struct access_check access_check_of(const struct runner *runner)
 {
     return (struct access_check){.grants = loop_grants(runner->loop),
                                  .identity = runner->call.identity,
-                                 .agent = naming_agent(runner->request->req, runner->loop),
+                                 .agent = catalog_agent(runner->request->req, runner->loop),
                                  .replica = runner->call.replica};
 }
 
-static enum kv_step writing_decide(struct kv_call *call, const struct naming_catalog *catalog)
+static enum kv_step writing_decide(struct kv_call *call, const struct catalog *catalog)
 {
     struct writing *writing = call->context;
     struct form *form = &writing->form;
-    const bool is_heartbeat = form->status == 0 && form_step_verb(form, 0) == NAMING_REPORT;
+    const bool is_heartbeat = form->status == 0 && form_step_verb(form, 0) == CATALOG_REPORT;
     if (is_heartbeat && call->is_confirmed) {
         /* Look for the check on other catalog nodes only once the catalog is known to be current.
          * An outdated catalog may just lack the client's own check. */
@@ -246,14 +247,14 @@ static enum kv_step writing_decide(struct kv_call *call, const struct naming_cat
 
 static enum kv_step writing_begin(struct kv_call *call)
 {
-    struct naming_catalog catalog;
-    naming_registry_read(runner_of(call)->loop->server->options.naming, &catalog);
+    struct catalog catalog;
+    catalog_registry_read(runner_of(call)->loop->server->options.naming, &catalog);
     const enum kv_step step = writing_decide(call, &catalog);
-    naming_catalog_free(&catalog);
+    catalog_free(&catalog);
     return step;
 }
 
-bool naming_write_failed(struct runner *runner)
+bool catalog_write_failed(struct runner *runner)
 {
     const struct form *form = &((const struct writing *)runner->call.context)->form;
     if (form->status == 0) {
@@ -265,7 +266,7 @@ bool naming_write_failed(struct runner *runner)
 
 static void written(struct runner *runner)
 {
-    if (naming_write_failed(runner)) {
+    if (catalog_write_failed(runner)) {
         return;
     }
     if (((const struct writing *)runner->call.context)->says_true) {
@@ -275,7 +276,7 @@ static void written(struct runner *runner)
     }
 }
 
-void naming_write(h2o_req_t *req, struct loop *loop, const struct form *form, bool says_true)
+void catalog_serve_write(h2o_req_t *req, struct loop *loop, const struct form *form, bool says_true)
 {
     struct runner *runner;
     form_release(form);
@@ -294,23 +295,23 @@ void naming_write(h2o_req_t *req, struct loop *loop, const struct form *form, bo
  * same as for a check that does not exist. */
 static void session_checks_verify(const struct runner *runner, struct form *form)
 {
-    struct naming_catalog catalog;
-    naming_registry_read(runner->loop->server->options.naming, &catalog);
+    struct catalog catalog;
+    catalog_registry_read(runner->loop->server->options.naming, &catalog);
     const struct access_check access = access_check_of(runner);
     const size_t step = access_check_session(&access, &catalog, form);
     if (step != SIZE_MAX) {
-        refusal_explain(form, step, NAMING_NO_CHECK);
+        refusal_explain(form, step, CATALOG_NO_CHECK);
     }
-    naming_catalog_free(&catalog);
+    catalog_free(&catalog);
 }
 
-void naming_session_bind(struct runner *runner)
+void catalog_session_bind(struct runner *runner)
 {
     h2o_req_t *req = runner->request->req;
     struct writing *writing = h2o_mem_alloc_pool(&req->pool, sizeof(*writing));
     *writing = (struct writing){.form.pool = &req->pool, .lease = runner->call.lease.id};
     registration_of_session(&writing->form, form_parse(&writing->form, req->entity),
-                            naming_agent(req, runner->loop), runner->loop->server->options.name,
+                            catalog_agent(req, runner->loop), runner->loop->server->options.name,
                             writing->lease);
     form_release(&writing->form);
     if (writing->form.steps.size > 0) {

@@ -12,13 +12,14 @@
 
 /* Submits the form's steps, and responds. If the form already has an error, responds with that. On
  * success the body is `true` if `says_true` is set, and otherwise empty. */
-void naming_write(h2o_req_t *req, struct loop *loop, const struct form *form, bool says_true);
+void catalog_serve_write(h2o_req_t *req, struct loop *loop, const struct form *form,
+                         bool says_true);
 /* Prepares a call that binds a new session to the node and the health checks named in the request's
  * body, so that the session ends if they fail. Use it after the session's lease was granted. If the
  * binding is refused, the call revokes the lease. Overwrites call->context. */
-void naming_session_bind(struct runner *runner);
-/* Checks the result of the call that naming_session_bind() has prepared. If it has failed, sends
+void catalog_session_bind(struct runner *runner);
+/* Checks the result of the call that catalog_session_bind() has prepared. If it has failed, sends
  * the error response and returns true. */
-bool naming_write_failed(struct runner *runner);
+bool catalog_write_failed(struct runner *runner);
 
 #endif

@@ -217,11 +217,12 @@ static bool is_rollout_reader(const struct report *report, struct parameter_text
 {
     unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
 
-    if (key.n <= FORM_STAGE_BYTES || memcmp(key.bytes, FORM_STAGE, FORM_STAGE_BYTES) != 0) {
+    if (key.n <= DOCUMENT_STAGE_BYTES ||
+        memcmp(key.bytes, DOCUMENT_STAGE, DOCUMENT_STAGE_BYTES) != 0) {
         return false;
     }
-    const char *prefix = key.bytes + FORM_STAGE_BYTES;
-    const size_t n = key.n - FORM_STAGE_BYTES;
+    const char *prefix = key.bytes + DOCUMENT_STAGE_BYTES;
+    const size_t n = key.n - DOCUMENT_STAGE_BYTES;
     return caller_has(report->loop, report->caller, GRANTS_RIGHT_READ,
                       grants_scope_key(key.bytes, key.n)) &&
            caller_has(report->loop, report->caller, GRANTS_RIGHT_READ,

@@ -106,7 +106,7 @@ int changes_send(struct changes *changes, struct step *step)
     if (status == 0) {
         changes->total += step->n_written;
         changes->n_stayed += step->n_stayed;
-        changes->revision = number_most(changes->revision, step->revision);
+        changes->revision = number_max(changes->revision, step->revision);
     }
     return status;
 }

@@ -142,7 +142,7 @@ static int refusals_report(const struct change_set *change_set, size_t n_refused
 static int form_try(const struct change_set *change_set, const json_t *rule, bool *is_refused,
                     size_t *n_refused)
 {
-    struct form_rule form = {0};
+    struct document_rule form = {0};
     struct rulebook_store store = {.cli = change_set->changes->cli};
     int code = CLI_OK;
     const char *prefix = row_text(rule, "prefix");
@@ -151,17 +151,17 @@ static int form_try(const struct change_set *change_set, const json_t *rule, boo
     for (size_t i = change_set_seek(change_set, prefix, false);
          i < end && code == CLI_OK && *n_refused < REFUSED_MAX; i++) {
         const struct tierkv_operation *put = &change_set->operations[i];
-        const struct form_key key = {.key = put->key,
-                                     .key_len = put->key_len,
-                                     .value = put->value,
-                                     .value_len = put->value_len,
-                                     .flags = put->flags};
-        struct form_fault fault;
+        const struct document_key key = {.key = put->key,
+                                         .key_len = put->key_len,
+                                         .value = put->value,
+                                         .value_len = put->value_len,
+                                         .flags = put->flags};
+        struct document_fault fault;
         if (is_refused[i] || put->change != TIERKV_CHANGE_PUT ||
             !rulebook_may_check(rule, put->key, put->key_len)) {
             continue;
         }
-        if (form.syntax == FORM_NONE) {
+        if (form.syntax == DOCUMENT_NONE) {
             code = rulebook_form_read(rule, &form);
         }
         form.takes_files = store.cli->client->writes_files;
@@ -169,10 +169,10 @@ static int form_try(const struct change_set *change_set, const json_t *rule, boo
         if (code != CLI_OK) {
             break;
         }
-        const enum form_result result = form_rule_check_in_time(&form, &key, &fault);
-        if (result == FORM_NO_MEMORY) {
+        const enum document_result result = document_rule_check_in_time(&form, &key, &fault);
+        if (result == DOCUMENT_NO_MEMORY) {
             code = cli_no_memory();
-        } else if (result == FORM_BROKEN) {
+        } else if (result == DOCUMENT_BROKEN) {
             fputs("tierkv: key \"", stderr);
             cli_write_line(stderr, put->key, put->key_len, SIZE_MAX);
             fprintf(stderr, "\" breaks rule \"%s\"", row_text(rule, "name"));
@@ -182,7 +182,7 @@ static int form_try(const struct change_set *change_set, const json_t *rule, boo
         }
     }
     time_limit_close();
-    form_schema_free(form.schema);
+    document_schema_free(form.schema);
     return code;
 }
 
@@ -228,7 +228,7 @@ static int forms_try(void *context, const struct change_set *part)
         struct rule_index_search search =
             rulebook_search(part->changes->cli, operation->key, operation->key_len);
         while (code == CLI_OK && rule_index_next(&search)) {
-            if (!is_tried[search.number] && rulebook_form(search.rule).syntax != FORM_NONE) {
+            if (!is_tried[search.number] && rulebook_form(search.rule).syntax != DOCUMENT_NONE) {
                 code = form_try(part, search.rule, is_refused, context);
             }
             is_tried[search.number] = true;

@@ -39,6 +39,6 @@ bool patience_waits(struct patience *patience, struct tierkv_client *client, int
         fprintf(stderr, "tierkv: waiting: %s\n", tierkv_client_error_text(client));
     }
     call_sleep(client, patience->pause_ms);
-    patience->pause_ms = number_least(2 * patience->pause_ms, PAUSE_MS_MAX);
+    patience->pause_ms = number_min(2 * patience->pause_ms, PAUSE_MS_MAX);
     return true;
 }

@@ -71,7 +71,7 @@ static int start_and_poll(struct tierkv_client *client, const char *name, json_t
              row_number(first, "ticket"));
     while (error == 0 && json_object_get(last, "after") == NULL) {
         call_sleep(client,
-                   number_least(LOOK_MS_MIN + (exchange_now_ms() - began_ms) / 10, LOOK_MS_MAX));
+                   number_min(LOOK_MS_MIN + (exchange_now_ms() - began_ms) / 10, LOOK_MS_MAX));
         json_decref(last);
         last = NULL;
         error = call_write(client, &call, &last);

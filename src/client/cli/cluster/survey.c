@@ -134,7 +134,7 @@ static void node_try(const struct cli *cli, struct survey_node *node)
     /* Use only a part of --timeout, because a failed direct request may be followed by a relayed
      * request to the same member. */
     const uint64_t timeout_ms = *node->member != '\0'
-                                    ? number_least((cli->timeout_ms + 2) / 3, SURVEY_RELAY_MS_MAX)
+                                    ? number_min((cli->timeout_ms + 2) / 3, SURVEY_RELAY_MS_MAX)
                                     : (cli->timeout_ms + 1) / 2;
     node->error = survey_client_open(cli, node->endpoint, timeout_ms, &client);
     if (client != NULL) {

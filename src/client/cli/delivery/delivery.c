@@ -341,9 +341,9 @@ static uint64_t revision_to_report(const struct delivery *delivery, const struct
         }
         const uint64_t seen =
             i < delivery->n_watch_threads ? watch_thread_change(delivery->watch_threads[i]) : 0;
-        newest = seen <= snapshot->position.revision ? number_most(newest, seen) : newest;
+        newest = seen <= snapshot->position.revision ? number_max(newest, seen) : newest;
         for (size_t k = 0; k < snapshot->layers[i].n; k++) {
-            newest = number_most(newest, snapshot->layers[i].list[k].revision);
+            newest = number_max(newest, snapshot->layers[i].list[k].revision);
         }
     }
     return newest > host_status->applied                ? newest
@@ -665,8 +665,7 @@ static bool is_cut_off(const struct delivery *delivery)
 {
     uint64_t answered_ms = delivery->read_ms;
     for (size_t i = 0; i < delivery->n_watch_threads; i++) {
-        answered_ms =
-            number_most(answered_ms, watch_thread_answered_ms(delivery->watch_threads[i]));
+        answered_ms = number_max(answered_ms, watch_thread_answered_ms(delivery->watch_threads[i]));
     }
     const struct canary_offer *taken = &delivery->canary.taken;
     return *taken->id != '\0' && strcmp(taken->id, delivery->canary.rejected[taken->layer]) != 0 &&
@@ -697,7 +696,7 @@ static bool run_periodic_work(struct delivery *delivery, uint64_t until_ms)
     } else if (health != CANARY_FAILED) {
         if (health == CANARY_SAME) {
             supervisor_sleep(canary->health_due_ms != 0
-                                 ? number_least(until_ms, canary->health_due_ms)
+                                 ? number_min(until_ms, canary->health_due_ms)
                                  : until_ms);
         }
         return health == CANARY_RECOVERED;

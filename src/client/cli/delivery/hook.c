@@ -108,7 +108,7 @@ static void body_quote(const struct fetch *fetch, char ret_detail[HOOK_DETAIL_BY
     size_t n;
     const char *body = fetch_text(fetch, &n), *separator = "";
     char *end = ret_detail;
-    n = number_least(n, BODY_BYTES_MAX);
+    n = number_min(n, BODY_BYTES_MAX);
     for (size_t at = 0; at < n;) {
         const bool is_blank = (unsigned char)body[at] <= ' ';
         const size_t length = is_blank ? 0 : output_filter_printable(body + at, n - at);
@@ -118,7 +118,7 @@ static void body_quote(const struct fetch *fetch, char ret_detail[HOOK_DETAIL_BY
         } else if (end > ret_detail) {
             separator = " ";
         }
-        at += number_most(length, 1);
+        at += number_max(length, 1);
     }
     *end = '\0';
 }

@@ -16,6 +16,6 @@ uint64_t retry_pause_next_ms(struct retry_pause *pause, uint64_t revision,
 {
     const uint64_t doubled_ms = revision == pause->revision ? 2 * pause->last_ms : 0;
     pause->revision = revision;
-    pause->last_ms = number_least(number_most(doubled_ms, PAUSE_MS_MIN), pause_ms_max[cause]);
+    pause->last_ms = number_min(number_max(doubled_ms, PAUSE_MS_MIN), pause_ms_max[cause]);
     return pause->last_ms;
 }

@@ -157,9 +157,9 @@ static int window_move(struct scan *scan, size_t n)
     if (!scan->is_large) {
         return CLI_OK;
     }
-    const uint64_t end = reader->offset + number_most(n, spool_available(reader));
+    const uint64_t end = reader->offset + number_max(n, spool_available(reader));
     const int code = spool_extend(file, end);
-    reader->end = number_least(end, file->n);
+    reader->end = number_min(end, file->n);
     return code;
 }
 
@@ -183,8 +183,8 @@ static int key_copy(struct text *copy, const struct tierkv_row *row)
 static int key_note(struct dump_keys *keys, const struct tierkv_row *row)
 {
     struct text *least = &keys->least, *greatest = &keys->greatest;
-    keys->key_len_max = number_most(keys->key_len_max, row->key_len);
-    keys->value_len_max = number_most(keys->value_len_max, row->value_len);
+    keys->key_len_max = number_max(keys->key_len_max, row->key_len);
+    keys->value_len_max = number_max(keys->value_len_max, row->value_len);
     keys->has_special |=
         transient_kind(row) != NULL || utf8_mark_bytes(row->value, row->value_len) > 0;
     if (least->n == 0 && key_copy(least, row) != CLI_OK) {
@@ -212,7 +212,7 @@ static void unfit_note(struct dump *dump, const struct dump_entry *entry, uint64
         snprintf(dump->unfit, sizeof(dump->unfit), "entry %zu %s", dump->n, entry->fault);
     } else {
         snprintf(dump->unfit, sizeof(dump->unfit), "the key \"%.*s\" %s",
-                 (int)number_least(row->key_len, 200), row->key, entry->fault);
+                 (int)number_min(row->key_len, 200), row->key, entry->fault);
     }
 }
 
@@ -376,7 +376,7 @@ static int root_scan(struct scan *scan)
 static int mark_skip(struct spool_reader *reader)
 {
     char head[sizeof("\ufeff") - 1];
-    const size_t n = number_least(sizeof(head), reader->end);
+    const size_t n = number_min(sizeof(head), reader->end);
     const int code = spool_read(reader->spool, 0, head, n);
     if (code == CLI_OK) {
         reader->offset = utf8_mark_bytes(head, n);
@@ -416,7 +416,7 @@ static int fault_report(const struct dump *dump, uint64_t at, const char *fault)
     char block[BLOCK_BYTES];
     size_t line = 1;
     for (uint64_t offset = 0; offset < at; offset += BLOCK_BYTES) {
-        const size_t n = number_least(BLOCK_BYTES, at - offset);
+        const size_t n = number_min(BLOCK_BYTES, at - offset);
         const int code = spool_read(dump->text, offset, block, n);
         if (code != CLI_OK) {
             return code;
@@ -477,8 +477,7 @@ void dump_cursor_narrow(struct dump_cursor *cursor, size_t first, uint64_t offse
 static int key_move(struct dump_cursor *cursor, struct tierkv_row *row)
 {
     const struct dump *dump = cursor->dump;
-    const size_t cut =
-        dump->cuts_slash ? row->key[0] == '/' : number_least(dump->cut, row->key_len);
+    const size_t cut = dump->cuts_slash ? row->key[0] == '/' : number_min(dump->cut, row->key_len);
     cursor->key.n = 0;
     text_add_string(&cursor->key, dump->into != NULL ? dump->into : "");
     text_add(&cursor->key, row->key + cut, row->key_len - cut + 1);

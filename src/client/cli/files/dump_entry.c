@@ -95,7 +95,7 @@ static uint64_t number_of(const struct body_member *member)
     if (member == NULL || (member->kind != BODY_TEXT && member->kind != BODY_NUMBER)) {
         return 0;
     }
-    const size_t n = number_least(member->value_len, sizeof(digits) - 1);
+    const size_t n = number_min(member->value_len, sizeof(digits) - 1);
     char *end = NULL;
     memcpy(digits, member->value, n);
     digits[n] = '\0';

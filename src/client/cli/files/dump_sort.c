@@ -83,7 +83,7 @@ static int place_add(struct sort *sort, const struct dump_cursor *cursor,
                      const struct tierkv_row *row)
 {
     /* The import refuses a longer key, wherever it stands. */
-    const size_t key_len = number_least(row->key_len, TIERKV_LONG_KEY_BYTES_MAX + 1);
+    const size_t key_len = number_min(row->key_len, TIERKV_LONG_KEY_BYTES_MAX + 1);
     struct place *place = (void *)text_room(&sort->places, place_bytes(key_len));
     if (place == NULL) {
         return cli_no_memory();

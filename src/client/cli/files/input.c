@@ -282,7 +282,7 @@ static int binary_refuse(const char *path, struct input *input)
 {
     char bytes[BACKUP_HEAD_BYTES];
     static_assert(sizeof(bytes) >= SNAPSHOT_MAGIC_AT + 4);
-    const size_t n = number_least(sizeof(bytes), input->file.n);
+    const size_t n = number_min(sizeof(bytes), input->file.n);
     const int code = spool_read(&input->file, 0, bytes, n);
     if (code != CLI_OK) {
         return code;
@@ -595,11 +595,11 @@ static int part_compare(struct comparing *comparing, const struct part *part)
 static struct part part_next(struct input_cursor *cursor,
                              char prefix[TIERKV_LONG_KEY_BYTES_MAX + 1])
 {
-    size_t prefix_len = number_least(cursor->row->key_len, TIERKV_LONG_KEY_BYTES_MAX + 1);
+    size_t prefix_len = number_min(cursor->row->key_len, TIERKV_LONG_KEY_BYTES_MAX + 1);
     memcpy(prefix, cursor->row->key, prefix_len);
     for (input_cursor_next(cursor); cursor->row != NULL; input_cursor_next(cursor)) {
         const struct tierkv_row *next = cursor->row;
-        const size_t n = key_shared(prefix, next->key, number_least(prefix_len, next->key_len));
+        const size_t n = key_shared(prefix, next->key, number_min(prefix_len, next->key_len));
         if (n < 2 || memchr(prefix + 1, '/', n - 1) == NULL) {
             break;
         }

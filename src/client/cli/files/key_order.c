@@ -81,15 +81,15 @@ static size_t run_fill(uint32_t *places, size_t n, size_t begin)
         /* If neighbours must move anyway, require a step of at least 4, to leave room for future
          * names. */
         if (step >= (more == 1 ? 1 : 4) || end - begin == n) {
-            step = begin == 0 || end == n ? number_least(step, STEP_MAX) : step;
+            step = begin == 0 || end == n ? number_min(step, STEP_MAX) : step;
             for (size_t i = begin; i < end; i++) {
                 places[i] = (uint32_t)(begin == 0 && end < n ? high - (end - i) * step
                                                              : low + (i - begin + 1) * step);
             }
             return end;
         }
-        begin -= number_least(more, begin);
-        end += number_least(more, n - end);
+        begin -= number_min(more, begin);
+        end += number_min(more, n - end);
     }
 }
 
@@ -103,7 +103,7 @@ bool key_order_assign(uint32_t *places, size_t n, uint32_t after)
         const size_t low = after >= FIRST_PLACE && after < FORMAT_FLAGS_PLACE_END / 2
                                ? after + STEP_MAX
                                : FIRST_PLACE;
-        const size_t step = number_least(
+        const size_t step = number_min(
             step_round((FORMAT_FLAGS_PLACE_END - FIRST_PLACE - low) / (n + 1)), STEP_MAX);
         for (size_t i = 0; i < n; i++) {
             places[i] = (uint32_t)(low + i * step);

@@ -19,7 +19,7 @@ static struct field field_of(const struct input *input, const struct tierkv_row 
                                     .name_len = row->key_len - input->prefix_len};
     const size_t skip = syntax_document_folder_len(&setting);
     const char *name = setting.name + skip;
-    return (struct field){.document = number_most(1, syntax_document_of(&setting)),
+    return (struct field){.document = number_max(1, syntax_document_of(&setting)),
                           .is_condition = syntax_is_condition(name, setting.name_len - skip, true),
                           .names_object = strcmp(name, "kind") == 0 ||
                                           strcmp(name, "metadata/name") == 0 ||
@@ -31,7 +31,7 @@ void leftovers_begin(struct leftovers *leftovers, const struct input *input)
     *leftovers = (struct leftovers){.input = input, .first_replaced = SIZE_MAX};
     for (size_t i = 0; input->has_shapes && i < input->n; i++) {
         const struct field field = field_of(input, &input->rows[i]);
-        leftovers->n_documents = number_most(leftovers->n_documents, field.document);
+        leftovers->n_documents = number_max(leftovers->n_documents, field.document);
         leftovers->has_identities |= field.is_condition || field.names_object;
     }
 }
@@ -45,13 +45,13 @@ void leftovers_note(struct leftovers *leftovers, const struct tierkv_row *own,
     }
     const struct field field = field_of(leftovers->input, own != NULL ? own : stored);
     if (own == NULL) {
-        leftovers->last_left = number_most(leftovers->last_left, field.document);
+        leftovers->last_left = number_max(leftovers->last_left, field.document);
     }
     /* A file may update a part of an object without naming it. But a missing condition means that
      * the document has none. */
     if (field.document <= leftovers->n_documents &&
         (field.is_condition || (field.names_object && is_in_both))) {
-        leftovers->first_replaced = number_least(leftovers->first_replaced, field.document);
+        leftovers->first_replaced = number_min(leftovers->first_replaced, field.document);
     }
 }
 

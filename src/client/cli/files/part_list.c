@@ -28,7 +28,7 @@ static struct tierkv_prefix common_prefix(const struct input *input)
 {
     const struct tierkv_row *first = input->is_dump ? &input->ends[0] : &input->rows[0];
     const struct tierkv_row *last = input->is_dump ? &input->ends[1] : &input->rows[input->n - 1];
-    const size_t n = key_shared(first->key, last->key, number_least(first->key_len, last->key_len));
+    const size_t n = key_shared(first->key, last->key, number_min(first->key_len, last->key_len));
     return (struct tierkv_prefix){first->key, n};
 }
 
@@ -96,7 +96,7 @@ static void limit_adapt(struct part_list *list)
 {
     const bool grows = list->n_used > 1 && list->n_used * ROWS_PER_USE_MAX >= list->limit;
     const unsigned wanted = grows ? 2 * list->limit : list->limit / 2;
-    list->limit = (unsigned)number_least(number_most(wanted, PAGE_KEYS_MIN), PAGE_KEYS_MAX);
+    list->limit = (unsigned)number_min(number_max(wanted, PAGE_KEYS_MIN), PAGE_KEYS_MAX);
     list->rows.options.limit = list->limit;
     list->n_used = 0;
 }

@@ -58,7 +58,7 @@ static void sender_await(struct pipeline *pipeline, struct sender *sender)
     }
     if (pipeline->purpose == CHANGE_SET_WRITE) {
         changes->total += sender->step.n;
-        changes->revision = number_most(changes->revision, sender->revision);
+        changes->revision = number_max(changes->revision, sender->revision);
     }
     step_clear(&sender->step);
 }

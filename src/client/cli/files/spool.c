@@ -174,7 +174,7 @@ int spool_read(const struct spool *spool, uint64_t offset, void *ret_bytes, size
     char *out = ret_bytes;
     assert(offset + n <= spool->n);
     while (n > 0 && offset < file_bytes) {
-        const ssize_t got = file_read(spool->fd, out, number_least(n, file_bytes - offset), offset);
+        const ssize_t got = file_read(spool->fd, out, number_min(n, file_bytes - offset), offset);
         const int cause = got < 0 ? errno : EIO;
         if (has_changed(spool)) {
             progress_clear();
@@ -218,7 +218,7 @@ int spool_fill(struct spool_reader *reader, size_t n, size_t ahead)
     }
     buffer->n = kept;
     reader->at = 0;
-    const size_t more = number_least(n + ahead, left) - kept;
+    const size_t more = number_min(n + ahead, left) - kept;
     char *room = text_room(buffer, more);
     if (room == NULL) {
         return cli_no_memory();

@@ -69,7 +69,7 @@ bool worst_case_passes(struct cli *cli, const struct input *input)
     }
     const json_t *rules = rulebook_read(cli);
     const size_t shared =
-        key_shared(least->bytes, greatest->bytes, number_least(least->n, greatest->n));
+        key_shared(least->bytes, greatest->bytes, number_min(least->n, greatest->n));
     return rules != NULL && json_array_size(rules) == 0 &&
            own_rights_cover(cli, least->bytes, shared) && sizes_pass(cli, keys);
 }

@@ -211,7 +211,7 @@ static size_t character_begin(const struct line *line, size_t at)
 static size_t printable_length(const char *bytes, size_t n)
 {
     unsigned char first[5] = {0};
-    memcpy(first, bytes, number_least(n, 4));
+    memcpy(first, bytes, number_min(n, 4));
     return *first == '\t' || !utf8_is_control(first) ? utf8_length(first) : 0;
 }
 
@@ -219,9 +219,9 @@ static size_t printable_length(const char *bytes, size_t n)
  * omitted. `other` is the line that replaces `line` or is replaced by it, or NULL. */
 static void line_write(FILE *out, char sign, const struct line *line, const struct line *other)
 {
-    size_t begin = 0, end = sign == ' ' ? number_least(line->n, LINE_BYTES_MAX) : line->n;
-    if (other != NULL && number_least(line->n, other->n) > LINE_BYTES_MAX) {
-        const size_t n = number_least(line->n, other->n);
+    size_t begin = 0, end = sign == ' ' ? number_min(line->n, LINE_BYTES_MAX) : line->n;
+    if (other != NULL && number_min(line->n, other->n) > LINE_BYTES_MAX) {
+        const size_t n = number_min(line->n, other->n);
         size_t head = 0, tail = 0;
         while (head < n && line->at[head] == other->at[head]) {
             head++;
@@ -229,8 +229,8 @@ static void line_write(FILE *out, char sign, const struct line *line, const stru
         while (head + tail < n && line->at[line->n - 1 - tail] == other->at[other->n - 1 - tail]) {
             tail++;
         }
-        begin = character_begin(line, head - number_least(head, MARGIN_BYTES));
-        end -= tail - number_least(tail, MARGIN_BYTES);
+        begin = character_begin(line, head - number_min(head, MARGIN_BYTES));
+        end -= tail - number_min(tail, MARGIN_BYTES);
     }
     while (end < line->n && (line->at[end] & 0xc0) == 0x80) {
         end++;
@@ -243,7 +243,7 @@ static void line_write(FILE *out, char sign, const struct line *line, const stru
         } else {
             fprintf(out, "\\x%02x", (unsigned char)line->at[at]);
         }
-        at += number_most(n, 1);
+        at += number_max(n, 1);
     }
     fputs(end < line->n ? "…\n" : "\n", out);
     fputs(line->is_ended || sign == ' ' ? "" : INDENT "\\ no newline at the end\n", out);
@@ -270,8 +270,8 @@ static void sides_write(FILE *out, size_t n_context, const struct side *old, con
         }
         const size_t n_old = run_length(old, x + n_same, true);
         const size_t n_new = run_length(new, y + n_same, true);
-        const size_t n_trailing = x + y > 0 ? number_least(n_same, n_context) : 0;
-        const size_t lead = n_same - number_least(n_same - n_trailing, n_context);
+        const size_t n_trailing = x + y > 0 ? number_min(n_same, n_context) : 0;
+        const size_t lead = n_same - number_min(n_same - n_trailing, n_context);
         for (size_t i = 0; i < n_trailing; i++) {
             line_write(out, ' ', &old->lines[x + i], NULL);
         }
@@ -307,7 +307,7 @@ bool line_diff_write(FILE *out, size_t n_context, const char *before, size_t bef
     /* Ignore the CR of CRLF, because the summary from line_diff_summary_write() already shows which
      * line ending each value uses. Keep the CR if a value mixes LF and CRLF. */
     const bool drops_cr = !ends_are_mixed(old) && !ends_are_mixed(new);
-    const size_t n_edits = number_least(old.n + new.n + 2, EDITS_MAX);
+    const size_t n_edits = number_min(old.n + new.n + 2, EDITS_MAX);
     struct search search = {.reach = calloc((n_edits + 1) * (n_edits + 2) / 2, sizeof(size_t))};
     const bool has_room = search.reach != NULL &&
                           side_split(before, before_len, old.n, drops_cr, &search.old) &&

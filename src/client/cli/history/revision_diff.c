@@ -309,9 +309,9 @@ static int keys_list(struct past *past, size_t end, size_t prefix_len)
         code = page_report(past, page, end, &waste);
         pays = (past->n_reported - first) * REQUEST_ROWS >= waste;
         options.next = page->next;
-        options.limit = (unsigned)number_least(waste > 0 ? (size_t)4 * options.limit
-                                                         : end - past->n_reported + PAGE_KEYS_MIN,
-                                               PAGE_KEYS_MAX);
+        options.limit = (unsigned)number_min(waste > 0 ? (size_t)4 * options.limit
+                                                       : end - past->n_reported + PAGE_KEYS_MIN,
+                                             PAGE_KEYS_MAX);
         tierkv_rows_free(last);
         last = page;
     }
@@ -332,7 +332,7 @@ static int keys_report(struct past *past, size_t end)
         return code;
     }
     const size_t shared =
-        key_shared(first->key, last->key, number_least(first->key_len, last->key_len));
+        key_shared(first->key, last->key, number_min(first->key_len, last->key_len));
     code = keys_list(past, end, shared);
     while (code == CLI_OK && past->n_reported < end) {
         first = &past->rows[past->n_reported];

@@ -251,7 +251,7 @@ static int page_take(struct pages *pages)
         return CLI_OK;
     }
     changes->total += row_number(page, "changed");
-    changes->revision = number_most(changes->revision, row_number(page, "revision"));
+    changes->revision = number_max(changes->revision, row_number(page, "revision"));
     if (pages->undo->key != NULL && changes->revision == 0) {
         changes->revision = row_number(page, "until"); /* The key has that value already */
     }

@@ -225,7 +225,7 @@ static enum source_status await_key_list(struct consul *consul, uint64_t *ret_in
         enum fetch_event event;
         do {
             event = fetch_wait(consul->fetch, 200);
-        } while (event == FETCH_QUIET && !import_is_ended());
+        } while (event == FETCH_QUIET && !migrate_is_ended());
         if (event == FETCH_FAILED) {
             return source_unreachable(&consul->source, consul->fetch);
         }
@@ -342,7 +342,7 @@ static enum source_status consul_follow(struct source *source, uint64_t wait_ms,
     *ret_n = 0;
     if (now_ms < consul->next_ms) {
         uint64_t left_ms = consul->next_ms - now_ms;
-        import_pause(left_ms < wait_ms ? left_ms : wait_ms);
+        migrate_pause(left_ms < wait_ms ? left_ms : wait_ms);
         return SOURCE_OK;
     }
     enum source_status status = SOURCE_OK;

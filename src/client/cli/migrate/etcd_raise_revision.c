@@ -115,7 +115,7 @@ int etcd_advance_idle(struct target *target, bool *ret_more)
         return CLI_OK;
     }
     progress_show(0, 0, "export: etcd's revision is %" PRIu64 " behind", gap);
-    const int code = ticks_write(own, number_least(gap - 1, STEP_N));
+    const int code = ticks_write(own, number_min(gap - 1, STEP_N));
     progress_clear();
     return code;
 }
@@ -171,7 +171,7 @@ int etcd_advance_end(struct target *target)
     }
     while (code == CLI_OK && gap_to(own, wanted) > 0 && !target->cli->dry_run) {
         progress_show(0, 0, "export: etcd's revision is %" PRIu64 " behind", gap_to(own, wanted));
-        code = ticks_write(own, number_least(gap_to(own, wanted), STEP_N));
+        code = ticks_write(own, number_min(gap_to(own, wanted), STEP_N));
         if (code != CLI_OK) {
             break;
         }

@@ -105,7 +105,7 @@ static enum source_status page_read(struct etcd *etcd)
         etcd->n_left = row_number(root, "count");
     }
     const json_t *keys = json_object_get(root, "kvs");
-    etcd->n_left -= number_least(etcd->n_left, json_array_size(keys));
+    etcd->n_left -= number_min(etcd->n_left, json_array_size(keys));
     return next_set(etcd, keys);
 }
 

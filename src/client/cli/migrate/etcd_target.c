@@ -186,7 +186,7 @@ static int keys_look_up(struct target *target, const struct tierkv_row *changes,
                         struct tierkv_row *stored, size_t *n)
 {
     struct etcd_target *own = (struct etcd_target *)target;
-    for (*n = number_least(*n, ETCD_OPERATIONS_MAX);; *n /= 2) {
+    for (*n = number_min(*n, ETCD_OPERATIONS_MAX);; *n /= 2) {
         json_t *ranges = json_array(), *root = NULL;
         for (size_t i = 0; i < *n; i++) {
             json_array_append_new(ranges,

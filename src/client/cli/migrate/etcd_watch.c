@@ -114,7 +114,7 @@ static enum source_status event_take(struct etcd *etcd, const json_t *event)
         return status;
     }
     row->deleted = row_says(event, "type", "DELETE");
-    etcd->source.head = number_most(etcd->source.head, row->revision);
+    etcd->source.head = number_max(etcd->source.head, row->revision);
     const size_t factor = n > 0 && row[-1].revision == row->revision ? 2 : 1;
     if (n >= factor * CHANGES_MAX || etcd->rows_bytes >= factor * CHANGES_BYTES_MAX) {
         batch_end(etcd, n);

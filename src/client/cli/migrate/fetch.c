@@ -370,7 +370,7 @@ static bool dial_goes_on(void *context)
 static CURLcode fetch_dial(struct fetch *fetch)
 {
     const uint64_t limit_ms =
-        fetch->silence_ms != 0 ? number_least(fetch->silence_ms, CONNECT_MS) : CONNECT_MS;
+        fetch->silence_ms != 0 ? number_min(fetch->silence_ms, CONNECT_MS) : CONNECT_MS;
     fetch->has_dialed = true;
     fetch->cause[0] = '\0';
     const CURLcode code = connector_dial(&fetch->connector, limit_ms, dial_goes_on, fetch);

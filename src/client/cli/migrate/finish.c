@@ -462,7 +462,7 @@ static int catch_up_and_verify(struct copy *copy)
 
 int copy_finish_follow(struct copy *copy)
 {
-    import_resume();
+    migrate_resume();
     retry_limit(&copy->retry, copy->cli->timeout_ms);
     retry_limit(&copy->target->retry, copy->cli->timeout_ms);
     retry_limit(&copy->target->lease_retry, copy->cli->timeout_ms);

@@ -158,7 +158,7 @@ static int survey_take(struct copy *copy, struct comparison *comparison)
 {
     int code = baselines_read(&copy->baselines, copy->target);
     const bool is_empty = !survey_goes_on(copy, comparison);
-    while (code == CLI_OK && survey_goes_on(copy, comparison) && !import_is_ended()) {
+    while (code == CLI_OK && survey_goes_on(copy, comparison) && !migrate_is_ended()) {
         progress_show(0, 0, "%" PRIu64 " keys are there already", comparison->census.n_common);
         code = key_step(copy, comparison);
     }
@@ -187,7 +187,7 @@ static int obstacles_check(struct copy *copy)
 int copy_begin(struct copy *copy)
 {
     struct target *target = copy->target;
-    if (copy->has_begun || import_is_ended()) {
+    if (copy->has_begun || migrate_is_ended()) {
         return CLI_OK;
     }
     int code = obstacles_check(copy);
@@ -246,7 +246,7 @@ static int start_comparison(struct copy *copy, struct comparison *comparison)
 static int write_differences(struct copy *copy, struct comparison *comparison)
 {
     int code;
-    while ((comparison->there != NULL || comparison->here != NULL) && !import_is_ended()) {
+    while ((comparison->there != NULL || comparison->here != NULL) && !migrate_is_ended()) {
         progress_show(0, 0, "%" PRIu64 " keys set, %" PRIu64 " deleted, %" PRIu64 " equal",
                       copy->target->n_set, copy->target->n_deleted, copy->target->n_equal);
         code = key_step(copy, comparison);
@@ -259,7 +259,7 @@ static int write_differences(struct copy *copy, struct comparison *comparison)
         }
     }
     code = leased_write(&copy->leased, copy->target);
-    if (code != CLI_OK || import_is_ended()) {
+    if (code != CLI_OK || migrate_is_ended()) {
         return code;
     }
     return target_leases_tend(copy->target, true);
@@ -291,7 +291,7 @@ static int compare_once(struct copy *copy)
     }
     progress_clear();
     free(comparison.last);
-    if (code == CLI_OK && !import_is_ended()) {
+    if (code == CLI_OK && !migrate_is_ended()) {
         copy->compared = copy->is_whole = true;
         copy->has_lost_watch = false;
         copy->whole_revision = copy->source->revision;
@@ -306,7 +306,7 @@ int copy_compare(struct copy *copy)
     backlog_clear(&copy->backlog);
     for (unsigned i = 0; i < COMPARISONS_MAX; i++) {
         int code = compare_once(copy);
-        if (code != TARGET_ANEW || import_is_ended()) {
+        if (code != TARGET_ANEW || migrate_is_ended()) {
             return code == TARGET_ANEW ? CLI_OK : code;
         }
     }
@@ -410,7 +410,7 @@ static int idle(struct copy *copy)
 {
     struct target *target = copy->target;
     bool has_more = target->type->idle != NULL;
-    while (has_more && !import_is_ended()) {
+    while (has_more && !migrate_is_ended()) {
         int code = target->type->idle(target, &has_more);
         if (code != CLI_OK) {
             return code;
@@ -485,16 +485,16 @@ int copy_follow_once(struct copy *copy)
 static int follow(struct copy *copy)
 {
     int code = CLI_OK;
-    while (code == CLI_OK && !import_is_ended()) {
+    while (code == CLI_OK && !migrate_is_ended()) {
         code = copy_follow_once(copy);
         if (code == TARGET_ANEW) {
             code = copy_compare(copy);
-            if (code == CLI_OK && !import_is_ended()) {
+            if (code == CLI_OK && !migrate_is_ended()) {
                 code = progress_tell(copy);
             }
         }
     }
-    if (!import_is_ended()) {
+    if (!migrate_is_ended()) {
         return code;
     }
     if (!copy->compared) {
@@ -580,7 +580,7 @@ static int copy_run(struct copy *copy, bool follows)
      * without the user knowing. So such an import catches signals even without --follow, to reopen
      * the cluster before it exits. */
     if (follows || (revisions_may_be_kept(cli) && !cli->dry_run)) {
-        import_end_on_signals();
+        migrate_end_on_signals();
     }
     int code = copy_compare(copy);
     const long foreign = cli->client->foreign_status;
@@ -592,19 +592,19 @@ static int copy_run(struct copy *copy, bool follows)
                 foreign);
         return CLI_REFUSED;
     }
-    if (code == CLI_UNAVAILABLE && copy->is_cut_off && !copy->has_begun && !import_is_ended()) {
+    if (code == CLI_UNAVAILABLE && copy->is_cut_off && !copy->has_begun && !migrate_is_ended()) {
         return copy_finish_earlier(copy);
     }
     if (code != CLI_OK) {
         return code;
     }
     if (!follows) {
-        if (import_is_ended()) {
+        if (migrate_is_ended()) {
             return CLI_NO;
         }
         return copy_finish(copy);
     }
-    if (cli_copy_options.to_etcd == NULL && !import_is_ended()) {
+    if (cli_copy_options.to_etcd == NULL && !migrate_is_ended()) {
         code = extras_copy(cli, copy->source, EXTRAS_EARLY);
         if (code != CLI_OK) {
             return code;
@@ -649,7 +649,7 @@ done:
     source_close(copy.source != etcd ? copy.source : NULL);
     source_close(etcd);
     if (!follows) {
-        import_signal_raise();
+        migrate_signal_raise();
     }
     return code;
 }

@@ -274,7 +274,7 @@ static int apply_backlog(struct copy *copy)
     }
     int code = CLI_OK;
     for (size_t first = 0, n = backlog->n; first < backlog->n && code == CLI_OK; first += n) {
-        n = number_least(n, backlog->n - first);
+        n = number_min(n, backlog->n - first);
         code = target->type->look_up(target, &backlog->changes[first], &backlog->stored[first], &n);
         for (size_t i = first; i < first + n && code == CLI_OK; i++) {
             code = apply_change(copy, i);

@@ -212,7 +212,7 @@ static int keys_write(struct leased *leased, struct target *target)
     qsort(leased->keys, leased->n, sizeof(*leased->keys), by_creation);
     uint64_t created = 0;
     int code = target_leases_take(target, leased->ids, leased->n_ids);
-    for (size_t i = 0; i < leased->n && code == CLI_OK && !import_is_ended(); i++) {
+    for (size_t i = 0; i < leased->n && code == CLI_OK && !migrate_is_ended(); i++) {
         progress_show(i, leased->n, "key %zu of %zu with a lease", i + 1, leased->n);
         code = key_write(leased, target, &leased->keys[i], &created);
         if (code != CLI_OK) {

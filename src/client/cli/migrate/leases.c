@@ -165,7 +165,7 @@ static enum source_status renew_group(struct worker_pool_worker *worker, void *c
 {
     struct batch *batch = context;
     struct lease *list = &batch->list[job * RENEW_N];
-    const size_t n = number_least(batch->n - job * RENEW_N, RENEW_N);
+    const size_t n = number_min(batch->n - job * RENEW_N, RENEW_N);
     const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
     char body[RENEW_N * BODY_BYTES], *end = body;
     json_t *root = NULL;
@@ -227,7 +227,7 @@ static void drop_ended_leases(struct leases *leases)
     leases->due_ms = UINT64_MAX;
     for (size_t i = 0; i < leases->n; i++) {
         if (leases->list[i].seconds > 0) {
-            leases->due_ms = number_least(leases->due_ms, leases->list[i].due_ms);
+            leases->due_ms = number_min(leases->due_ms, leases->list[i].due_ms);
             leases->list[kept++] = leases->list[i];
         }
     }

@@ -115,7 +115,7 @@ static int stranger_count(struct origin_strangers *strangers, struct target *tar
     const int code = target->type->origin_find(target, row, &origin);
     *ret_is = code == CLI_OK && origin != TARGET_ORIGIN_OWN;
     if (*ret_is && strangers->n++ == 0) {
-        strangers->first_len = number_least(row->key_len, sizeof(strangers->first));
+        strangers->first_len = number_min(row->key_len, sizeof(strangers->first));
         memcpy(strangers->first, row->key, strangers->first_len);
     }
     return code;

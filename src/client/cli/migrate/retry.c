@@ -19,7 +19,7 @@ static void on_signal(int signal)
     ended = signal;
 }
 
-void import_end_on_signals(void)
+void migrate_end_on_signals(void)
 {
     /* SA_RESTART is not set, so that a signal interrupts blocking calls. */
     const struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
@@ -27,30 +27,30 @@ void import_end_on_signals(void)
     sigaction(SIGTERM, &action, NULL);
 }
 
-bool import_is_ended(void)
+bool migrate_is_ended(void)
 {
     return ended != 0;
 }
 
-void import_resume(void)
+void migrate_resume(void)
 {
     signal(SIGINT, SIG_DFL);
     signal(SIGTERM, SIG_DFL);
     ended = 0;
 }
 
-void import_signal_raise(void)
+void migrate_signal_raise(void)
 {
     if (ended != 0) {
         raise(ended);
     }
 }
 
-void import_pause(uint64_t ms)
+void migrate_pause(uint64_t ms)
 {
     const struct timespec pause = {.tv_sec = (time_t)(ms / 1000),
                                    .tv_nsec = (long)(ms % 1000) * 1000000};
-    if (!import_is_ended()) {
+    if (!migrate_is_ended()) {
         nanosleep(&pause, NULL);
     }
 }
@@ -81,14 +81,14 @@ bool retry_wait(struct retry *retry, const char *why)
     const bool has_tried_all = ++retry->n_failures >= retry->n_endpoints;
     uint64_t lasted_ms = now_ms - retry->began_ms;
     uint64_t most_ms = retry->met ? retry->most_ms : FIRST_MS;
-    if (import_is_ended() || (most_ms != 0 && lasted_ms >= most_ms && has_tried_all)) {
+    if (migrate_is_ended() || (most_ms != 0 && lasted_ms >= most_ms && has_tried_all)) {
         return false;
     }
     if (lasted_ms >= TELL_MS && !retry->told) {
         retry->told = true;
         fprintf(stderr, "tierkv: %s does not answer: %s; the copy waits for it\n", retry->who, why);
     }
-    import_pause(retry->pause_ms);
+    migrate_pause(retry->pause_ms);
     retry->pause_ms = 2 * retry->pause_ms < PAUSE_MS_MAX ? 2 * retry->pause_ms : PAUSE_MS_MAX;
     return true;
 }

@@ -33,16 +33,16 @@ void retry_reset(struct retry *retry);
 /* Whether a request that failed with this TIERKV_ code may succeed later. */
 bool retry_helps(int status);
 
-/* Installs handlers for SIGINT and SIGTERM, which make import_is_ended() true, so that the import
+/* Installs handlers for SIGINT and SIGTERM, which make migrate_is_ended() true, so that the import
  * stops after its current step. A repetition of the signal terminates the process at once. */
-void import_end_on_signals(void);
-bool import_is_ended(void);
-/* Makes import_is_ended() false again, so that the import's final steps can run. Any further signal
+void migrate_end_on_signals(void);
+bool migrate_is_ended(void);
+/* Makes migrate_is_ended() false again, so that the import's final steps can run. Any further signal
  * terminates the process. */
-void import_resume(void);
+void migrate_resume(void);
 /* If a signal has stopped the import, raises it again to terminate the process. */
-void import_signal_raise(void);
+void migrate_signal_raise(void);
 /* Sleeps for `ms` milliseconds. Returns early if a signal stops the import. */
-void import_pause(uint64_t ms);
+void migrate_pause(uint64_t ms);
 
 #endif

@@ -250,7 +250,7 @@ static int raising_begin(struct target *target)
 static json_t *status_await(const struct revisions *revisions, struct target *target)
 {
     uint64_t revision = 0, moved_ms = cli_now_ms(CLOCK_MONOTONIC);
-    for (;; import_pause(LOOK_MS)) {
+    for (;; migrate_pause(LOOK_MS)) {
         json_t *status = answer_get(target, "/status");
         const json_t *import = json_object_get(status, "import");
         const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
@@ -258,7 +258,7 @@ static json_t *status_await(const struct revisions *revisions, struct target *ta
         revision = row_number(status, "revision");
         if (!row_says(import, "state", "running") ||
             row_says(import, "source", revisions->source) || now_ms - moved_ms >= OTHER_MS ||
-            import_is_ended()) {
+            migrate_is_ended()) {
             return status;
         }
         json_decref(status);

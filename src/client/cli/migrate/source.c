@@ -51,7 +51,7 @@ int source_report(const struct source *source, enum source_status status)
     if (status == SOURCE_ANEW) {
         return TARGET_ANEW;
     }
-    if (!import_is_ended()) {
+    if (!migrate_is_ended()) {
         progress_clear();
         fprintf(stderr, "tierkv: %s\n", source->error);
     }

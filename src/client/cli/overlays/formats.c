@@ -25,8 +25,8 @@ struct format {
 static const struct format formats[] = {
     {"env", "dotenv", syntax_read_env, syntax_write_env, false},
     {"properties", "props", syntax_read_properties, syntax_write_properties, true},
-    {"json", "jsonc", format_read_json, format_write_json, false},
-    {"yaml", "yml", format_read_yaml, format_write_yaml, false},
+    {"json", "jsonc", document_read_json, document_write_json, false},
+    {"yaml", "yml", document_read_yaml, document_write_yaml, false},
 };
 
 const struct format *format_named(const char *name)
@@ -132,7 +132,7 @@ static const char *loss_of(const struct format *format, const struct setting *se
         return "refers to a variable, which only --format env and exec can express. If it is "
                "text, import it in 'single quotes'";
     }
-    if (format->write == format_write_json && is_ambiguous(setting)) {
+    if (format->write == document_write_json && is_ambiguous(setting)) {
         return "has a form of YAML that JSON lacks, such as no or 0644. Use --format yaml, or "
                "import it as false, as a decimal number or in quotes";
     }

@@ -74,13 +74,13 @@ static size_t barrier_find(const struct merger *merger, const struct settings *u
         const char *term = directive_term(bit);
         if (((directives | SPRING_IMPORT) & bit) != 0) {
             barrier =
-                number_most(barrier, document_index_last(&merger->directives, term, strlen(term)));
+                number_max(barrier, document_index_last(&merger->directives, term, strlen(term)));
         }
     }
     for (size_t i = 0; i < spellings->n; i++) {
         const struct setting *one = &spellings->list[i];
-        barrier = number_most(barrier,
-                              document_index_last(&merger->properties, one->name, one->name_len));
+        barrier =
+            number_max(barrier, document_index_last(&merger->properties, one->name, one->name_len));
     }
     return barrier;
 }

@@ -60,7 +60,7 @@ static int code_of(int status)
 int job_signal_wait(const sigset_t *signals, uint64_t until_ms)
 {
     const uint64_t now_ms = cli_now_ms(JOB_CLOCK);
-    const uint64_t ms = until_ms > now_ms ? number_least(until_ms - now_ms, SLEEP_MS_MAX) : 0;
+    const uint64_t ms = until_ms > now_ms ? number_min(until_ms - now_ms, SLEEP_MS_MAX) : 0;
     const struct timespec timeout = {.tv_sec = (time_t)(ms / 1000),
                                      .tv_nsec = (long)(ms % 1000 * 1000000)};
     return sigtimedwait(signals, NULL, &timeout);
@@ -184,7 +184,7 @@ static void guard_watch(struct guard *guard)
             guard_terminate(guard, now_ms);
         }
         const uint64_t next_ms =
-            must_end ? number_least(guard->kill_ms, shared->kill_ms) : shared->term_ms;
+            must_end ? number_min(guard->kill_ms, shared->kill_ms) : shared->term_ms;
         if (must_end && now_ms >= next_ms) {
             guard_signal(guard, SIGKILL);
             descendants_signal(SIGKILL, 0);

@@ -42,7 +42,7 @@ int combined_check_is_shared(struct cli *cli, const struct change_set *changes, 
     for (size_t i = 0; i < json_array_size(rules) && result == 0; i++) {
         json_t *rule = json_array_get(rules, i);
         const char *root = row_text(rule, "prefix");
-        if (memcmp(root, prefix, number_least(strlen(root), strlen(prefix))) == 0) {
+        if (memcmp(root, prefix, number_min(strlen(root), strlen(prefix))) == 0) {
             result = guarded_find(rule, changes);
         }
     }
@@ -54,12 +54,12 @@ int combined_check_is_shared(struct cli *cli, const struct change_set *changes, 
 }
 
 /* Adds the key `row` to `settings` as a field of the file. Skips a key that is not a field. */
-static int setting_add(const struct form_rule *form, const struct tierkv_row *row,
+static int setting_add(const struct document_rule *form, const struct tierkv_row *row,
                        struct settings *settings)
 {
-    const struct form_key key = rulebook_key(row);
-    const size_t folder = form_rule_folder(form, row->key, row->key_len);
-    if (row->value == NULL || folder >= row->key_len || !form_rule_is_setting(form, &key)) {
+    const struct document_key key = rulebook_key(row);
+    const size_t folder = document_rule_folder(form, row->key, row->key_len);
+    if (row->value == NULL || folder >= row->key_len || !document_rule_is_setting(form, &key)) {
         return 0;
     }
     if (!row_to_setting(row, folder, settings)) {
@@ -80,7 +80,7 @@ static struct tierkv_row change_row(const struct tierkv_operation *change)
 
 /* Merges the stored keys with the changes of a change set, so that only the fields take memory. */
 struct merge {
-    const struct form_rule *form;
+    const struct document_rule *form;
     const struct change_set *later; /* Its keys are left out */
     struct settings *settings;
     struct rows rows;
@@ -134,7 +134,7 @@ static int change_merge(void *context, const struct tierkv_operation *change)
 
 /* Collects the fields under the rule's prefix as they would be after writing `earlier` and then
  * `later`. */
-static int settings_gather(struct cli *cli, const struct form_rule *form,
+static int settings_gather(struct cli *cli, const struct document_rule *form,
                            const struct change_set *earlier, const struct change_set *later,
                            struct settings *settings)
 {
@@ -159,20 +159,21 @@ static int settings_gather(struct cli *cli, const struct form_rule *form,
 
 /* Validates the file that `tierkv render` would write after both change sets. Also sets
  * *ret_is_broken if the fields cannot be combined into a file. */
-static int file_check(struct cli *cli, const struct form_rule *form,
+static int file_check(struct cli *cli, const struct document_rule *form,
                       const struct change_set *earlier, const struct change_set *later,
                       bool *ret_is_broken)
 {
     struct settings settings = {0};
     struct settings_format_error error;
-    struct form_fault fault;
+    struct document_fault fault;
     char *text = NULL;
     size_t n;
     const int status = settings_gather(cli, form, earlier, later, &settings);
-    *ret_is_broken = status == 0 && settings.n > 0 &&
-                     (!format_write(format_named(form_syntax_name(form->syntax)), &settings, &text,
-                                    &n, &error) ||
-                      form_check(form->syntax, form->schema, text, n, &fault) != FORM_FITS);
+    *ret_is_broken =
+        status == 0 && settings.n > 0 &&
+        (!format_write(format_named(document_syntax_name(form->syntax)), &settings, &text, &n,
+                       &error) ||
+         document_text_check(form->syntax, form->schema, text, n, &fault) != DOCUMENT_FITS);
     free(text);
     settings_free(&settings);
     return status == TIERKV_REFUSED ? 0 : status;
@@ -192,7 +193,7 @@ int combined_check_judge(struct cli *cli, const struct change_set *earlier,
     for (size_t i = 0;
          i < json_array_size(rules) && status == 0 && *ret_verdict != COMBINED_CHECK_BREAKS; i++) {
         json_t *rule = json_array_get(rules, i);
-        struct form_rule form = {0};
+        struct document_rule form = {0};
         bool is_broken = false;
         if (guarded_find(rule, changes) == CHANGE_WALK_FOUND &&
             rulebook_form_read(rule, &form) == CLI_OK) {
@@ -202,7 +203,7 @@ int combined_check_judge(struct cli *cli, const struct change_set *earlier,
             status = file_check(cli, &form, first, &nothing, &is_broken);
             *ret_verdict = is_broken ? COMBINED_CHECK_STAYS_BROKEN : COMBINED_CHECK_BREAKS;
         }
-        form_schema_free(form.schema);
+        document_schema_free(form.schema);
     }
     json_decref(answer);
     return status == TIERKV_REFUSED || status == TIERKV_NOT_FOUND ? 0 : status;

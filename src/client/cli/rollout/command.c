@@ -232,7 +232,7 @@ static int evidence_await(struct cli *cli, const char *prefix, const json_t *pla
     const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + FLEET_SILENCE_MS;
     const size_t n_needed = json_object_get(plan, "steps") != NULL
                                 ? 1
-                                : number_most(json_array_size(json_object_get(plan, "hosts")), 1);
+                                : number_max(json_array_size(json_object_get(plan, "hosts")), 1);
     struct fleet fleet = {.client = cli->client};
     int code = -1;
     while (code < 0) {
@@ -342,8 +342,7 @@ static void report_no_rollout(struct cli *cli, const char *prefix)
     fprintf(stderr, "tierkv: %s has no rollout", *prefix != '\0' ? prefix : "''");
     while (rows_next(&rows, &row) == CLI_OK && row != NULL) {
         if (row->key_len > skip && ispunct((unsigned char)row->key[row->key_len - 1]) &&
-            memcmp(row->key + skip, prefix, number_least(row->key_len - skip, strlen(prefix))) ==
-                0) {
+            memcmp(row->key + skip, prefix, number_min(row->key_len - skip, strlen(prefix))) == 0) {
             fputs(", but ", stderr);
             cli_write_line(stderr, row->key + skip, row->key_len - skip, SIZE_MAX);
             fputs(" has one", stderr);

@@ -134,7 +134,7 @@ static int member_look(struct fleet *fleet, const char *key, bool is_prefix, con
             status = watcher_add(fleet, watcher, i >= n_present) ? 0 : TIERKV_NO_MEMORY;
         }
         if (total > n_listed && fleet->n_parts < PARTS_MAX) {
-            fleet->n_parts = (unsigned)number_least(fleet->n_parts * (total / 750 + 1), PARTS_MAX);
+            fleet->n_parts = (unsigned)number_min(fleet->n_parts * (total / 750 + 1), PARTS_MAX);
             fleet->n = n;
             fleet->n_others = n_others;
             part = 0;
@@ -163,8 +163,8 @@ static void reports_merge(struct fleet *fresh, const struct fleet *old)
         struct fleet_host host = fresh->hosts[i];
         if (n > 0 && hosts_compare(&fresh->hosts[n - 1], &host) == 0) {
             const struct fleet_host *other = &fresh->hosts[--n];
-            const uint64_t read = number_least(host.read, other->read),
-                           idle_ms = number_least(host.idle_ms, other->idle_ms);
+            const uint64_t read = number_min(host.read, other->read),
+                           idle_ms = number_min(host.idle_ms, other->idle_ms);
             if (other->has_left != host.has_left ? other->has_left
                 : other->serial != host.serial   ? other->serial > host.serial
                                                  : other->idle_ms < host.idle_ms) {
@@ -189,7 +189,7 @@ static void reports_merge(struct fleet *fresh, const struct fleet *old)
 int fleet_look(struct fleet *fleet, const char *key, bool is_prefix)
 {
     struct fleet fresh = {.client = fleet->client,
-                          .n_parts = number_most(fleet->n_parts, 1),
+                          .n_parts = number_max(fleet->n_parts, 1),
                           .lists_left = fleet->lists_left};
     json_t *root = NULL;
     int status = part_ask(fleet->client, key, is_prefix, NULL, PARTS_MAX, PARTS_MAX, &root);

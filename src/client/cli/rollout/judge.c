@@ -155,8 +155,8 @@ static enum judge_fault host_judge(const struct look *look, struct judge_host *h
 {
     const struct judge_report *report = &host->report;
     host->effect = effect_of(host);
-    host->silent_ms = host->is_known ? number_least(report->idle_ms, host->silent_ms + look->ms)
-                                     : number_least(report->idle_ms, JUDGE_ABSENCE_MS);
+    host->silent_ms = host->is_known ? number_min(report->idle_ms, host->silent_ms + look->ms)
+                                     : number_min(report->idle_ms, JUDGE_ABSENCE_MS);
     host->is_known = true;
     host->is_gone = report->has_left;
     host->away_ms = report->away_ms;
@@ -242,9 +242,9 @@ static size_t places_count(const struct look *look)
         step->pool_max = pool;
     }
     judge->is_surveyed |= n_unknown == 0 || judge->now_ms >= SURVEY_MS;
-    pool = judge->is_surveyed ? number_least(pool, step->pool_max) : pool - n_unknown;
+    pool = judge->is_surveyed ? number_min(pool, step->pool_max) : pool - n_unknown;
     const size_t share = (pool * step->share.number + 99) / 100;
-    return step->share.is_percent ? number_most(share, 1) : step->share.number;
+    return step->share.is_percent ? number_max(share, 1) : step->share.number;
 }
 
 /* Marks the eligible hosts with a rank up to the threshold as chosen. Returns how many places are
@@ -343,7 +343,7 @@ static bool is_host_expected(const struct look *look)
         const struct judge_host *host = look->hosts[i];
         is_back |= !host->is_gone;
         is_expected |= (host->keys & ~judge->step.proven) != 0 &&
-                       host->away_ms < number_least(JUDGE_ABSENCE_MS, judge->timeout_ms);
+                       host->away_ms < number_min(JUDGE_ABSENCE_MS, judge->timeout_ms);
         if (i + 1 == look->n || look->hosts[i + 1]->report.rank != host->report.rank) {
             if (is_expected && !is_back) {
                 return true;
@@ -417,7 +417,7 @@ static enum judge_verdict survivors_judge(const struct judge_step *step, size_t 
                                           enum judge_verdict verdict)
 {
     return (verdict == JUDGE_PASSED || verdict == JUDGE_UNAFFECTED) &&
-                   step->n_fallen > number_most(step->n_witnesses + 1, n_tolerated)
+                   step->n_fallen > number_max(step->n_witnesses + 1, n_tolerated)
                ? JUDGE_DESERTED
                : verdict;
 }
@@ -460,7 +460,7 @@ enum judge_verdict judge_look(struct judge *judge, struct judge_host *const *hos
     judge->n_unproven = (proven & ~step->proven) != 0 ? 0 : judge->n_unproven;
     step->proven = proven;
     judge->had_witness |= step->n_witnesses > 0;
-    judge->n_tried_max = number_most(judge->n_tried_max, n_tried);
+    judge->n_tried_max = number_max(judge->n_tried_max, n_tried);
     const struct judge_share tolerated = judge->tolerated;
     const size_t n_tolerated =
         tolerated.is_percent ? judge->n_tried_max * tolerated.number / 100 : tolerated.number;
@@ -472,7 +472,7 @@ enum judge_verdict judge_look(struct judge *judge, struct judge_host *const *hos
     }
     step->vacant_ms = 0;
     const bool has_enough = is_filled && step->n_witnesses > 0 &&
-                            step->n_witnesses + n_failed >= number_least(n_places, n_tried);
+                            step->n_witnesses + n_failed >= number_min(n_places, n_tried);
     step->had_enough |= has_enough;
     if (has_enough && n_doubtful == 0) {
         const enum judge_verdict verdict = keys_judge(&look);

@@ -56,8 +56,7 @@ int rival_scope_digest(struct cli *cli, const struct rival_scope *scope, uint64_
     } else if (scope->n > 0) {
         const struct tierkv_row *first = scope->rows, *last = first + scope->n - 1;
         rows_open(&rows, cli, first->key,
-                  key_shared(first->key, last->key, number_least(first->key_len, last->key_len)),
-                  0);
+                  key_shared(first->key, last->key, number_min(first->key_len, last->key_len)), 0);
     } else {
         return CLI_OK;
     }
@@ -193,7 +192,7 @@ int rivals_read(struct rivals *rivals)
     rivals_free(rivals);
     const int code = rollouts_read(rivals);
     for (size_t i = 0; is_first && i < rivals->n; i++) {
-        rivals->first_seen = number_most(rivals->first_seen, rivals->list[i].stage.created);
+        rivals->first_seen = number_max(rivals->first_seen, rivals->list[i].stage.created);
     }
     return code;
 }
@@ -520,7 +519,7 @@ int rivals_overrule(struct rivals *rivals, const struct change_set *change_set)
         const struct rival *rival = &rivals->list[i];
         enum rival_conflict rivalry;
         int status = rivals_judge(rivals, rival, change_set, &rivalry);
-        known = number_most(known, rival->stage.created);
+        known = number_max(known, rival->stage.created);
         /* A rival that changes the same key is aborted only after the write. Its hosts then switch
          * straight to the new value, and not first back to the old one. */
         if (status == 0 && rivalry != RIVAL_CONFLICT_NONE && rivalry != RIVAL_CONFLICT_KEY) {

@@ -74,7 +74,7 @@ static bool prefix_try(struct driver *driver, const char *text, size_t n, int *r
 static size_t folder_length(const struct driver *driver, const char *common)
 {
     return fleet_folder_length(
-        common, number_least(strlen(common), driver->changes->operations[0].key_len - 1));
+        common, number_min(strlen(common), driver->changes->operations[0].key_len - 1));
 }
 
 /* Sets driver->prefix to the longest prefix that contains all changed keys, and that hosts follow.
@@ -87,7 +87,7 @@ static int prefix_find(struct driver *driver, const char *into, const char *comm
 {
     const size_t longest = folder_length(driver, common);
     const size_t first =
-        into != NULL && *into != '\0' ? number_least(strlen(into), longest) : longest;
+        into != NULL && *into != '\0' ? number_min(strlen(into), longest) : longest;
     int status = 0;
     if (first == 0) {
         return refuse("a rollout needs keys in one folder, which its hosts follow");
@@ -152,7 +152,7 @@ static json_t *remark_json(const struct cli *cli, const char *option, size_t byt
     if (text == NULL) {
         return NULL;
     }
-    return json_stringn(text, utf8_prefix(text, number_least(strlen(text), bytes_max)));
+    return json_stringn(text, utf8_prefix(text, number_min(strlen(text), bytes_max)));
 }
 
 /* Builds the JSON plan in driver->stage.plan, with a random ID. stage.h describes the format. */
@@ -295,7 +295,7 @@ static int hosts_print(const struct driver *driver)
     const int status = fleet_look(&all, driver->prefix, true);
     if (status == 0) {
         const size_t n = driver_eligible_count(driver),
-                     n_others = all.n_others + all.n - number_least(all.n, driver->fleet.n);
+                     n_others = all.n_others + all.n - number_min(all.n, driver->fleet.n);
         size_t n_unhealthy = 0;
         for (const struct fleet_host *host = driver->fleet.hosts;
              host < driver->fleet.hosts + driver->fleet.n; host++) {

@@ -36,7 +36,7 @@ static struct judge_report report_of(const struct fleet_host *host, const json_t
      * health check. */
     if ((has_candidate || host->notes.judged.is_chosen) && host->has_left &&
         host->failed > host->applied) {
-        failed_checks = number_most(failed_checks, host->notes.judged.failed_checks + 1);
+        failed_checks = number_max(failed_checks, host->notes.judged.failed_checks + 1);
     }
     /* A host of `tierkv exec` that has exited counts as unchecked. Its child command ends first, so
      * there is no last health check, and an earlier check does not tell why the host stopped. */

@@ -70,7 +70,7 @@ static int file_add(struct bundle *bundle, char *path, const struct stat *status
 }
 
 /* Returns false if the last path component of the schema's $id equals that of `uri`, and true
- * otherwise. As a callback of form_source_visit(), this stops the walk at the first match. */
+ * otherwise. As a callback of document_source_visit(), this stops the walk at the first match. */
 static bool lacks_id(void *uri, json_t *schema)
 {
     const char *id = row_text(schema, "$id"), *name = basename(uri);
@@ -123,7 +123,7 @@ static int file_find(struct bundle *bundle, char *uri, const struct file **ret_f
     const bool is_own =
         !lacks_id(uri, from->schema) && (is_url || !exists || strchr(uri, '/') == NULL);
     if (is_own ||
-        (lacks_id(uri, from->schema) && !form_source_visit(from->schema, lacks_id, uri))) {
+        (lacks_id(uri, from->schema) && !document_source_visit(from->schema, lacks_id, uri))) {
         free(path);
         *ret_file = is_own && from->id != NULL ? from : *ret_file;
         return CLI_OK;
@@ -159,7 +159,7 @@ static int file_find(struct bundle *bundle, char *uri, const struct file **ret_f
     return CLI_OK;
 }
 
-/* Callback of form_source_visit(): if the $ref of `schema` names a file, rewrites it to use that
+/* Callback of document_source_visit(): if the $ref of `schema` names a file, rewrites it to use that
  * file's $id in the bundle. On failure, sets bundle->code and returns false. */
 static bool ref_resolve(void *context, json_t *schema)
 {
@@ -227,7 +227,7 @@ int bundle_read(const char *path, json_t **ret_schema)
     bundle.code = file_add(&bundle, strdup(path), &(struct stat){0});
     json_t *root = bundle.files[0].schema;
     for (; bundle.at < bundle.n && bundle.code == CLI_OK; bundle.at++) {
-        (void)form_source_visit(bundle.files[bundle.at].schema, ref_resolve, &bundle);
+        (void)document_source_visit(bundle.files[bundle.at].schema, ref_resolve, &bundle);
     }
     for (size_t i = 1; i < bundle.n && bundle.code == CLI_OK; i++) {
         if (!file_embed(root, &bundle.files[i])) {
@@ -247,8 +247,8 @@ int bundle_read(const char *path, json_t **ret_schema)
 
 int bundle_shorten(json_t *schema)
 {
-    char *whole = json_exact_dump(schema), *brief = form_source_write(schema);
-    if (whole != NULL && brief != NULL && strlen(brief) > FORM_SOURCE_BYTES_MAX) {
+    char *whole = json_exact_dump(schema), *brief = document_source_write(schema);
+    if (whole != NULL && brief != NULL && strlen(brief) > DOCUMENT_SOURCE_BYTES_MAX) {
         fprintf(stderr,
                 "tierkv: note: with the files of its $refs, and without annotations, the schema "
                 "has %s\n",

@@ -14,19 +14,19 @@
 
 /* Returns whether the rule's format or schema applies to this key. Also warns about syntax that the
  * format allows, but common parsers reject. */
-static bool form_look(const json_t *rule, const struct form_key *key, const char *path)
+static bool form_look(const json_t *rule, const struct document_key *key, const char *path)
 {
-    struct form_rule form;
+    struct document_rule form;
     if (!rulebook_may_check(rule, key->key, key->key_len) ||
         rulebook_form_read(rule, &form) != CLI_OK) {
         return false;
     }
-    const bool is_setting = form_rule_is_setting(&form, key);
+    const bool is_setting = document_rule_is_setting(&form, key);
     const bool is_document = !is_setting && rulebook_matches(rule, key->key, key->key_len);
     if (is_document) {
-        form_doubt(form.syntax, key->value, key->value_len, rulebook_warner(path));
+        document_doubt(form.syntax, key->value, key->value_len, rulebook_warner(path));
     }
-    form_schema_free(form.schema);
+    document_schema_free(form.schema);
     return is_setting || is_document;
 }
 
@@ -35,11 +35,11 @@ static bool form_look(const json_t *rule, const struct form_key *key, const char
 static int verdict_print(struct cli *cli, const struct tierkv_operation *put, const char *path)
 {
     const char *key = put->key;
-    const struct form_key checked = {.key = key,
-                                     .key_len = put->key_len,
-                                     .value = put->value,
-                                     .value_len = put->value_len,
-                                     .flags = put->flags};
+    const struct document_key checked = {.key = key,
+                                         .key_len = put->key_len,
+                                         .value = put->value,
+                                         .value_len = put->value_len,
+                                         .flags = put->flags};
     const json_t *rules = rulebook_read(cli);
     json_t *verdict = json_pack("{s[]}", "rules"), *names = json_object_get(verdict, "rules");
     bool good = verdict != NULL && row_bytes_set(verdict, "key", key, strlen(key));

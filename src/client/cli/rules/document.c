@@ -46,14 +46,14 @@ static bool is_document(const json_t *rule, const struct input *input, const str
 }
 
 /* Whether the schema names one of the input's keys. */
-static bool names_any(const struct form_rule *form, const struct reach *reach)
+static bool names_any(const struct document_rule *form, const struct reach *reach)
 {
     struct input_cursor cursor;
     bool names = false;
     for (input_cursor_open_span(&cursor, reach->input, &reach->span); cursor.row != NULL && !names;
          input_cursor_next(&cursor)) {
-        names = form_rule_names(
-            form, &(struct form_key){.key = cursor.row->key, .key_len = cursor.row->key_len});
+        names = document_rule_names(
+            form, &(struct document_key){.key = cursor.row->key, .key_len = cursor.row->key_len});
     }
     (void)input_cursor_close(&cursor, CLI_OK);
     return names;
@@ -61,17 +61,17 @@ static bool names_any(const struct form_rule *form, const struct reach *reach)
 
 /* Whether the import goes into a subfolder of the rule's prefix for which the schema has no
  * property. */
-static bool is_astray(const struct form_rule *form, const struct reach *reach)
+static bool is_astray(const struct document_rule *form, const struct reach *reach)
 {
     const struct input *input = reach->input;
     return input->prefix != NULL &&
-           form_rule_folder(form, input->prefix, input->prefix_len) < input->prefix_len &&
+           document_rule_folder(form, input->prefix, input->prefix_len) < input->prefix_len &&
            !names_any(form, reach);
 }
 
 /* Prints advice on the likely cause of a schema violation, if there is any. */
-static void print_schema_advice(const struct form_rule *form, const struct reach *reach,
-                                const struct form_fault *fault)
+static void print_schema_advice(const struct document_rule *form, const struct reach *reach,
+                                const struct document_fault *fault)
 {
     if (is_astray(form, reach)) {
         fprintf(stderr,
@@ -87,13 +87,14 @@ static void print_schema_advice(const struct form_rule *form, const struct reach
 
 /* Validates `text` against `form`, and prints a violation. The string `how` is inserted into that
  * message after the name of the input. */
-static int text_check(const json_t *rule, const struct form_rule *form, const struct reach *reach,
-                      const char *text, size_t n, const char *how)
+static int text_check(const json_t *rule, const struct document_rule *form,
+                      const struct reach *reach, const char *text, size_t n, const char *how)
 {
     const struct input *input = reach->input;
-    struct form_fault fault;
-    const enum form_result result = form_check(form->syntax, form->schema, text, n, &fault);
-    if (result == FORM_BROKEN) {
+    struct document_fault fault;
+    const enum document_result result =
+        document_text_check(form->syntax, form->schema, text, n, &fault);
+    if (result == DOCUMENT_BROKEN) {
         /* The validator's message may name a YAML document by its line and by its number. If `text`
          * was generated from fields, its line numbers do not match the user's file, so remove the
          * line from the message. */
@@ -111,7 +112,7 @@ static int text_check(const json_t *rule, const struct form_rule *form, const st
         }
         return CLI_REFUSED;
     }
-    if (result != FORM_FITS) {
+    if (result != DOCUMENT_FITS) {
         return cli_no_memory();
     }
     return CLI_OK;
@@ -120,7 +121,7 @@ static int text_check(const json_t *rule, const struct form_rule *form, const st
 /* ---- Validating the fields as they will be after the import ---- */
 
 struct future {
-    const struct form_rule *form;
+    const struct document_rule *form;
     const struct reach *reach;
     struct settings settings;
     size_t n_own;
@@ -135,10 +136,11 @@ static int add_input_fields(struct future *future, bool takes_all)
     input_cursor_open_span(&cursor, input, &future->reach->span);
     for (; cursor.row != NULL; input_cursor_next(&cursor)) {
         const struct tierkv_row *row = cursor.row;
-        const size_t folder = form_rule_folder(future->form, row->key, row->key_len);
-        struct form_key key = rulebook_key(row);
-        key.flags = input->has_shapes ? FORM_HINT_WIDE : key.flags;
-        if (folder >= row->key_len || !(takes_all || form_rule_is_setting(future->form, &key))) {
+        const size_t folder = document_rule_folder(future->form, row->key, row->key_len);
+        struct document_key key = rulebook_key(row);
+        key.flags = input->has_shapes ? DOCUMENT_HINT_WIDE : key.flags;
+        if (folder >= row->key_len ||
+            !(takes_all || document_rule_is_setting(future->form, &key))) {
             continue;
         }
         if (!row_to_setting(row, folder, &future->settings)) {
@@ -168,7 +170,7 @@ static bool stays(const struct cli *cli, struct input_cursor *cursor,
  * without printing an error, if the user may not read all of the rule's prefix. */
 static int stored_add(struct cli *cli, struct future *future)
 {
-    const struct form_rule *form = future->form;
+    const struct document_rule *form = future->form;
     const struct tierkv_row *row = NULL;
     struct rows rows;
     struct input_cursor cursor;
@@ -187,11 +189,11 @@ static int stored_add(struct cli *cli, struct future *future)
             code = CLI_UNAVAILABLE;
             break;
         }
-        const struct form_key key = rulebook_key(row);
-        if (!form_rule_is_setting(form, &key)) {
+        const struct document_key key = rulebook_key(row);
+        if (!document_rule_is_setting(form, &key)) {
             continue;
         }
-        if (!row_to_setting(row, form_rule_folder(form, row->key, row->key_len),
+        if (!row_to_setting(row, document_rule_folder(form, row->key, row->key_len),
                             &future->settings)) {
             code = cli_no_memory();
             break;
@@ -221,8 +223,9 @@ static int unchecked_refuse(const struct cli *cli, const json_t *rule, const cha
 
 /* Validates the file that `tierkv render` would write after the import. `takes_all` means that the
  * imported file has the rule's suffix, so all its keys count as fields. */
-static int check_rendered_file(struct cli *cli, const json_t *rule, const struct form_rule *form,
-                               const struct reach *reach, bool takes_all)
+static int check_rendered_file(struct cli *cli, const json_t *rule,
+                               const struct document_rule *form, const struct reach *reach,
+                               bool takes_all)
 {
     struct future future = {.form = form, .reach = reach};
     struct settings_format_error error;
@@ -241,7 +244,7 @@ static int check_rendered_file(struct cli *cli, const json_t *rule, const struct
     if (code != CLI_OK) {
         goto done;
     }
-    if (!format_write(format_named(form_syntax_name(form->syntax)), &future.settings, &text, &n,
+    if (!format_write(format_named(document_syntax_name(form->syntax)), &future.settings, &text, &n,
                       &error)) {
         code = unchecked_refuse(cli, rule, error.message);
         goto done;
@@ -259,7 +262,7 @@ done:
 /* Checks a file that is imported into a subfolder which the schema does not describe. Nothing else
  * would check such a file, so its fields must fit as if it were imported into the rule's prefix
  * itself. */
-static int check_as_root(const json_t *rule, const struct form_rule *form,
+static int check_as_root(const json_t *rule, const struct document_rule *form,
                          const struct reach *reach)
 {
     const struct input *input = reach->input;
@@ -269,13 +272,14 @@ static int check_as_root(const json_t *rule, const struct form_rule *form,
         json_object_size(json_object_get(schema, "patternProperties")) > 0) {
         return CLI_OK;
     }
-    struct form_rule moved = *form;
+    struct document_rule moved = *form;
     moved.prefix = input->prefix;
     for (size_t i = 0; i < input->n; i++) {
-        struct form_key key = rulebook_key(&input->rows[i]);
-        struct form_fault fault;
+        struct document_key key = rulebook_key(&input->rows[i]);
+        struct document_fault fault;
         key.flags = shape_to_flags(input->origins[i].shape, 1);
-        if (form_rule_names(&moved, &key) && form_rule_check(&moved, &key, &fault) == FORM_BROKEN) {
+        if (document_rule_names(&moved, &key) &&
+            document_rule_check(&moved, &key, &fault) == DOCUMENT_BROKEN) {
             fprintf(stderr, "tierkv: %s breaks rule \"%s\"", name_of(input),
                     row_text(rule, "name"));
             rulebook_fault_write(stderr, &fault);
@@ -289,7 +293,7 @@ static int check_as_root(const json_t *rule, const struct form_rule *form,
 
 /* Checks the input against one rule. `key` is the key that the file would have if it were stored as
  * one value. It is NULL if the input is not a file that gets split into fields. */
-static int rule_check(struct cli *cli, const json_t *rule, const struct form_rule *form,
+static int rule_check(struct cli *cli, const json_t *rule, const struct document_rule *form,
                       const struct reach *reach, const char *key)
 {
     const struct input *input = reach->input;
@@ -312,8 +316,8 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct form_rul
         return check_as_root(rule, form, reach);
     }
     const bool is_guarded =
-        form->schema != NULL && form_rule_folder(form, key, strlen(key)) == input->prefix_len;
-    const struct form_rule syntax = {.syntax = form->syntax};
+        form->schema != NULL && document_rule_folder(form, key, strlen(key)) == input->prefix_len;
+    const struct document_rule syntax = {.syntax = form->syntax};
     const int code = text_check(rule, is_guarded ? &syntax : form, reach, input->document,
                                 input->document_len, "");
     if (code == CLI_REFUSED) {
@@ -345,9 +349,9 @@ static void warn_about_yaml(const json_t *rule, const struct reach *reach)
     input_cursor_open_span(&cursor, input, &reach->span);
     for (; cursor.row != NULL; input_cursor_next(&cursor)) {
         const struct tierkv_row *row = cursor.row;
-        const struct form_key key = rulebook_key(row);
-        if (is_document(rule, input, row) && !form_key_has_hint(&key)) {
-            form_doubt(FORM_YAML, row->value, row->value_len, rulebook_warner(row->key));
+        const struct document_key key = rulebook_key(row);
+        if (is_document(rule, input, row) && !document_key_has_hint(&key)) {
+            document_doubt(DOCUMENT_YAML, row->value, row->value_len, rulebook_warner(row->key));
         }
     }
     /* If the input cannot be read, the comparison fails too. */
@@ -396,26 +400,26 @@ struct contents {
     bool has_other; /* Some key is neither clearly a file, nor already stored as a field */
 };
 
-static void contents_add(struct contents *contents, const struct form_rule *form,
-                         const struct form_key *key, bool is_into_section)
+static void contents_add(struct contents *contents, const struct document_rule *form,
+                         const struct document_key *key, bool is_into_section)
 {
-    const enum form_kind kind = form_rule_shown_kind(form, key);
-    contents->has_file |= kind == FORM_FILE;
+    const enum document_kind kind = document_rule_shown_kind(form, key);
+    contents->has_file |= kind == DOCUMENT_FILE;
     if (!contents->has_file && !contents->has_field) {
         contents->has_field =
-            kind == FORM_SETTING || form_rule_finds_field(form, key, is_into_section);
+            kind == DOCUMENT_SETTING || document_rule_finds_field(form, key, is_into_section);
     }
 }
 
-static void contents_add_stored(struct contents *contents, const struct form_rule *form,
-                                const struct form_key *key)
+static void contents_add_stored(struct contents *contents, const struct document_rule *form,
+                                const struct document_key *key)
 {
-    if (contents->has_other || form_key_is_marker(key) ||
-        form_rule_shown_kind(form, key) == FORM_FILE) {
+    if (contents->has_other || document_key_is_marker(key) ||
+        document_rule_shown_kind(form, key) == DOCUMENT_FILE) {
         return;
     }
     const bool is_field =
-        *form->suffix == '\0' && form->store_ask(form, key, false) == FORM_SETTING;
+        *form->suffix == '\0' && form->store_ask(form, key, false) == DOCUMENT_SETTING;
     contents->has_stored_field |= is_field;
     contents->has_other = !is_field;
 }
@@ -425,7 +429,7 @@ static int contents_add_reach(struct contents *contents, struct cli *cli, const 
                               const struct reach *reach, bool of_stored)
 {
     struct rulebook_store store = {.cli = cli};
-    struct form_rule form = {0};
+    struct document_rule form = {0};
     struct input_cursor cursor;
     const int code = rulebook_form_read(rule, &form);
     if (code != CLI_OK) {
@@ -435,7 +439,7 @@ static int contents_add_reach(struct contents *contents, struct cli *cli, const 
     input_cursor_open_span(&cursor, reach->input, &reach->span);
     for (; cursor.row != NULL && !contents->has_file && !contents->has_other;
          input_cursor_next(&cursor)) {
-        struct form_key key = rulebook_key(cursor.row);
+        struct document_key key = rulebook_key(cursor.row);
         key.flags = 0;
         if (!rulebook_may_check(rule, key.key, key.key_len)) {
             continue;
@@ -444,10 +448,11 @@ static int contents_add_reach(struct contents *contents, struct cli *cli, const 
             contents_add_stored(contents, &form, &key);
         } else {
             contents_add(contents, &form, &key,
-                         form_rule_folder(&form, key.key, key.key_len) < reach->input->prefix_len);
+                         document_rule_folder(&form, key.key, key.key_len) <
+                             reach->input->prefix_len);
         }
     }
-    form_schema_free(form.schema);
+    document_schema_free(form.schema);
     return input_cursor_close(&cursor, CLI_OK);
 }
 
@@ -508,7 +513,7 @@ int document_check(struct cli *cli, const struct input *input)
     code = reaches_find(cli, input, &reaches);
     for (size_t i = 0; code == CLI_OK && i < json_array_size(rules); i++) {
         const json_t *rule = json_array_get(rules, i);
-        struct form_rule form = {0};
+        struct document_rule form = {0};
         assert(reaches[i].input == input);
         warn_about_yaml(rule, &reaches[i]);
         if (reaches[i].may_check || (key != NULL && rulebook_may_check(rule, key, strlen(key)))) {
@@ -517,7 +522,7 @@ int document_check(struct cli *cli, const struct input *input)
                 code = rule_check(cli, rule, &form, &reaches[i], key);
             }
         }
-        form_schema_free(form.schema);
+        document_schema_free(form.schema);
     }
     free(reaches);
     free(key);

@@ -27,7 +27,7 @@ static void forms_read(struct field_types *field_types, const json_t *rules, con
 {
     for (size_t i = 0; i < json_array_size(rules); i++) {
         const json_t *rule = json_array_get(rules, i);
-        const struct form_rule form = rulebook_form(rule);
+        const struct document_rule form = rulebook_form(rule);
         if (json_object_get(rule, "schema") != NULL &&
             (text_begins(prefix, strlen(prefix), form.prefix) ||
              text_begins(form.prefix, strlen(form.prefix), prefix))) {
@@ -64,27 +64,27 @@ int field_types_read(struct cli *cli, const char *prefix, struct field_types *fi
 void field_types_free(struct field_types *field_types)
 {
     for (size_t i = 0; i < field_types->n; i++) {
-        form_schema_free(field_types->forms[i].schema);
+        document_schema_free(field_types->forms[i].schema);
     }
     free(field_types->forms);
     rule_index_free(field_types->index);
     json_decref(field_types->answer);
 }
 
-void field_types_apply(const struct form_rule *form, const struct tierkv_row *row,
+void field_types_apply(const struct document_rule *form, const struct tierkv_row *row,
                        struct setting *setting)
 {
-    const struct form_key key = rulebook_key(row);
+    const struct document_key key = rulebook_key(row);
     fields_type_apply(form, &key, setting);
 }
 
 /* Returns the next schema of a search that belongs to a team, or to an administrator. Returns NULL
  * at the end. */
-static const struct form_rule *form_next(const struct field_types *field_types,
-                                         struct rule_index_search *search, bool of_teams)
+static const struct document_rule *form_next(const struct field_types *field_types,
+                                             struct rule_index_search *search, bool of_teams)
 {
     while (rule_index_next(search)) {
-        const struct form_rule *form = &field_types->forms[search->number];
+        const struct document_rule *form = &field_types->forms[search->number];
         if (form->schema != NULL && (json_object_get(search->rule, "team") != NULL) == of_teams) {
             return form;
         }
@@ -94,12 +94,12 @@ static const struct form_rule *form_next(const struct field_types *field_types,
 
 static bool is_named_by_admin(const struct field_types *field_types, const struct tierkv_row *row)
 {
-    const struct form_key key = rulebook_key(row);
+    const struct document_key key = rulebook_key(row);
     struct rule_index_search search = rule_index_search(field_types->index, row->key, row->key_len);
-    const struct form_rule *form;
+    const struct document_rule *form;
 
     while ((form = form_next(field_types, &search, false)) != NULL) {
-        if (form_rule_names(form, &key)) {
+        if (document_rule_names(form, &key)) {
             return true;
         }
     }
@@ -111,7 +111,7 @@ void field_types_apply_all(const struct field_types *field_types, const struct t
 {
     struct rule_index_search admins = rule_index_search(field_types->index, row->key, row->key_len);
     struct rule_index_search teams = admins;
-    const struct form_rule *form;
+    const struct document_rule *form;
 
     while ((form = form_next(field_types, &admins, false)) != NULL) {
         field_types_apply(form, row, setting);

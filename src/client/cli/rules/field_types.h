@@ -15,7 +15,7 @@
 struct field_types {
     json_t *answer;
     struct rule_index *index;
-    struct form_rule *forms; /* One for each rule. It has no schema if the rule cannot apply */
+    struct document_rule *forms; /* One for each rule. It has no schema if the rule cannot apply */
     size_t n;
 };
 
@@ -26,7 +26,7 @@ int field_types_read(struct cli *cli, const char *prefix, struct field_types *fi
 void field_types_free(struct field_types *field_types);
 /* Sets the type and nesting that the schema of the rule `form` requires. `row` is a stored key, and
  * `setting` is the entry of the output file that was created from it. */
-void field_types_apply(const struct form_rule *form, const struct tierkv_row *row,
+void field_types_apply(const struct document_rule *form, const struct tierkv_row *row,
                        struct setting *setting);
 /* Calls field_types_apply() for the rules of `field_types`. If an administrator's schema names the
  * key, the schemas of teams are skipped, since their types could break it. */

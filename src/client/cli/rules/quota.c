@@ -106,7 +106,7 @@ static int growths_find(struct counting *counting, const struct rule_index_searc
     const struct tierkv_operation *high = &part->operations[end - 1];
     struct rows rows;
     rows_open(&rows, cli, low->key,
-              key_shared(low->key, high->key, number_least(low->key_len, high->key_len)), 0);
+              key_shared(low->key, high->key, number_min(low->key_len, high->key_len)), 0);
     rows.options.keys_only = rows.options.details = 1;
     rows.silent = true;
     int code = growths_compare(&rows, low, end - first, &growths[first]);

@@ -161,7 +161,7 @@ static int option_take(const struct cli_item *item, json_t *changes)
             return code;
         }
     } else if (strcmp(member, "format") == 0) {
-        if (form_syntax_named(text) != FORM_NONE) {
+        if (document_syntax_named(text) != DOCUMENT_NONE) {
             value = json_string(text);
         }
     } else if (limit_read(member, text, &number) && number > 0 && number <= INT64_MAX) {
@@ -412,12 +412,12 @@ static void warn_about_mistakes(struct cli *cli, const json_t *old, const json_t
     if (kept != NULL && (differs(old, rule, "schema") || differs(old, rule, "format"))) {
         text = cli_json_text(given != NULL ? given : kept);
     }
-    struct form_schema *schema = NULL;
-    if (text != NULL &&
-        form_schema_new(text, strlen(text), &schema, &(struct form_fault){0}) == FORM_FITS) {
-        form_schema_doubt(schema, rulebook_form(rule).syntax, rulebook_warner("the schema"));
+    struct document_schema *schema = NULL;
+    if (text != NULL && document_schema_new(text, strlen(text), &schema,
+                                            &(struct document_fault){0}) == DOCUMENT_FITS) {
+        document_schema_doubt(schema, rulebook_form(rule).syntax, rulebook_warner("the schema"));
     }
-    form_schema_free(schema);
+    document_schema_free(schema);
     free(text);
     if ((old == NULL || differs(old, rule, "prefix") || differs(old, rule, "suffix")) &&
         stored_keys_is_empty(cli, rule)) {

@@ -99,21 +99,22 @@ uint64_t rulebook_charge(size_t key_len, uint64_t value_len)
     return key_len + value_len + INDEX_BYTES;
 }
 
-struct form_rule rulebook_form(const json_t *rule)
+struct document_rule rulebook_form(const json_t *rule)
 {
-    return (struct form_rule){.syntax = form_syntax_named(row_text(rule, "format")),
-                              .prefix = row_text(rule, "prefix"),
-                              .suffix = row_text(rule, "suffix")};
+    return (struct document_rule){.syntax = document_syntax_named(row_text(rule, "format")),
+                                  .prefix = row_text(rule, "prefix"),
+                                  .suffix = row_text(rule, "suffix")};
 }
 
 bool rulebook_may_check(const json_t *rule, const void *key, size_t key_len)
 {
-    const struct form_rule form = rulebook_form(rule);
-    return form.syntax != FORM_NONE &&
-           (!text_begins(key, key_len, FORM_STAGE) || strlen(form.prefix) >= FORM_STAGE_BYTES) &&
+    const struct document_rule form = rulebook_form(rule);
+    return form.syntax != DOCUMENT_NONE &&
+           (!text_begins(key, key_len, DOCUMENT_STAGE) ||
+            strlen(form.prefix) >= DOCUMENT_STAGE_BYTES) &&
            (rulebook_matches(rule, key, key_len) ||
             (json_object_get(rule, "schema") != NULL &&
-             form_rule_folder(&form, key, key_len) < key_len));
+             document_rule_folder(&form, key, key_len) < key_len));
 }
 
 size_t rulebook_mark_drop(struct cli *cli, const char *key, size_t key_len, const char *value,
@@ -138,8 +139,8 @@ size_t rulebook_mark_drop(struct cli *cli, const char *key, size_t key_len, cons
 
 struct tierkv_row rulebook_unmarked(struct cli *cli, const struct tierkv_row *row)
 {
-    const struct form_key key = rulebook_key(row);
-    if (form_key_has_hint(&key)) {
+    const struct document_key key = rulebook_key(row);
+    if (document_key_has_hint(&key)) {
         return *row;
     }
     const size_t mark = rulebook_mark_drop(cli, row->key, row->key_len, row->value, row->value_len);
@@ -151,37 +152,37 @@ struct tierkv_row rulebook_unmarked(struct cli *cli, const struct tierkv_row *ro
     return copy;
 }
 
-struct form_key rulebook_key(const struct tierkv_row *row)
+struct document_key rulebook_key(const struct tierkv_row *row)
 {
-    return (struct form_key){.key = row->key,
-                             .key_len = row->key_len,
-                             .value = row->value,
-                             .value_len = row->value_len,
-                             .flags = row->flags,
-                             .lease = row->lease,
-                             .holder = row->holder};
+    return (struct document_key){.key = row->key,
+                                 .key_len = row->key_len,
+                                 .value = row->value,
+                                 .value_len = row->value_len,
+                                 .flags = row->flags,
+                                 .lease = row->lease,
+                                 .holder = row->holder};
 }
 
-int rulebook_form_read(const json_t *rule, struct form_rule *ret_form)
+int rulebook_form_read(const json_t *rule, struct document_rule *ret_form)
 {
-    struct form_rule form = rulebook_form(rule);
+    struct document_rule form = rulebook_form(rule);
     const json_t *schema = json_object_get(rule, "schema");
-    struct form_fault fault;
-    enum form_result result = FORM_FITS;
+    struct document_fault fault;
+    enum document_result result = DOCUMENT_FITS;
     if (schema != NULL) {
         char *text = cli_json_text(schema);
         if (text == NULL) {
             return cli_no_memory();
         }
-        result = form_schema_new(text, strlen(text), &form.schema, &fault);
+        result = document_schema_new(text, strlen(text), &form.schema, &fault);
         free(text);
     }
-    if (result == FORM_BROKEN) {
+    if (result == DOCUMENT_BROKEN) {
         fputs("tierkv: the schema cannot be used", stderr);
         rulebook_fault_write(stderr, &fault);
         return CLI_FAILED;
     }
-    if (result == FORM_NO_MEMORY) {
+    if (result == DOCUMENT_NO_MEMORY) {
         return cli_no_memory();
     }
     *ret_form = form;
@@ -190,26 +191,26 @@ int rulebook_form_read(const json_t *rule, struct form_rule *ret_form)
 
 /* Reads stored keys to learn whether they are whole files or fields. With `is_own`, classifies the
  * key `start` itself. Otherwise classifies the first LISTED_MAX keys with that prefix together.
- * Returns FORM_UNKNOWN if the request fails. */
-static enum form_kind kind_read(const struct form_rule *form, const char *start, size_t n,
-                                bool is_own)
+ * Returns DOCUMENT_UNKNOWN if the request fails. */
+static enum document_kind kind_read(const struct document_rule *form, const char *start, size_t n,
+                                    bool is_own)
 {
     const struct rulebook_store *store = form->store;
     const struct tierkv_list_options options = {
         .prefix = start, .prefix_len = n, .limit = is_own ? 1 : LISTED_MAX, .peek = 1};
     struct tierkv_rows *page = NULL;
-    enum form_kind found = FORM_UNKNOWN;
+    enum document_kind found = DOCUMENT_UNKNOWN;
     if (!own_rights_may_list(store->cli, start, n) ||
         tierkv_list(store->cli->client, &options, &page) != 0) {
-        return FORM_UNKNOWN;
+        return DOCUMENT_UNKNOWN;
     }
-    for (size_t i = 0; i < page->n && found != FORM_SETTING; i++) {
-        const struct form_key stored = rulebook_key(&page->rows[i]);
+    for (size_t i = 0; i < page->n && found != DOCUMENT_SETTING; i++) {
+        const struct document_key stored = rulebook_key(&page->rows[i]);
         if (!is_own) {
-            const enum form_kind kind = form_rule_shown_kind(form, &stored);
+            const enum document_kind kind = document_rule_shown_kind(form, &stored);
             found = kind > found ? kind : found;
         } else if (stored.key_len == n) {
-            found = form_rule_own_kind(form, &stored);
+            found = document_rule_own_kind(form, &stored);
         }
     }
     tierkv_rows_free(page);
@@ -218,10 +219,11 @@ static enum form_kind kind_read(const struct form_rule *form, const char *start,
 
 /* Returns whether the stored keys in the same folder as `key` are files or fields. If that is
  * unclear, looks at the rule's prefix. Caches the result for the last folder. */
-static enum form_kind neighbours_ask(const struct form_rule *form, const struct form_key *key)
+static enum document_kind neighbours_ask(const struct document_rule *form,
+                                         const struct document_key *key)
 {
     struct rulebook_store *store = form->store;
-    const size_t root = form_rule_folder(form, key->key, key->key_len);
+    const size_t root = document_rule_folder(form, key->key, key->key_len);
     const char *slash = memrchr(key->key, '/', key->key_len);
     /* When all stored keys are checked, list only the rule's prefix. One request for each folder
      * would cost too much. */
@@ -230,7 +232,7 @@ static enum form_kind neighbours_ask(const struct form_rule *form, const struct 
         return store->kind;
     }
     store->kind = kind_read(form, key->key, n, false);
-    if (store->kind == FORM_UNKNOWN && root < n) {
+    if (store->kind == DOCUMENT_UNKNOWN && root < n) {
         store->kind = kind_read(form, key->key, root, false);
     }
     store->has_listed = n <= sizeof(store->folder);
@@ -241,8 +243,8 @@ static enum form_kind neighbours_ask(const struct form_rule *form, const struct 
     return store->kind;
 }
 
-static enum form_kind store_ask(const struct form_rule *form, const struct form_key *key,
-                                bool of_neighbours)
+static enum document_kind store_ask(const struct document_rule *form,
+                                    const struct document_key *key, bool of_neighbours)
 {
     const struct rulebook_store *store = form->store;
     if (of_neighbours) {
@@ -252,18 +254,18 @@ static enum form_kind store_ask(const struct form_rule *form, const struct form_
         /* `key` is itself the stored key, which may predate the rule and violate it. So accept only
          * strong evidence of its kind. kind_read() would also guess "file" from a value that is
          * invalid as a field. */
-        return form_rule_shown_kind(form, key);
+        return document_rule_shown_kind(form, key);
     }
     return kind_read(form, key->key, key->key_len, true);
 }
 
-void rulebook_store_attach(struct rulebook_store *store, struct form_rule *form)
+void rulebook_store_attach(struct rulebook_store *store, struct document_rule *form)
 {
     form->store_ask = store_ask;
     form->store = store;
 }
 
-void rulebook_fault_write(FILE *out, const struct form_fault *fault)
+void rulebook_fault_write(FILE *out, const struct document_fault *fault)
 {
     if (fault->has_pointer) {
         fputs(fault->pointer[0] != '\0' ? " at " : " at the top level", out);
@@ -281,7 +283,7 @@ void rulebook_fault_write(FILE *out, const struct form_fault *fault)
 static const char *doubted;
 static size_t n_doubts;
 
-static void doubt_print(const struct form_fault *doubt)
+static void doubt_print(const struct document_fault *doubt)
 {
     if (++n_doubts <= DOUBTS_MAX) {
         fputs("tierkv: warning: in ", stderr);
@@ -292,7 +294,7 @@ static void doubt_print(const struct form_fault *doubt)
     }
 }
 
-form_tell *rulebook_warner(const char *name)
+document_tell *rulebook_warner(const char *name)
 {
     doubted = name;
     return doubt_print;

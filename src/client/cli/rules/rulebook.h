@@ -43,14 +43,14 @@ struct tierkv_row rulebook_unmarked(struct cli *cli, const struct tierkv_row *ro
 /* These two functions convert a JSON rule and a stored key into the structs that the validator
  * (document/schema/rule.h) takes. The results borrow the strings of the argument. rulebook_form() leaves
  * out the schema. */
-struct form_rule rulebook_form(const json_t *rule);
-struct form_key rulebook_key(const struct tierkv_row *row);
+struct document_rule rulebook_form(const json_t *rule);
+struct document_key rulebook_key(const struct tierkv_row *row);
 /* Like rulebook_form(), but also compiles the schema, which the caller frees with
- * form_schema_free(). Returns an exit code, and prints errors. */
-int rulebook_form_read(const json_t *rule, struct form_rule *ret_form);
+ * document_schema_free(). Returns an exit code, and prints errors. */
+int rulebook_form_read(const json_t *rule, struct document_rule *ret_form);
 
 /* The validator must know whether a key holds a whole file or one field. It asks the callback
- * form_rule.store_ask, which looks at the keys stored in the cluster, as the server does. This
+ * document_rule.store_ask, which looks at the keys stored in the cluster, as the server does. This
  * struct is the state of that callback. Keys that the user may not read count as absent. */
 struct rulebook_store {
     struct cli *cli;
@@ -58,15 +58,15 @@ struct rulebook_store {
     bool has_listed;
     char folder[256]; /* The folder that was listed last; a longer name is not cached */
     size_t folder_len;
-    enum form_kind kind; /* Whether the keys in `folder` are files or fields */
+    enum document_kind kind; /* Whether the keys in `folder` are files or fields */
 };
-void rulebook_store_attach(struct rulebook_store *store, struct form_rule *form);
+void rulebook_store_attach(struct rulebook_store *store, struct document_rule *form);
 
 /* Returns a callback that prints warnings about the file, key or schema called `name`. The name
  * applies until the next call. A process prints only a limited number of these warnings. */
-form_tell *rulebook_warner(const char *name);
+document_tell *rulebook_warner(const char *name);
 /* Prints the rest of an error line about an invalid value: where in the value the error is, the
  * validator's message, and a newline. */
-void rulebook_fault_write(FILE *out, const struct form_fault *fault);
+void rulebook_fault_write(FILE *out, const struct document_fault *fault);
 
 #endif

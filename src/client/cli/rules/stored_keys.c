@@ -16,14 +16,14 @@
 #define SEARCHED_MAX 100000
 
 struct stock {
-    struct form_rule form;
+    struct document_rule form;
     uint64_t keys, bytes, n_settings, n_broken;
     /* With --json, the array that collects the violations. If NULL, they are printed. */
     json_t *broken;
 };
 
 /* Returns a JSON object that describes one key's violation, or NULL if out of memory. */
-static json_t *finding_make(const struct tierkv_row *row, const struct form_fault *fault)
+static json_t *finding_make(const struct tierkv_row *row, const struct document_fault *fault)
 {
     json_t *finding =
         json_pack("{ss ss* so* so*}", "message", fault->message, "pointer",
@@ -40,27 +40,27 @@ static json_t *finding_make(const struct tierkv_row *row, const struct form_faul
 /* Adds one stored key to the totals, and checks its value. Prints or collects a violation. */
 static int row_count(struct stock *stock, const json_t *rule, const struct tierkv_row *row)
 {
-    const struct form_key key = rulebook_key(row);
+    const struct document_key key = rulebook_key(row);
     const bool has_form =
-        stock->form.syntax != FORM_NONE && rulebook_may_check(rule, row->key, row->key_len);
-    struct form_fault fault;
+        stock->form.syntax != DOCUMENT_NONE && rulebook_may_check(rule, row->key, row->key_len);
+    struct document_fault fault;
     if (rulebook_matches(rule, row->key, row->key_len)) {
         stock->keys++;
         stock->bytes +=
             rulebook_charge(row->key_len, row->value != NULL ? row->value_len : row->size);
     } else {
         time_limit_begin(TIME_LIMIT_CHECK_MS);
-        const bool is_setting = has_form && form_rule_is_setting(&stock->form, &key);
+        const bool is_setting = has_form && document_rule_is_setting(&stock->form, &key);
         stock->n_settings += time_limit_end() && is_setting;
     }
     if (!has_form) {
         return CLI_OK;
     }
-    const enum form_result result = form_rule_check_in_time(&stock->form, &key, &fault);
-    if (result == FORM_NO_MEMORY) {
+    const enum document_result result = document_rule_check_in_time(&stock->form, &key, &fault);
+    if (result == DOCUMENT_NO_MEMORY) {
         return cli_no_memory();
     }
-    if (result == FORM_FITS || ++stock->n_broken > LISTED_MAX) {
+    if (result == DOCUMENT_FITS || ++stock->n_broken > LISTED_MAX) {
         return CLI_OK;
     }
     if (stock->broken != NULL) {
@@ -80,7 +80,7 @@ static int rows_count(struct cli *cli, const json_t *rule, struct stock *stock)
     const struct tierkv_row *row = NULL;
     struct rows rows;
     rows_open(&rows, cli, prefix, strlen(prefix), 0);
-    rows.options.keys_only = rows.options.details = stock->form.syntax == FORM_NONE;
+    rows.options.keys_only = rows.options.details = stock->form.syntax == DOCUMENT_NONE;
     int code = rows_next(&rows, &row);
     while (code == CLI_OK && row != NULL) {
         code = row_count(stock, rule, row);
@@ -147,7 +147,7 @@ int stored_keys_check(struct cli *cli, const json_t *rule, bool checks_form, boo
     if (code == CLI_OK) {
         code = cli_print_finish();
     }
-    form_schema_free(stock.form.schema);
+    document_schema_free(stock.form.schema);
     if (code != CLI_OK) {
         return code;
     }

@@ -37,17 +37,17 @@ void driver_leader_conflict_open(struct driver *driver, bool state_may_be_later)
         return;
     }
     const raft_term last_term = term_at(driver, driver->log.last);
-    dissent->term_max = number_most(last_term, driver->disk_term);
+    dissent->term_max = number_max(last_term, driver->disk_term);
     if (last_term == dissent->term_max) {
-        dissent->exact_index = number_least(driver->applied, driver->log.last);
+        dissent->exact_index = number_min(driver->applied, driver->log.last);
     }
 }
 
 /* The last entry of the log that is known to be committed. */
 static raft_index certain_index(const struct driver *driver)
 {
-    const raft_index committed = number_most(driver->committed_seen, driver->raft.commit_index);
-    return number_least(number_most(committed, driver->dissent.exact_index), driver->log.last);
+    const raft_index committed = number_max(driver->committed_seen, driver->raft.commit_index);
+    return number_min(number_max(committed, driver->dissent.exact_index), driver->log.last);
 }
 
 /* Returns whether a log that contains this entry must lack some entry that is committed here. The
@@ -95,7 +95,7 @@ static void check_leader_entries(struct driver *driver, raft_id leader,
     if (append->prev_log_index >= DRIVER_NONCE_BASE) {
         return;
     }
-    dissent->heard.commit_index = number_most(dissent->heard.commit_index, append->leader_commit);
+    dissent->heard.commit_index = number_max(dissent->heard.commit_index, append->leader_commit);
     check_leader_entry(driver, leader, append->prev_log_index, append->prev_log_term);
     for (unsigned i = 0; i < append->n_entries; i++) {
         check_leader_entry(driver, leader, append->prev_log_index + 1 + i, append->entries[i].term);
@@ -130,7 +130,7 @@ static bool leader_is_refused(struct driver *driver, const struct raft_message *
      * never committed. A state that was copied from another node may rightly contradict such
      * entries. */
     dissent->is_outvoted =
-        dissent->heard.commit_index >= number_most(dissent->heard.own_index, dissent->index);
+        dissent->heard.commit_index >= number_max(dissent->heard.own_index, dissent->index);
     return true;
 }
 

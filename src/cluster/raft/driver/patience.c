@@ -57,11 +57,11 @@ static uint64_t patience_ms(const struct driver *driver)
     if (!patience->adapts || !knows_leader || patience->heard_ms < patience->wary_until_ms) {
         return timeout_ms;
     }
-    const uint64_t least_ms = number_most(PATIENCE_MS_MIN, heartbeat_ms * 5 / 2);
+    const uint64_t least_ms = number_max(PATIENCE_MS_MIN, heartbeat_ms * 5 / 2);
     const uint64_t link_ms = heartbeat_ms +
                              LATENESS_FACTOR * lateness_ms(patience, patience->heard_ms) +
                              ROUND_TRIPS * driver->failover.round_trip_ms;
-    return number_least(number_most(least_ms, link_ms), timeout_ms);
+    return number_min(number_max(least_ms, link_ms), timeout_ms);
 }
 
 void driver_patience_leader_heard(struct driver *driver, raft_id leader)
@@ -124,7 +124,7 @@ uint64_t driver_patience_end_ms(const struct driver *driver)
 uint64_t driver_patience_due_ms(const struct driver *driver)
 {
     const uint64_t end_ms = driver_patience_end_ms(driver);
-    return end_ms < limit_ms(driver) ? number_least(driver->patience.look_ms, end_ms) : end_ms;
+    return end_ms < limit_ms(driver) ? number_min(driver->patience.look_ms, end_ms) : end_ms;
 }
 
 void driver_patience_look(struct driver *driver, uint64_t now, uint64_t due_ms)

@@ -64,7 +64,7 @@ static bool has_recovered(struct disk_room *room, uint64_t now_ms)
     if (now_ms - room->enough_ms < room->wait_ms) {
         return false;
     }
-    room->wait_ms = number_least(2 * room->wait_ms, WAIT_MS_MAX);
+    room->wait_ms = number_min(2 * room->wait_ms, WAIT_MS_MAX);
     return true;
 }
 
@@ -72,8 +72,8 @@ static bool has_recovered(struct disk_room *room, uint64_t now_ms)
  * log_least_bytes. */
 static uint64_t left(const struct disk_room *room, uint64_t usable_bytes, uint64_t log_bytes)
 {
-    return number_least(less(usable_bytes, room->least_bytes),
-                        less(log_bytes, room->log_least_bytes));
+    return number_min(less(usable_bytes, room->least_bytes),
+                      less(log_bytes, room->log_least_bytes));
 }
 
 /* Whether so much data is unflushed that the space left is only known after the next flush. */

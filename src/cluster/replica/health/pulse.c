@@ -62,17 +62,17 @@ enum { ECHO_FLAGS, ECHO_WALL, ECHO_SKEW, ECHO_BALLOT, ECHO_WINNER, ECHO_WORDS };
 
 /* ---- Encoding and decoding the 64-bit words of pulses and echoes ---- */
 
-static void words_send(struct replica *replica, enum forward_kind kind, raft_id to, uint64_t run,
+static void words_send(struct replica *replica, enum messages_kind kind, raft_id to, uint64_t run,
                        uint64_t number, const uint64_t *words, size_t n)
 {
-    struct forward_batch *batch = &replica->pulse->batch;
-    forward_batch_begin(batch, kind, run);
-    unsigned char *frame = forward_batch_add(batch, number, 8 * n);
+    struct messages_batch *batch = &replica->pulse->batch;
+    messages_batch_begin(batch, kind, run);
+    unsigned char *frame = messages_batch_add(batch, number, 8 * n);
     if (frame != NULL) {
         for (size_t i = 0; i < n; i++) {
             bytes_little_endian_put(frame + 8 * i, words[i], 8);
         }
-        (void)forward_batch_send(batch, &replica->driver, to);
+        (void)messages_batch_send(batch, &replica->driver, to);
     }
 }
 
@@ -208,7 +208,7 @@ static void send_ballot(struct replica *replica, raft_id to, uint64_t winner)
 {
     const uint64_t echo[ECHO_WORDS] = {
         [ECHO_BALLOT] = replica->pulse->census.ballot_index, [ECHO_WINNER] = winner};
-    words_send(replica, FORWARD_ECHO, to, 0, 0, echo, ECHO_WORDS);
+    words_send(replica, MESSAGES_ECHO, to, 0, 0, echo, ECHO_WORDS);
 }
 
 /* Evaluates the reported states. Decides whether the leader's state is disputed, and notifies each
@@ -321,7 +321,7 @@ static void pulse_answer(struct replica *replica, raft_id from, uint64_t run, ui
     if (atomic_load(&replica->status.in_wrong_cluster)) {
         echo[ECHO_FLAGS] |= FLAG_WRONG_CLUSTER;
     }
-    words_send(replica, FORWARD_ECHO, from, run, number, echo, ECHO_WORDS);
+    words_send(replica, MESSAGES_ECHO, from, run, number, echo, ECHO_WORDS);
 }
 
 /* Updates the leader's own row in its table of reports, drops the rows of silent members, and
@@ -384,7 +384,7 @@ static void pulse_send(struct replica *replica)
                                          pulse->vote.index,
                                          pulse->vote.fingerprint,
                                          pulse->told_flushed_index};
-    words_send(replica, FORWARD_PULSE, pulse->leader, replica->run, clock_now_ms(), words,
+    words_send(replica, MESSAGES_PULSE, pulse->leader, replica->run, clock_now_ms(), words,
                PULSE_WORDS);
 }
 
@@ -447,17 +447,17 @@ static void ballot_take(struct replica *replica, uint64_t index, uint64_t winner
 
 /* ---- Entry points, for the leader and the other members ---- */
 
-void pulse_receive(struct replica *replica, const struct forward_frame *frame)
+void pulse_receive(struct replica *replica, const struct messages_frame *frame)
 {
     if (frame->from == replica->identity.raft_id) {
         return;
     }
     const size_t n_words = frame->bytes / 8;
-    if (frame->kind == FORWARD_PULSE && n_words >= PULSE_WORDS &&
+    if (frame->kind == MESSAGES_PULSE && n_words >= PULSE_WORDS &&
         driver_is_leader(&replica->driver)) {
         pulse_answer(replica, frame->from, frame->run, frame->number, frame->payload);
     }
-    if (frame->kind != FORWARD_ECHO || n_words < ECHO_WORDS ||
+    if (frame->kind != MESSAGES_ECHO || n_words < ECHO_WORDS ||
         frame->from != replica->pulse->leader) {
         return;
     }

@@ -58,7 +58,7 @@ struct pulse {
     bool has_told_dispute;
     uint64_t told_flushed_index; /* The flushed index in the last pulse */
     struct tiers_position marks[PULSE_MARKS];
-    struct forward_batch batch;
+    struct messages_batch batch;
 };
 
 /* Whether `leader` has yet to answer this node, or has not done so for three election timeouts. */
@@ -77,7 +77,7 @@ void pulse_turn(struct replica *replica);
 /* Remembers the current position as a mark. Call it after applying an entry whose index is a
  * multiple of PULSE_MARK_ENTRIES. */
 void pulse_mark(struct replica *replica);
-/* Handles a frame of the kind FORWARD_PULSE or FORWARD_ECHO. */
-void pulse_receive(struct replica *replica, const struct forward_frame *frame);
+/* Handles a frame of the kind MESSAGES_PULSE or MESSAGES_ECHO. */
+void pulse_receive(struct replica *replica, const struct messages_frame *frame);
 
 #endif

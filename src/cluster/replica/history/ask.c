@@ -31,7 +31,7 @@ static void part_ask(struct replica *replica, struct history_asking *asking)
     const size_t bytes = asking->n == 0 ? asking->question_bytes : 0;
     const uint64_t words[] = {asking->n, part_bytes(replica), bytes};
     asking->sent_ms = replica_now_ms(replica);
-    history_sharing_send(replica, FORWARD_PART_WANTED, asking->to, replica->run, asking->number,
+    history_sharing_send(replica, MESSAGES_PART_WANTED, asking->to, replica->run, asking->number,
                          words, 3, asking->question, bytes);
 }
 

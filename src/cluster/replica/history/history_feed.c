@@ -63,8 +63,8 @@ struct history_loan {
  * compressed. */
 static size_t piece_bytes(const struct replica *replica)
 {
-    return number_most(PIECE_BYTES_MIN,
-                       number_least(replica->options.log_cache_bytes / 16, PIECE_BYTES_MAX));
+    return number_max(PIECE_BYTES_MIN,
+                      number_min(replica->options.log_cache_bytes / 16, PIECE_BYTES_MAX));
 }
 
 /* Returns the size of a full piece, counting the entries decompressed. The engine flushes none of
@@ -74,7 +74,7 @@ static size_t piece_plain_bytes(const struct replica *replica)
 {
     struct tiers_backlog backlog;
     tiers_backlog(replica->tiers, &backlog);
-    return number_least(backlog.bytes_max / 8, PIECE_BYTES_MAX);
+    return number_min(backlog.bytes_max / 8, PIECE_BYTES_MAX);
 }
 
 /* Makes a loan of the entries from `first` to `last`, but of at most about two pieces. Returns NULL
@@ -91,7 +91,7 @@ static struct history_loan *loan_new(const struct replica *replica, raft_index f
     if (loan == NULL) {
         return NULL;
     }
-    const size_t n_max = number_least(last - first + 1, LOAN_ENTRIES_MAX);
+    const size_t n_max = number_min(last - first + 1, LOAN_ENTRIES_MAX);
     size_t bytes = 0, plain_bytes = 0;
     for (loan->n = 0;
          loan->n < n_max && bytes / 2 < piece_bytes(replica) && plain_bytes / 2 < PIECE_BYTES_MAX;
@@ -459,7 +459,7 @@ void history_feed_turn(struct replica *replica)
             replica->history_feed->looked_ms = replica_now_ms(replica);
             return;
         }
-        const uint64_t upto = number_least(place.last, readable);
+        const uint64_t upto = number_min(place.last, readable);
         struct history_loan *loan = replica->history_feed->loan = loan_new(replica, index, upto);
         replica->history_feed->waits_ms = replica->history_feed->waiting_bytes = 0;
         if (loan != NULL) {

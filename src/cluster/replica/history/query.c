@@ -328,12 +328,11 @@ static void instant_take(struct replica *replica, struct replica_operation *oper
     if (instant->when.kind == WHEN_AGE) {
         const struct state_clock *clock = state_clock(replica->state);
         const uint64_t stepped_ms = clock->stepped_ms + (uint64_t)clock->unix_ahead_ms;
-        const uint64_t ago_ms = now_ms - number_least(stepped_ms, now_ms);
+        const uint64_t ago_ms = now_ms - number_min(stepped_ms, now_ms);
         if (clock->stepped_ms != 0 && instant->when.value > ago_ms) {
-            instant->stepped_ago_ms = number_most(ago_ms, 1);
+            instant->stepped_ago_ms = number_max(ago_ms, 1);
         }
-        instant->when =
-            (struct when){WHEN_TIME, now_ms - number_least(instant->when.value, now_ms)};
+        instant->when = (struct when){WHEN_TIME, now_ms - number_min(instant->when.value, now_ms)};
     }
     instant->is_future = instant->when.value > now_ms + AHEAD_MS_MAX;
     if (instant->is_future || instant->stepped_ago_ms != 0) {

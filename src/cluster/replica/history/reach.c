@@ -45,7 +45,7 @@ static void drop_former_members(struct replica *replica)
 static void reach_ask(struct replica *replica, const struct history_reach *reach)
 {
     const uint64_t zero = 0;
-    history_sharing_send(replica, FORWARD_REACH_WANTED, reach->id, replica->run, 0, &zero, 1, NULL,
+    history_sharing_send(replica, MESSAGES_REACH_WANTED, reach->id, replica->run, 0, &zero, 1, NULL,
                          0);
 }
 
@@ -107,7 +107,7 @@ void history_reach_tell(struct replica *replica, raft_id to, uint64_t run)
 {
     const struct history_reach own = own_reach(replica);
     const uint64_t words[] = {own.oldest, own.wanted, own.is_in_trouble};
-    history_sharing_send(replica, FORWARD_REACH, to, run, 0, words, 3, NULL, 0);
+    history_sharing_send(replica, MESSAGES_REACH, to, run, 0, words, 3, NULL, 0);
 }
 
 void history_reach_receive(struct replica *replica, raft_id from, struct bytes_reader frame)

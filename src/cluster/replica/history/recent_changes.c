@@ -229,7 +229,7 @@ void recent_changes_add(struct recent_changes *recent, const struct tiers_record
     prefetch_bytes(versions_at(recent, recent->end + 2), sizeof(*versions));
     prefetch_line(note_at(recent, recent->end + DROP_AHEAD));
     prefetch_line(recent->keys +
-                  number_least(recent->keys_end + PREFETCH_LINE_BYTES, recent->keys_bytes));
+                  number_min(recent->keys_end + PREFETCH_LINE_BYTES, recent->keys_bytes));
 
     if (versions->record != NULL) {
         versions_drop(recent, versions);

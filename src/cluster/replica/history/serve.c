@@ -38,7 +38,7 @@ static void refuse(struct replica *replica, raft_id to, uint64_t run, uint64_t n
                    uint64_t offset, int status)
 {
     const uint64_t words[] = {(uint64_t)-status, 0, 0, offset, 0};
-    history_sharing_send(replica, FORWARD_PART, to, run, number, words, 5, NULL, 0);
+    history_sharing_send(replica, MESSAGES_PART, to, run, number, words, 5, NULL, 0);
 }
 
 static void errand_refuse(struct replica *replica, struct history_errand *errand, int status)
@@ -52,8 +52,8 @@ static void part_send(struct replica *replica, struct history_errand *errand, si
     const size_t left = errand->answer_bytes - offset;
     const size_t n = left < errand->part_bytes_max ? left : errand->part_bytes_max;
     const uint64_t words[] = {0, errand->stamp, errand->answer_bytes, offset, n};
-    history_sharing_send(replica, FORWARD_PART, errand->from, errand->run, errand->number, words, 5,
-                         errand->answer + offset, n);
+    history_sharing_send(replica, MESSAGES_PART, errand->from, errand->run, errand->number, words,
+                         5, errand->answer + offset, n);
     errand->state = n == left ? ERRAND_OVER : ERRAND_ANSWERS;
 }
 

@@ -15,7 +15,7 @@ int history_sharing_open(struct history_sharing *sharing)
 void history_sharing_close(struct history_sharing *sharing)
 {
     inbox_free(sharing->landing);
-    forward_batch_free(&sharing->batch);
+    messages_batch_free(&sharing->batch);
 }
 
 bool history_sharing_is_possible(const struct replica *replica)
@@ -23,16 +23,16 @@ bool history_sharing_is_possible(const struct replica *replica)
     return !replica->sharing->has_ended && !replica->has_wrong_data;
 }
 
-void history_sharing_send(struct replica *replica, enum forward_kind kind, raft_id to, uint64_t run,
-                          uint64_t number, const uint64_t *words, size_t n_words, const void *bytes,
-                          size_t n)
+void history_sharing_send(struct replica *replica, enum messages_kind kind, raft_id to,
+                          uint64_t run, uint64_t number, const uint64_t *words, size_t n_words,
+                          const void *bytes, size_t n)
 {
-    struct forward_batch *batch = &replica->sharing->batch;
-    forward_batch_begin(batch, kind, run);
+    struct messages_batch *batch = &replica->sharing->batch;
+    messages_batch_begin(batch, kind, run);
     if (replica->sharing->has_ended) {
         return;
     }
-    unsigned char *frame = forward_batch_add(batch, number, 8 * n_words + n);
+    unsigned char *frame = messages_batch_add(batch, number, 8 * n_words + n);
     if (frame == NULL) {
         return;
     }
@@ -41,10 +41,10 @@ void history_sharing_send(struct replica *replica, enum forward_kind kind, raft_
         bytes_put(&writer, words[i], 8);
     }
     bytes_put_string(&writer, bytes, n);
-    (void)forward_batch_send(batch, &replica->driver, to);
+    (void)messages_batch_send(batch, &replica->driver, to);
 }
 
-void history_sharing_receive(struct replica *replica, const struct forward_frame *frame)
+void history_sharing_receive(struct replica *replica, const struct messages_frame *frame)
 {
     const struct bytes_reader reader = bytes_reader_of(frame->payload, frame->bytes);
     if (replica->sharing->has_ended || replica->has_wrong_data || !agreement_allows_copy(replica) ||
@@ -52,11 +52,11 @@ void history_sharing_receive(struct replica *replica, const struct forward_frame
         driver_server_find(&replica->driver, frame->from) == NULL) {
         return;
     }
-    if (frame->kind == FORWARD_REACH_WANTED) {
+    if (frame->kind == MESSAGES_REACH_WANTED) {
         history_reach_tell(replica, frame->from, frame->run);
-    } else if (frame->kind == FORWARD_PART_WANTED) {
+    } else if (frame->kind == MESSAGES_PART_WANTED) {
         history_serve_receive(replica, frame->from, frame->run, frame->number, reader);
-    } else if (frame->run == replica->run && frame->kind == FORWARD_REACH) {
+    } else if (frame->run == replica->run && frame->kind == MESSAGES_REACH) {
         history_reach_receive(replica, frame->from, reader);
     } else if (frame->run == replica->run) {
         history_ask_receive(replica, frame->from, frame->number, reader);

@@ -4,11 +4,11 @@
  * Nothing is sent while this node's own history answers completely. Each message is one frame
  * (cluster/replica/messages/transport.h) of little-endian u64 fields:
  *
- *   FORWARD_REACH_WANTED   zero
- *   FORWARD_REACH          oldest, wanted, is_in_trouble (see struct history_reach)
- *   FORWARD_PART_WANTED    offset, largest size of the part, size of the question;
+ *   MESSAGES_REACH_WANTED   zero
+ *   MESSAGES_REACH          oldest, wanted, is_in_trouble (see struct history_reach)
+ *   MESSAGES_PART_WANTED    offset, largest size of the part, size of the question;
  *                          at offset 0 the encoded question follows (codec.h)
- *   FORWARD_PART           status (one of REPLICA_ERRORS, as a positive number), stamp (an id
+ *   MESSAGES_PART           status (one of REPLICA_ERRORS, as a positive number), stamp (an id
  *                          of the answer), size of the answer, offset, size of the part;
  *                          the bytes of the part follow
  *
@@ -80,10 +80,10 @@ struct history_reach {
 void history_reach_survey(struct replica *replica);
 /* Records that a request to the member `id` has timed out. */
 void history_reach_doubt(struct replica *replica, raft_id id);
-/* Answers a FORWARD_REACH_WANTED frame: tells the member `to` how far back the local history
+/* Answers a MESSAGES_REACH_WANTED frame: tells the member `to` how far back the local history
  * reaches. */
 void history_reach_tell(struct replica *replica, raft_id to, uint64_t run);
-/* Stores the report from a FORWARD_REACH frame. */
+/* Stores the report from a MESSAGES_REACH frame. */
 void history_reach_receive(struct replica *replica, raft_id from, struct bytes_reader frame);
 /* Asks again those members that have not reported, and marks them as silent after a timeout. */
 void history_reach_tick(struct replica *replica);
@@ -127,7 +127,7 @@ void history_ask_abandon(struct replica *replica);
 #define HISTORY_PART_BYTES_MAX   (1u << 20)
 #define HISTORY_ANSWER_BYTES_MAX (256u << 20)
 
-/* Handles a FORWARD_PART_WANTED frame: queues a new question, or sends the requested part of an
+/* Handles a MESSAGES_PART_WANTED frame: queues a new question, or sends the requested part of an
  * answer that is ready. */
 void history_serve_receive(struct replica *replica, raft_id from, uint64_t run, uint64_t number,
                            struct bytes_reader frame);
@@ -225,7 +225,7 @@ void history_repairer_tick(struct replica *replica);
 /* The state of all parts above. To initialize it, zero it and call history_sharing_open(). */
 struct history_sharing {
     bool has_ended;
-    struct forward_batch batch;
+    struct messages_batch batch;
     struct inbox *landing; /* Finished lookups on their way to the Raft loop (lookup.c) */
 
     struct history_reach reaches[REPLICA_MEMBERS_MAX]; /* One for each other member (reach.c) */
@@ -256,11 +256,11 @@ void history_sharing_close(struct history_sharing *sharing);
 bool history_sharing_is_possible(const struct replica *replica);
 /* Sends one frame to the member `to`: first `words` as u64 fields, then the `n` bytes at `bytes`.
  * The frame may be lost without notice. */
-void history_sharing_send(struct replica *replica, enum forward_kind kind, raft_id to, uint64_t run,
-                          uint64_t number, const uint64_t *words, size_t n_words, const void *bytes,
-                          size_t n);
+void history_sharing_send(struct replica *replica, enum messages_kind kind, raft_id to,
+                          uint64_t run, uint64_t number, const uint64_t *words, size_t n_words,
+                          const void *bytes, size_t n);
 /* Handles a received frame of one of the four kinds listed at the top of this file. */
-void history_sharing_receive(struct replica *replica, const struct forward_frame *frame);
+void history_sharing_receive(struct replica *replica, const struct messages_frame *frame);
 /* Advances all lookups, queries, copies and repairs. Call it once in each iteration of the Raft
  * loop. */
 void history_sharing_turn(struct replica *replica);

@@ -99,16 +99,16 @@ uint64_t timekeeper_unix_ms(struct replica *replica)
 
 void timekeeper_close(struct timekeeper *timekeeper)
 {
-    forward_batch_free(&timekeeper->batch);
+    messages_batch_free(&timekeeper->batch);
 }
 
 /* ---- Sending the time to the members, and receiving their answers ---- */
 
-static void time_send(struct forward_batch *batch, struct driver *driver, raft_id to, uint64_t run,
+static void time_send(struct messages_batch *batch, struct driver *driver, raft_id to, uint64_t run,
                       uint64_t number, size_t bytes, uint64_t time_ms)
 {
-    forward_batch_begin(batch, FORWARD_CLOCK, run);
-    unsigned char *frame = forward_batch_add(batch, number, bytes);
+    messages_batch_begin(batch, MESSAGES_CLOCK, run);
+    unsigned char *frame = messages_batch_add(batch, number, bytes);
     if (frame == NULL) {
         return;
     }
@@ -116,7 +116,7 @@ static void time_send(struct forward_batch *batch, struct driver *driver, raft_i
     if (bytes == ANSWER_BYTES) {
         bytes_little_endian_put(frame + 8, clock_wall_ms(), 8);
     }
-    (void)forward_batch_send(batch, driver, to);
+    (void)messages_batch_send(batch, driver, to);
 }
 
 static void frame_send(struct replica *replica, raft_id to, uint64_t run, uint64_t number,
@@ -126,8 +126,8 @@ static void frame_send(struct replica *replica, raft_id to, uint64_t run, uint64
               time_of(replica, clocks_read()));
 }
 
-void timekeeper_answer_bare(struct forward_batch *batch, struct driver *driver,
-                            const struct forward_frame *frame)
+void timekeeper_answer_bare(struct messages_batch *batch, struct driver *driver,
+                            const struct messages_frame *frame)
 {
     if (frame->bytes == QUESTION_BYTES) {
         time_send(batch, driver, frame->from, frame->run, frame->number, ANSWER_BYTES, 0);
@@ -164,7 +164,7 @@ static struct timekeeper_answer *find_answer_slot(struct timekeeper *timekeeper,
     return place;
 }
 
-void timekeeper_receive(struct replica *replica, const struct forward_frame *frame)
+void timekeeper_receive(struct replica *replica, const struct messages_frame *frame)
 {
     struct timekeeper *timekeeper = replica->timekeeper;
     const struct expiry_reading now = clocks_read();

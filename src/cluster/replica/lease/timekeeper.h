@@ -49,7 +49,7 @@ struct timekeeper {
     raft_index removing; /* The same for the removals of expired API tokens (token_expiry.h) */
     uint64_t imported;   /* state_import.ended at the last COMMAND_CLOCK */
     struct timekeeper_answer answers[STATE_MEMBERS_MAX];
-    struct forward_batch batch;
+    struct messages_batch batch;
 };
 
 /* The timestamp of a new log entry, by the cluster's clock and as a Unix time. */
@@ -68,13 +68,13 @@ void timekeeper_turn(struct replica *replica);
 /* On the leader, sends the time at once to a member that has just made contact. Otherwise that
  * member might become the next leader without knowing the time. */
 void timekeeper_tell(struct replica *replica, raft_id member);
-/* Handles a FORWARD_CLOCK frame: either the leader's time, which it answers, or a member's answer.
+/* Handles a MESSAGES_CLOCK frame: either the leader's time, which it answers, or a member's answer.
  */
-void timekeeper_receive(struct replica *replica, const struct forward_frame *frame);
-/* Answers a FORWARD_CLOCK frame on a node that has no state (stateless_voter.h). Such a node does
+void timekeeper_receive(struct replica *replica, const struct messages_frame *frame);
+/* Answers a MESSAGES_CLOCK frame on a node that has no state (stateless_voter.h). Such a node does
  * not keep the cluster's time, and reports only its wall clock. */
-void timekeeper_answer_bare(struct forward_batch *batch, struct driver *driver,
-                            const struct forward_frame *frame);
+void timekeeper_answer_bare(struct messages_batch *batch, struct driver *driver,
+                            const struct messages_frame *frame);
 
 /* Returns the cluster's time as Unix time, on any member. A node that does not know it yet returns
  * its wall clock. */

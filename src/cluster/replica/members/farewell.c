@@ -13,16 +13,16 @@
 /* A member that hears a leader this many election timeouts after the farewell was not removed. */
 #define STAYS_TIMEOUTS 2
 
-static void frame_send(struct replica *replica, enum forward_kind kind, raft_id to)
+static void frame_send(struct replica *replica, enum messages_kind kind, raft_id to)
 {
-    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    struct messages_batch *batch = calloc(1, sizeof(*batch));
     if (batch == NULL) {
         return;
     }
-    forward_batch_begin(batch, kind, replica->run);
+    messages_batch_begin(batch, kind, replica->run);
     /* The frame has no content, but the transport needs a payload. */
-    if (forward_batch_add(batch, 1, 1) != NULL) {
-        forward_batch_send(batch, &replica->driver, to);
+    if (messages_batch_add(batch, 1, 1) != NULL) {
+        messages_batch_send(batch, &replica->driver, to);
     }
     free(batch);
 }
@@ -38,12 +38,12 @@ bool farewell_is_over(struct replica *replica, struct change *change, raft_id id
     if (change->farewell_to != id) {
         change->farewell_to = id;
         change->farewell_until_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
-        frame_send(replica, FORWARD_FAREWELL, id);
+        frame_send(replica, MESSAGES_FAREWELL, id);
     }
     return replica_now_ms(replica) >= change->farewell_until_ms;
 }
 
-void farewell_reply_receive(struct replica *replica, const struct forward_frame *frame)
+void farewell_reply_receive(struct replica *replica, const struct messages_frame *frame)
 {
     for (size_t i = 0; i < CHANGES_MAX; i++) {
         struct change *change = &replica->changes->slots[i];
@@ -55,7 +55,7 @@ void farewell_reply_receive(struct replica *replica, const struct forward_frame 
 
 /* ---- On the member ---- */
 
-void farewell_receive(struct replica *replica, const struct forward_frame *frame)
+void farewell_receive(struct replica *replica, const struct messages_frame *frame)
 {
     struct farewell *farewell = replica->farewell;
 
@@ -75,7 +75,7 @@ void farewell_turn(struct replica *replica)
         return;
     }
     if (farewell->awaited_by != 0 && forward_client_is_idle(replica->client)) {
-        frame_send(replica, FORWARD_FAREWELL_REPLY, farewell->awaited_by);
+        frame_send(replica, MESSAGES_FAREWELL_REPLY, farewell->awaited_by);
         farewell->awaited_by = 0;
     }
     const uint64_t stays_ms =

@@ -30,10 +30,10 @@ struct farewell {
 /* On the leader: sends the farewell to the member `id` at the first call for this change. Returns
  * whether the member may be removed now. */
 bool farewell_is_over(struct replica *replica, struct change *change, raft_id id);
-void farewell_reply_receive(struct replica *replica, const struct forward_frame *frame);
+void farewell_reply_receive(struct replica *replica, const struct messages_frame *frame);
 
 /* On the member: begins to leave. */
-void farewell_receive(struct replica *replica, const struct forward_frame *frame);
+void farewell_receive(struct replica *replica, const struct messages_frame *frame);
 /* Sends the reply when it is due, and ends the leaving. Call it in each iteration of the loop. */
 void farewell_turn(struct replica *replica);
 

@@ -126,7 +126,7 @@ static bool bid_wins(const struct replica *replica, const uint64_t bid[static BI
     if (is_chosen(replica, replica->identity.raft_id) && own->chosen_ms != 0) {
         return false;
     }
-    uint64_t needed_ms = STEADY_MS * (uint64_t)number_most(own->n_handovers, 1);
+    uint64_t needed_ms = STEADY_MS * (uint64_t)number_max(own->n_handovers, 1);
     if (own->n_handovers > 0 && now - own->handed_over_ms < needed_ms) {
         return false;
     }
@@ -137,7 +137,7 @@ static bool bid_wins(const struct replica *replica, const uint64_t bid[static BI
     return bid[BID_STEADY_MS] >= needed_ms;
 }
 
-void priority_bid_receive(struct replica *replica, const struct forward_frame *frame)
+void priority_bid_receive(struct replica *replica, const struct messages_frame *frame)
 {
     struct priority_state *own = replica->priority;
     struct driver *driver = &replica->driver;
@@ -163,7 +163,7 @@ void priority_bid_receive(struct replica *replica, const struct forward_frame *f
     const struct command_member *row = state_member_find(replica->state, frame->from);
     log_info("a voter has a higher leader-priority: this node hands leadership over",
              LOG_TEXT("successor", row != NULL ? row->name : "?"));
-    own->n_handovers = (unsigned)number_least(own->n_handovers + 1, HANDOVERS_MAX);
+    own->n_handovers = (unsigned)number_min(own->n_handovers + 1, HANDOVERS_MAX);
     own->handed_over_ms = replica_now_ms(replica);
 }
 
@@ -180,14 +180,14 @@ static void lapses_note(struct replica *replica, uint64_t now)
         /* The first turn: the replica has started one interval ago. */
         own->away_ms = now - REPLICA_HOUSEKEEPING_MS;
     }
-    if (now - number_most(own->current_ms, own->away_ms) > AWAY_TIMEOUTS * age_ms_max) {
+    if (now - number_max(own->current_ms, own->away_ms) > AWAY_TIMEOUTS * age_ms_max) {
         own->away_ms = now;
     }
     if (own->current_ms == 0 || now - own->current_ms > age_ms_max ||
         driver->health != DRIVER_HEALTHY || atomic_load(&own->is_withdrawn)) {
         own->unsteady_ms = now;
     }
-    own->unsteady_ms = number_most(own->unsteady_ms, driver->patience.interrupted_ms);
+    own->unsteady_ms = number_max(own->unsteady_ms, driver->patience.interrupted_ms);
     own->current_ms = atomic_load(&replica->catch_up->current_ms);
 }
 
@@ -198,15 +198,15 @@ static void bid_send(struct replica *replica, raft_id leader, uint64_t now)
                                      [BID_STEADY_MS] = now - own->unsteady_ms,
                                      [BID_PRESENT_MS] = now - own->away_ms,
                                      [BID_CHOOSES] = is_chosen(replica, leader)};
-    forward_batch_begin(&own->batch, FORWARD_BID, replica->run);
-    unsigned char *frame = forward_batch_add(&own->batch, 0, sizeof(bid));
+    messages_batch_begin(&own->batch, MESSAGES_BID, replica->run);
+    unsigned char *frame = messages_batch_add(&own->batch, 0, sizeof(bid));
     if (frame == NULL) {
         return;
     }
     for (size_t i = 0; i < BID_WORDS; i++) {
         bytes_little_endian_put(frame + 8 * i, bid[i], 8);
     }
-    (void)forward_batch_send(&own->batch, &replica->driver, leader);
+    (void)messages_batch_send(&own->batch, &replica->driver, leader);
 }
 
 void priority_turn(struct replica *replica)

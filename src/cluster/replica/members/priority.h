@@ -44,7 +44,7 @@ struct priority_state {
     /* How often this node has recently handed over for a priority, and when it last did. */
     unsigned n_handovers;
     uint64_t handed_over_ms;
-    struct forward_batch batch;
+    struct messages_batch batch;
 };
 
 /* Returns the member's priority in the member table, or 0. */
@@ -57,7 +57,7 @@ void priority_choose(struct replica *replica, raft_id id);
 void priority_withdraw(struct replica *replica);
 /* Sends a bid if one is due. Call it every REPLICA_HOUSEKEEPING_MS. */
 void priority_turn(struct replica *replica);
-/* Handles a frame of the kind FORWARD_BID. */
-void priority_bid_receive(struct replica *replica, const struct forward_frame *frame);
+/* Handles a frame of the kind MESSAGES_BID. */
+void priority_bid_receive(struct replica *replica, const struct messages_frame *frame);
 
 #endif

@@ -11,19 +11,19 @@
 /* Sends a request or an answer. Both carry this node's release. If one is lost, the leader asks
  * again in its next `round`, an election timeout later. `address` may be NULL; a joining node needs
  * it to answer, because it has no configuration yet. */
-static void frame_send(struct replica *replica, enum forward_kind kind, raft_id to,
+static void frame_send(struct replica *replica, enum messages_kind kind, raft_id to,
                        const char *address, uint64_t run, uint64_t round)
 {
-    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    struct messages_batch *batch = calloc(1, sizeof(*batch));
     if (batch == NULL) {
         return;
     }
     const size_t bytes = strlen(replica->options.version) + 1;
-    forward_batch_begin(batch, kind, run);
-    unsigned char *frame = forward_batch_add(batch, round, bytes);
+    messages_batch_begin(batch, kind, run);
+    unsigned char *frame = messages_batch_add(batch, round, bytes);
     if (frame != NULL) {
         memcpy(frame, replica->options.version, bytes);
-        forward_batch_send_at(batch, &replica->driver, to, address);
+        messages_batch_send_at(batch, &replica->driver, to, address);
     }
     free(batch);
 }
@@ -54,17 +54,17 @@ const char *releases_ask(struct replica *replica, raft_id id)
     const struct release_asked *asked = asked_find(releases, id);
     if (asked == NULL && releases->n_asked < STATE_MEMBERS_MAX) {
         releases->asked[releases->n_asked++] = (struct release_asked){.id = id};
-        frame_send(replica, FORWARD_RELEASE_WANTED, id, NULL, replica->run, releases->round);
+        frame_send(replica, MESSAGES_RELEASE_WANTED, id, NULL, replica->run, releases->round);
     }
     return asked != NULL && asked->release[0] != '\0' ? asked->release : NULL;
 }
 
-void releases_question_receive(struct replica *replica, const struct forward_frame *frame)
+void releases_question_receive(struct replica *replica, const struct messages_frame *frame)
 {
-    frame_send(replica, FORWARD_RELEASE, frame->from, frame->address, frame->run, frame->number);
+    frame_send(replica, MESSAGES_RELEASE, frame->from, frame->address, frame->run, frame->number);
 }
 
-void releases_answer_receive(struct replica *replica, const struct forward_frame *frame)
+void releases_answer_receive(struct replica *replica, const struct messages_frame *frame)
 {
     struct release_asked *asked = asked_find(replica->releases, frame->from);
     if (asked != NULL && frame->run == replica->run && frame->number == replica->releases->round) {

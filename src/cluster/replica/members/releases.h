@@ -1,8 +1,8 @@
 /* Finds out which release each member runs at this moment. The member table cannot tell: a node may
  * have gone back to an earlier release, which does not correct its row.
  *
- * So the leader asks the running process with FORWARD_RELEASE_WANTED, which carries the number of a
- * round. The answer, FORWARD_RELEASE, has the same number and the release as a string. A round lasts one election timeout, and then its answers are discarded.
+ * So the leader asks the running process with MESSAGES_RELEASE_WANTED, which carries the number of a
+ * round. The answer, MESSAGES_RELEASE, has the same number and the release as a string. A round lasts one election timeout, and then its answers are discarded.
  *
  * Runs on the Raft loop.
  */
@@ -33,9 +33,9 @@ struct releases {
 const char *releases_ask(struct replica *replica, raft_id id);
 /* Ends the current round, so that releases_ask() asks all members again. */
 void releases_forget(struct releases *releases);
-/* Answers a FORWARD_RELEASE_WANTED frame with this node's release. */
-void releases_question_receive(struct replica *replica, const struct forward_frame *frame);
-/* Stores the release from a FORWARD_RELEASE frame, if the frame belongs to the current round. */
-void releases_answer_receive(struct replica *replica, const struct forward_frame *frame);
+/* Answers a MESSAGES_RELEASE_WANTED frame with this node's release. */
+void releases_question_receive(struct replica *replica, const struct messages_frame *frame);
+/* Stores the release from a MESSAGES_RELEASE frame, if the frame belongs to the current round. */
+void releases_answer_receive(struct replica *replica, const struct messages_frame *frame);
 
 #endif

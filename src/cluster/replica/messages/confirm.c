@@ -1,8 +1,8 @@
 /* Holds a write back until all members have flushed it: see confirm.h.
  *
- * 1. The node that has the write sends FORWARD_WANTED, with the write's log index, to each member
+ * 1. The node that has the write sends MESSAGES_WANTED, with the write's log index, to each member
  *    that has not confirmed this index.
- * 2. Each member flushes its state up to there, and answers with FORWARD_CONFIRMED.
+ * 2. Each member flushes its state up to there, and answers with MESSAGES_CONFIRMED.
  * 3. The write returns when all have confirmed, or after CONFIRM_TIMEOUTS election timeouts.
  *
  * Messages may get lost, so step 1 is repeated every AGAIN_MS.
@@ -49,14 +49,14 @@ static struct confirm_peer *peer_of(struct replica *replica, raft_id id)
     return unused;
 }
 
-static void frame_send(struct replica *replica, enum forward_kind kind, raft_id to,
+static void frame_send(struct replica *replica, enum messages_kind kind, raft_id to,
                        raft_index index)
 {
-    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    struct messages_batch *batch = calloc(1, sizeof(*batch));
     if (batch != NULL) {
-        forward_batch_begin(batch, kind, replica->run);
-        if (forward_batch_add(batch, index, sizeof(uint64_t)) != NULL) {
-            forward_batch_send(batch, &replica->driver, to);
+        messages_batch_begin(batch, kind, replica->run);
+        if (messages_batch_add(batch, index, sizeof(uint64_t)) != NULL) {
+            messages_batch_send(batch, &replica->driver, to);
         }
     }
     free(batch);
@@ -70,11 +70,11 @@ void confirm_flush_want(struct replica *replica, raft_index index)
         index > replica->confirm->flush_to ? index : replica->confirm->flush_to;
 }
 
-void confirm_receive(struct replica *replica, const struct forward_frame *frame)
+void confirm_receive(struct replica *replica, const struct messages_frame *frame)
 {
     struct confirm_peer *peer = peer_of(replica, frame->from);
     const raft_index index = frame->number;
-    if (peer != NULL && frame->kind == FORWARD_CONFIRMED) {
+    if (peer != NULL && frame->kind == MESSAGES_CONFIRMED) {
         peer->confirmed = index > peer->confirmed ? index : peer->confirmed;
     } else if (peer != NULL) {
         peer->wanted = index;
@@ -89,7 +89,7 @@ static void flush_and_confirm(struct replica *replica)
     for (struct confirm_peer *peer = confirm->peers; peer < confirm->peers + PEERS_N; peer++) {
         if (peer->wanted != 0 && peer->wanted <= durable) {
             peer->wanted = 0;
-            frame_send(replica, FORWARD_CONFIRMED, peer->id, durable);
+            frame_send(replica, MESSAGES_CONFIRMED, peer->id, durable);
         }
     }
     if (confirm->flush_to <= durable) {
@@ -166,7 +166,7 @@ static void members_ask(struct replica *replica, raft_index index)
     for (unsigned i = 0; i < configuration->n; i++) {
         const raft_id id = configuration->servers[i].id;
         if (id != replica->driver.raft.id && lags(replica, id, index)) {
-            frame_send(replica, FORWARD_WANTED, id, index);
+            frame_send(replica, MESSAGES_WANTED, id, index);
         }
     }
 }

@@ -43,9 +43,9 @@ struct confirm {
 /* Holds back the response to a write that has the flag `everywhere`, until all members confirm the
  * write or the wait times out. This node must have applied the write. */
 void confirm_take(struct replica *replica, struct replica_operation *operation);
-/* Handles a frame of the kind FORWARD_WANTED or FORWARD_CONFIRMED. The frame's number is a log
+/* Handles a frame of the kind MESSAGES_WANTED or MESSAGES_CONFIRMED. The frame's number is a log
  * index. */
-void confirm_receive(struct replica *replica, const struct forward_frame *frame);
+void confirm_receive(struct replica *replica, const struct messages_frame *frame);
 /* Makes this node flush its state, once it has applied the entry `index`. */
 void confirm_flush_want(struct replica *replica, raft_index index);
 /* Sends due requests and confirmations, and gives finished writes back to their requesters. Call it

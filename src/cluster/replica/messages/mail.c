@@ -69,7 +69,7 @@ void mail_close(struct mail *mail)
 {
     questions_free(mail->questions);
     questions_free(mail->check_questions);
-    forward_batch_free(&mail->batch);
+    messages_batch_free(&mail->batch);
 }
 
 struct inbox *replica_questions(const struct replica *replica)
@@ -108,12 +108,12 @@ static int letter_send(struct replica *replica, struct replica_operation *operat
     if (has_room(mail, to)) {
         letter = malloc(sizeof(*letter));
     }
-    forward_batch_begin(&mail->batch, FORWARD_LETTER, replica->run);
+    messages_batch_begin(&mail->batch, MESSAGES_LETTER, replica->run);
     if (letter == NULL) {
         return REPLICA_BUSY;
     }
     if (!mail_encode(&mail->batch, ++mail->number, operation) ||
-        !forward_batch_send(&mail->batch, &replica->driver, to)) {
+        !messages_batch_send(&mail->batch, &replica->driver, to)) {
         free(letter);
         return operation->type == REPLICA_ASK ? REPLICA_UNREACHABLE : REPLICA_BUSY;
     }
@@ -199,12 +199,12 @@ static void letter_give_up(struct replica *replica, struct letter **link)
                                                           : REPLICA_UNKNOWN);
 }
 
-static struct raft_buffer buffer_of(const struct forward_frame *frame)
+static struct raft_buffer buffer_of(const struct messages_frame *frame)
 {
     return (struct raft_buffer){(void *)(uintptr_t)frame->payload, frame->bytes};
 }
 
-void mail_reply_receive(struct replica *replica, const struct forward_frame *frame)
+void mail_reply_receive(struct replica *replica, const struct messages_frame *frame)
 {
     const struct raft_buffer buffer = buffer_of(frame);
     struct letter **link = &replica->mail->letters;
@@ -263,9 +263,9 @@ static void errand_reply(struct replica *replica, struct replica_operation *oper
 {
     const struct errand *errand = (struct errand *)(void *)operation;
     struct mail *mail = replica->mail;
-    forward_batch_begin(&mail->batch, FORWARD_REPLY, errand->run);
+    messages_batch_begin(&mail->batch, MESSAGES_REPLY, errand->run);
     if (!replica->driver.closing && mail_encode(&mail->batch, errand->number, operation)) {
-        forward_batch_send_at(&mail->batch, &replica->driver, errand->from, errand->address);
+        messages_batch_send_at(&mail->batch, &replica->driver, errand->from, errand->address);
     }
     mail->n_errands--;
     replica_operation_free(operation);
@@ -287,7 +287,7 @@ static int errand_admit(struct replica *replica, const struct errand *errand)
     return replica_admit(replica, operation);
 }
 
-void mail_letter_receive(struct replica *replica, const struct forward_frame *frame)
+void mail_letter_receive(struct replica *replica, const struct messages_frame *frame)
 {
     const struct raft_buffer buffer = buffer_of(frame);
     struct errand *errand = calloc(1, sizeof(*errand));

@@ -23,7 +23,7 @@ struct mail {
     struct inbox *questions; /* Received questions: see replica_questions() */
     struct inbox *check_questions;
     size_t n_errands; /* Received requests that have no reply yet */
-    struct forward_batch batch;
+    struct messages_batch batch;
 };
 
 /* Creates the inboxes. Returns 0, or -1 if out of memory or descriptors. Call mail_close in either
@@ -36,9 +36,9 @@ void mail_ask(struct replica *replica, struct replica_operation *operation);
 /* Gives a change of the membership back to its requester, as queue_return() does. But if the change
  * has the flag `forward` and another node leads, sends it to that node instead. */
 void mail_change_return(struct replica *replica, struct replica_operation *operation, int status);
-/* These two handle a received request (FORWARD_LETTER) and a received reply (FORWARD_REPLY). */
-void mail_letter_receive(struct replica *replica, const struct forward_frame *frame);
-void mail_reply_receive(struct replica *replica, const struct forward_frame *frame);
+/* These two handle a received request (MESSAGES_LETTER) and a received reply (MESSAGES_REPLY). */
+void mail_letter_receive(struct replica *replica, const struct messages_frame *frame);
+void mail_reply_receive(struct replica *replica, const struct messages_frame *frame);
 /* Fails requests that have timed out. If the receiver of a change did not lead, submits the change
  * again once there is a new leader. Call it once in each iteration of the loop. */
 void mail_turn(struct replica *replica);

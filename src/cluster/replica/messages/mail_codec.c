@@ -46,16 +46,16 @@ static void change_write(unsigned char *frame, const struct replica_change *chan
     }
 }
 
-bool mail_encode(struct forward_batch *batch, uint64_t number,
+bool mail_encode(struct messages_batch *batch, uint64_t number,
                  const struct replica_operation *operation)
 {
     size_t type = N_TYPES - 1;
     while (type > 0 && types[type] != operation->type) {
         type--;
     }
-    unsigned char *frame = forward_batch_add(batch, number,
-                                             type > 0 ? CHANGE_BYTES + sizeof(*operation->change)
-                                                      : QUESTION_BYTES + operation->message_bytes);
+    unsigned char *frame = messages_batch_add(batch, number,
+                                              type > 0 ? CHANGE_BYTES + sizeof(*operation->change)
+                                                       : QUESTION_BYTES + operation->message_bytes);
     if (frame == NULL) {
         return false;
     }

@@ -21,7 +21,7 @@
 #include "cluster/replica/operation.h"
 
 /* Appends the operation to the batch, as a request or a reply. Returns false if out of memory. */
-bool mail_encode(struct forward_batch *batch, uint64_t number,
+bool mail_encode(struct messages_batch *batch, uint64_t number,
                  const struct replica_operation *operation);
 
 /* Decodes a request into a zeroed operation. A question becomes a REPLICA_ANSWER. A membership

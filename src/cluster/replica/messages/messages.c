@@ -18,50 +18,50 @@
 
 #include "cluster/peer/messages.h"
 
-typedef void (*frame_receiver)(struct replica *replica, const struct forward_frame *frame);
+typedef void (*frame_receiver)(struct replica *replica, const struct messages_frame *frame);
 
 /* The handler for each kind of frame. Frames of a kind without a handler are dropped. */
-static const frame_receiver receivers[FORWARD_KINDS] = {
-    [FORWARD_REQUESTS] = forward_server_take,
-    [FORWARD_RESPONSES] = forward_client_receive,
-    [FORWARD_WANTED] = confirm_receive,
-    [FORWARD_CONFIRMED] = confirm_receive,
-    [FORWARD_HINTS_WANTED] = hint_relay_asked,
-    [FORWARD_HINTS] = hint_relay_receive,
-    [FORWARD_LETTER] = mail_letter_receive,
-    [FORWARD_REPLY] = mail_reply_receive,
-    [FORWARD_PULSE] = pulse_receive,
-    [FORWARD_ECHO] = pulse_receive,
-    [FORWARD_CLOCK] = timekeeper_receive,
-    [FORWARD_RELEASE_WANTED] = releases_question_receive,
-    [FORWARD_RELEASE] = releases_answer_receive,
-    [FORWARD_REACH_WANTED] = history_sharing_receive,
-    [FORWARD_REACH] = history_sharing_receive,
-    [FORWARD_PART_WANTED] = history_sharing_receive,
-    [FORWARD_PART] = history_sharing_receive,
-    [FORWARD_VALUE_WANTED] = repair_receive,
-    [FORWARD_VALUE] = repair_receive,
-    [FORWARD_BID] = priority_bid_receive,
-    [FORWARD_FAREWELL] = farewell_receive,
-    [FORWARD_FAREWELL_REPLY] = farewell_reply_receive,
+static const frame_receiver receivers[MESSAGES_KINDS] = {
+    [MESSAGES_REQUESTS] = forward_server_take,
+    [MESSAGES_RESPONSES] = forward_client_receive,
+    [MESSAGES_WANTED] = confirm_receive,
+    [MESSAGES_CONFIRMED] = confirm_receive,
+    [MESSAGES_HINTS_WANTED] = hint_relay_asked,
+    [MESSAGES_HINTS] = hint_relay_receive,
+    [MESSAGES_LETTER] = mail_letter_receive,
+    [MESSAGES_REPLY] = mail_reply_receive,
+    [MESSAGES_PULSE] = pulse_receive,
+    [MESSAGES_ECHO] = pulse_receive,
+    [MESSAGES_CLOCK] = timekeeper_receive,
+    [MESSAGES_RELEASE_WANTED] = releases_question_receive,
+    [MESSAGES_RELEASE] = releases_answer_receive,
+    [MESSAGES_REACH_WANTED] = history_sharing_receive,
+    [MESSAGES_REACH] = history_sharing_receive,
+    [MESSAGES_PART_WANTED] = history_sharing_receive,
+    [MESSAGES_PART] = history_sharing_receive,
+    [MESSAGES_VALUE_WANTED] = repair_receive,
+    [MESSAGES_VALUE] = repair_receive,
+    [MESSAGES_BID] = priority_bid_receive,
+    [MESSAGES_FAREWELL] = farewell_receive,
+    [MESSAGES_FAREWELL_REPLY] = farewell_reply_receive,
 };
 
-static void dispatch_frame(struct replica *replica, const struct forward_frame *frame)
+static void dispatch_frame(struct replica *replica, const struct messages_frame *frame)
 {
     if (receivers[frame->kind] != NULL && replica_loop_ended(&replica->loop) == 0) {
         receivers[frame->kind](replica, frame);
     }
 }
 
-bool forward_receive(struct replica *replica, struct raft_message *message)
+bool messages_receive(struct replica *replica, struct raft_message *message)
 {
     const struct raft_append_entries *append = &message->append_entries;
-    const enum forward_kind kind = forward_kind(message);
-    if (kind == FORWARD_NONE) {
+    const enum messages_kind kind = messages_kind(message);
+    if (kind == MESSAGES_NONE) {
         return false;
     }
     for (unsigned i = 0; i < append->n_entries; i++) {
-        const struct forward_frame frame = forward_frame_of(message, i);
+        const struct messages_frame frame = messages_frame_of(message, i);
         dispatch_frame(replica, &frame);
     }
     message_free(message);
@@ -70,20 +70,20 @@ bool forward_receive(struct replica *replica, struct raft_message *message)
 
 /* Delivers a batch that this node has addressed to itself. That happens if it becomes the leader
  * while it has requests to forward. */
-static void deliver_to_self(struct replica *replica, const struct forward_batch *batch)
+static void deliver_to_self(struct replica *replica, const struct messages_batch *batch)
 {
     for (size_t i = 0; i < batch->n; i++) {
         receivers[batch->kind](
-            replica, &(struct forward_frame){.kind = batch->kind,
-                                             .from = replica->identity.raft_id,
-                                             .run = batch->run,
-                                             .number = batch->frames[i].number,
-                                             .payload = batch->payload + batch->frames[i].at,
-                                             .bytes = batch->frames[i].bytes});
+            replica, &(struct messages_frame){.kind = batch->kind,
+                                              .from = replica->identity.raft_id,
+                                              .run = batch->run,
+                                              .number = batch->frames[i].number,
+                                              .payload = batch->payload + batch->frames[i].at,
+                                              .bytes = batch->frames[i].bytes});
     }
 }
 
-void forward_turn(struct replica *replica)
+void messages_turn(struct replica *replica)
 {
     while (forward_client_turn(replica)) {
         deliver_to_self(replica, &replica->client->batch);

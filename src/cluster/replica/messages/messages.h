@@ -10,9 +10,9 @@ struct replica;
 
 /* If the message is a batch of frames, passes them to their handlers, frees the message and returns
  * true. Returns false if the message is for Raft. */
-bool forward_receive(struct replica *replica, struct raft_message *message);
+bool messages_receive(struct replica *replica, struct raft_message *message);
 /* Sends pending requests, responses and confirmations, and handles their timeouts. Call it once in
  * each iteration of the loop. */
-void forward_turn(struct replica *replica);
+void messages_turn(struct replica *replica);
 
 #endif

@@ -7,26 +7,26 @@
 #include <assert.h>
 #include <string.h>
 
-/* An AppendEntries with this prev_log_index carries forwarded requests (FORWARD_REQUESTS) instead
- * of log entries. The other values of enum forward_kind use the following numbers. read_index.c,
+/* An AppendEntries with this prev_log_index carries forwarded requests (MESSAGES_REQUESTS) instead
+ * of log entries. The other values of enum messages_kind use the following numbers. read_index.c,
  * in_flight.c and join.c mark their own special messages with much higher numbers. */
 #define REQUESTS_INDEX (UINT64_C(1) << 60)
 
-void forward_batch_begin(struct forward_batch *batch, enum forward_kind kind, uint64_t run)
+void messages_batch_begin(struct messages_batch *batch, enum messages_kind kind, uint64_t run)
 {
     batch->kind = kind;
     batch->run = run;
     batch->n = batch->bytes = 0;
 }
 
-bool forward_batch_is_full(const struct forward_batch *batch)
+bool messages_batch_is_full(const struct messages_batch *batch)
 {
-    return batch->n == FORWARD_FRAMES_MAX || batch->bytes >= FORWARD_BATCH_BYTES_MAX;
+    return batch->n == MESSAGES_FRAMES_MAX || batch->bytes >= MESSAGES_BATCH_BYTES_MAX;
 }
 
-unsigned char *forward_batch_add(struct forward_batch *batch, uint64_t number, size_t bytes)
+unsigned char *messages_batch_add(struct messages_batch *batch, uint64_t number, size_t bytes)
 {
-    assert(!forward_batch_is_full(batch));
+    assert(!messages_batch_is_full(batch));
     bytes = (bytes + 7) / 8 * 8;
     if (batch->bytes + bytes > batch->capacity) {
         size_t capacity =
@@ -47,17 +47,17 @@ unsigned char *forward_batch_add(struct forward_batch *batch, uint64_t number, s
     return room;
 }
 
-bool forward_batch_send(struct forward_batch *batch, struct driver *driver, raft_id to)
+bool messages_batch_send(struct messages_batch *batch, struct driver *driver, raft_id to)
 {
-    return forward_batch_send_at(batch, driver, to, NULL);
+    return messages_batch_send_at(batch, driver, to, NULL);
 }
 
-bool forward_batch_send_at(struct forward_batch *batch, struct driver *driver, raft_id to,
-                           const char *address)
+bool messages_batch_send_at(struct messages_batch *batch, struct driver *driver, raft_id to,
+                            const char *address)
 {
     /* The peer would mistake an empty batch, or one without a kind, for a message of Raft. */
-    assert(batch->kind != FORWARD_NONE && batch->n > 0);
-    struct raft_entry entries[FORWARD_FRAMES_MAX];
+    assert(batch->kind != MESSAGES_NONE && batch->n > 0);
+    struct raft_entry entries[MESSAGES_FRAMES_MAX];
     for (size_t i = 0; i < batch->n; i++) {
         entries[i] = (struct raft_entry){
             .term = batch->frames[i].number,
@@ -69,7 +69,7 @@ bool forward_batch_send_at(struct forward_batch *batch, struct driver *driver, r
         .type = RAFT_APPEND_ENTRIES,
         .server_id = to,
         .server_address = address,
-        .append_entries = {.prev_log_index = REQUESTS_INDEX + (batch->kind - FORWARD_REQUESTS),
+        .append_entries = {.prev_log_index = REQUESTS_INDEX + (batch->kind - MESSAGES_REQUESTS),
                            .prev_log_term = batch->run,
                            .leader_commit = driver->raft.current_term,
                            .entries = entries,
@@ -81,32 +81,33 @@ bool forward_batch_send_at(struct forward_batch *batch, struct driver *driver, r
     return driver_post(driver, &message, payload, bytes) == 0;
 }
 
-void forward_batch_free(struct forward_batch *batch)
+void messages_batch_free(struct messages_batch *batch)
 {
     raft_free(batch->payload);
     batch->payload = NULL;
 }
 
-enum forward_kind forward_kind(const struct raft_message *message)
+enum messages_kind messages_kind(const struct raft_message *message)
 {
     const struct raft_append_entries *append = &message->append_entries;
     if (message->type != RAFT_APPEND_ENTRIES || append->term != 0 || append->n_entries == 0) {
-        return FORWARD_NONE;
+        return MESSAGES_NONE;
     }
     const uint64_t later = append->prev_log_index - REQUESTS_INDEX;
-    return later < FORWARD_KINDS - FORWARD_REQUESTS ? (enum forward_kind)(FORWARD_REQUESTS + later)
-                                                    : FORWARD_NONE;
+    return later < MESSAGES_KINDS - MESSAGES_REQUESTS
+               ? (enum messages_kind)(MESSAGES_REQUESTS + later)
+               : MESSAGES_NONE;
 }
 
-struct forward_frame forward_frame_of(const struct raft_message *message, unsigned i)
+struct messages_frame messages_frame_of(const struct raft_message *message, unsigned i)
 {
     const struct raft_append_entries *append = &message->append_entries;
-    return (struct forward_frame){.kind = forward_kind(message),
-                                  .from = message->server_id,
-                                  .address = message->server_address,
-                                  .term = append->leader_commit,
-                                  .run = append->prev_log_term,
-                                  .number = append->entries[i].term,
-                                  .payload = append->entries[i].buf.base,
-                                  .bytes = append->entries[i].buf.len};
+    return (struct messages_frame){.kind = messages_kind(message),
+                                   .from = message->server_id,
+                                   .address = message->server_address,
+                                   .term = append->leader_commit,
+                                   .run = append->prev_log_term,
+                                   .number = append->entries[i].term,
+                                   .payload = append->entries[i].buf.base,
+                                   .bytes = append->entries[i].buf.len};
 }

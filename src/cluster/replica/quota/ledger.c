@@ -63,7 +63,7 @@ static bool filter_has(const struct ledger *ledger, const void *key, size_t key_
 bool ledger_may_match(const struct ledger *ledger, const void *key, size_t key_len)
 {
     return filter_has(ledger, key, key_len) ||
-           (ledger->n > 0 && text_begins(key, key_len, FORM_STAGE));
+           (ledger->n > 0 && text_begins(key, key_len, DOCUMENT_STAGE));
 }
 
 /* ---- Creating accounts, and finding those that cover a key ---- */
@@ -194,10 +194,10 @@ size_t ledger_match(const struct ledger *ledger, const void *key, size_t key_len
                     uint16_t ret_places[static RULES_MAX])
 {
     size_t n = find_accounts(ledger, key, key_len, ret_places);
-    if (text_begins(key, key_len, FORM_STAGE)) {
+    if (text_begins(key, key_len, DOCUMENT_STAGE)) {
         uint16_t places[RULES_MAX];
-        const size_t n_real = find_accounts(ledger, (const char *)key + FORM_STAGE_BYTES,
-                                            key_len - FORM_STAGE_BYTES, places);
+        const size_t n_real = find_accounts(ledger, (const char *)key + DOCUMENT_STAGE_BYTES,
+                                            key_len - DOCUMENT_STAGE_BYTES, places);
         for (size_t i = 0; i < n_real; i++) {
             /* The key lies under ".rollout/", where new values are staged before they are copied to
              * the real keys. Each rule has a second account for such keys. Skip that account if the
@@ -282,10 +282,11 @@ void ledger_page_begin(struct ledger *ledger, struct quota_account *account,
 {
     const struct rule *rule = account->rule;
     assert(ledger->paging == NULL && !account->is_counted);
-    const size_t skip = account->real != NULL ? FORM_STAGE_BYTES : 0, len = skip + rule->prefix_len;
+    const size_t skip = account->real != NULL ? DOCUMENT_STAGE_BYTES : 0,
+                 len = skip + rule->prefix_len;
     assert(len <= TIERS_LONG_KEY_BYTES_MAX);
     ledger->paging = account;
-    memcpy(mempcpy(end, FORM_STAGE, skip), rule->prefix, rule->prefix_len);
+    memcpy(mempcpy(end, DOCUMENT_STAGE, skip), rule->prefix, rule->prefix_len);
     if (account->last_len == 0) {
         memcpy(account->last, end, len);
     }

@@ -7,7 +7,7 @@
  * functions do no I/O.
  *
  * Each rule has a second account, the "rollout account", for the copies of its keys under
- * FORM_STAGE (".rollout/"). A rollout stages new values there before they replace the real ones. So
+ * DOCUMENT_STAGE (".rollout/"). A rollout stages new values there before they replace the real ones. So
  * a rollout is bounded, but does not use up the quota of the real keys. The rollout account is
  * counted only when a write needs it.
  */

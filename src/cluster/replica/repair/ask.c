@@ -161,10 +161,10 @@ static uint32_t part_bytes(const struct repair *repair, const struct repair_atte
 {
     const struct repair_asking *asking = &repair->asking;
     const size_t window = window_bytes(&asking->window, replica_now_ms(repair->replica));
-    const size_t further = number_least(window / 2, REPAIR_PART_BYTES_MAX);
+    const size_t further = number_min(window / 2, REPAIR_PART_BYTES_MAX);
     if (attempt->question.offset == 0) {
-        return (uint32_t)number_least(number_most(window / asking->n, PART_BYTES_MIN),
-                                      REPAIR_PART_BYTES_MAX);
+        return (uint32_t)number_min(number_max(window / asking->n, PART_BYTES_MIN),
+                                    REPAIR_PART_BYTES_MAX);
     }
     size_t taken = further;
     for (const struct repair_attempt *each = asking->attempts; each != NULL; each = each->next) {
@@ -185,7 +185,7 @@ static void question_send(struct repair *repair, struct repair_attempt *attempt)
         return;
     }
     unsigned char *frame =
-        repair_frame_add(repair, FORWARD_VALUE_WANTED, member->id, repair->replica->run,
+        repair_frame_add(repair, MESSAGES_VALUE_WANTED, member->id, repair->replica->run,
                          attempt->number, repair_question_bytes(question));
     if (frame != NULL) {
         repair_question_encode(question, frame);

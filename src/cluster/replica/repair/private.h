@@ -70,7 +70,7 @@ struct repair {
     bool has_told_of_index;
     struct tiers_reader *reader; /* NULL until the first lookup */
     uv_poll_t reader_readable;
-    struct forward_batch batch;
+    struct messages_batch batch;
     raft_id batch_to;
     struct repair_asking asking;
     struct repair_serving serving;
@@ -79,7 +79,7 @@ struct repair {
 /* Adds a frame of `bytes` bytes for the member `to`, and returns its buffer for the caller to fill.
  * The frame is sent by the end of this iteration of the Raft loop. Returns NULL if memory runs out,
  * and the frame is then lost. */
-unsigned char *repair_frame_add(struct repair *repair, enum forward_kind kind, raft_id to,
+unsigned char *repair_frame_add(struct repair *repair, enum messages_kind kind, raft_id to,
                                 uint64_t run, uint64_t number, size_t bytes);
 
 /* Starts reading the local copy of `value`, unless the read has begun. Call it in each iteration of

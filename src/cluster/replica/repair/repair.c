@@ -20,7 +20,7 @@ struct repair *repair_new(struct replica *replica)
 void repair_free(struct repair *repair)
 {
     if (repair != NULL) {
-        forward_batch_free(&repair->batch);
+        messages_batch_free(&repair->batch);
         free(repair);
     }
 }
@@ -59,24 +59,24 @@ void repair_close(struct repair *repair)
 static void batch_send(struct repair *repair)
 {
     if (repair->batch.n > 0) {
-        (void)forward_batch_send(&repair->batch, &repair->replica->driver, repair->batch_to);
+        (void)messages_batch_send(&repair->batch, &repair->replica->driver, repair->batch_to);
     }
 }
 
-unsigned char *repair_frame_add(struct repair *repair, enum forward_kind kind, raft_id to,
+unsigned char *repair_frame_add(struct repair *repair, enum messages_kind kind, raft_id to,
                                 uint64_t run, uint64_t number, size_t bytes)
 {
-    struct forward_batch *batch = &repair->batch;
+    struct messages_batch *batch = &repair->batch;
     if (batch->kind != kind || batch->run != run || repair->batch_to != to ||
-        forward_batch_is_full(batch)) {
+        messages_batch_is_full(batch)) {
         batch_send(repair);
-        forward_batch_begin(batch, kind, run);
+        messages_batch_begin(batch, kind, run);
         repair->batch_to = to;
     }
-    return forward_batch_add(batch, number, bytes);
+    return messages_batch_add(batch, number, bytes);
 }
 
-void repair_receive(struct replica *replica, const struct forward_frame *frame)
+void repair_receive(struct replica *replica, const struct messages_frame *frame)
 {
     struct repair *repair = replica->repair;
     struct repair_question question;
@@ -85,7 +85,7 @@ void repair_receive(struct replica *replica, const struct forward_frame *frame)
         driver_server_find(&replica->driver, frame->from) == NULL) {
         return;
     }
-    if (frame->kind == FORWARD_VALUE_WANTED) {
+    if (frame->kind == MESSAGES_VALUE_WANTED) {
         if (repair_question_decode(frame->payload, frame->bytes, &question)) {
             repair_serve_receive(repair, frame->from, frame->run, frame->number, &question);
         }

@@ -29,8 +29,8 @@ void repair_abandon(struct repair *repair);
 /* Calls repair_abandon(), and closes this module's reader and libuv handle. */
 void repair_close(struct repair *repair);
 
-/* Handles a FORWARD_VALUE_WANTED or FORWARD_VALUE frame. */
-void repair_receive(struct replica *replica, const struct forward_frame *frame);
+/* Handles a MESSAGES_VALUE_WANTED or MESSAGES_VALUE frame. */
+void repair_receive(struct replica *replica, const struct messages_frame *frame);
 /* Advances this node's repairs and its answers to other members, and sends the resulting frames.
  * Call it in each iteration of the Raft loop. */
 void repair_turn(struct repair *repair);

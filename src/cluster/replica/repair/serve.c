@@ -31,7 +31,7 @@ static void answer_send(struct repair *repair, raft_id to, uint64_t run, uint64_
 {
     answer.applied_index = repair->replica->driver.applied;
     unsigned char *frame =
-        repair_frame_add(repair, FORWARD_VALUE, to, run, number, repair_answer_bytes(&answer));
+        repair_frame_add(repair, MESSAGES_VALUE, to, run, number, repair_answer_bytes(&answer));
     if (frame != NULL) {
         repair_answer_encode(&answer, frame);
     }

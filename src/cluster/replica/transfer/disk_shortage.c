@@ -39,9 +39,9 @@ void disk_shortage_note(struct disk_shortage *shortage, const struct disk_shorta
     memcpy(shortage->directory, disk->directory, sizeof(shortage->directory));
     shortage->wanted_bytes =
         needed_bytes != 0 ? needed_bytes : disk->free_bytes + disk->free_bytes / GROWTH_SHARE + MIB;
-    shortage->pause_ms = number_least(2 * shortage->pause_ms + PAUSE_MS_MIN, PAUSE_MS_MAX);
+    shortage->pause_ms = number_min(2 * shortage->pause_ms + PAUSE_MS_MIN, PAUSE_MS_MAX);
     shortage->until_ms =
-        now_ms + shortage->pause_ms * number_most(now_ms - disk->at_ms, ATTEMPT_MS) / ATTEMPT_MS;
+        now_ms + shortage->pause_ms * number_max(now_ms - disk->at_ms, ATTEMPT_MS) / ATTEMPT_MS;
 }
 
 void disk_shortage_note_limit(struct disk_shortage *shortage, const struct disk_shortage_disk *disk,

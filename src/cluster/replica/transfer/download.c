@@ -175,7 +175,7 @@ static void resumption_log(const struct download *download)
 static bool reconnect(struct download *download)
 {
     const uint64_t now_ms = clock_now_ms();
-    const uint64_t until_ms = now_ms + number_least(now_ms - download->began_ms, RECALL_MS_MAX);
+    const uint64_t until_ms = now_ms + number_min(now_ms - download->began_ms, RECALL_MS_MAX);
     for (uint64_t pause_ms = RETRY_MS_LEAST; download->place.ticket != 0 && !download->is_damaged &&
                                              thread_pause(&download->thread, pause_ms);
          pause_ms = download_pause_ms(pause_ms)) {
@@ -209,7 +209,7 @@ static int state_read(void *context, void *bytes, size_t n)
         return SOURCE_LARGE;
     }
     for (size_t at = 0; at < n;) {
-        const size_t part = number_least(n - at, READ_BYTES_MAX);
+        const size_t part = number_min(n - at, READ_BYTES_MAX);
         if (bytes_receive(download, (unsigned char *)bytes + at, part)) {
             download->place.offset += part;
             at += part;
@@ -238,7 +238,7 @@ static int cold_room_check(void *context, uint64_t cold_bytes)
     if (free_bytes >= rest_bytes) {
         return 0;
     }
-    const uint64_t taken_bytes = disk->free_bytes - number_least(free_bytes, disk->free_bytes);
+    const uint64_t taken_bytes = disk->free_bytes - number_min(free_bytes, disk->free_bytes);
     disk_shortage_note(&download->shortage, disk, taken_bytes + rest_bytes, clock_now_ms());
     return SOURCE_LARGE;
 }

@@ -38,7 +38,7 @@ struct stateless_voter {
     struct driver driver;
     struct wire *wire;
     /* Buffer for answers to the leader's questions about the clock. Empty between two messages. */
-    struct forward_batch batch;
+    struct messages_batch batch;
 };
 
 /* ---- Callbacks of the Raft driver, which runs libraft ---- */
@@ -182,13 +182,13 @@ static void introduce(void *context, raft_id destination, struct preamble *pream
 static void received(void *context, struct raft_message *message)
 {
     struct stateless_voter *voter = context;
-    const enum forward_kind kind = forward_kind(message);
-    if (kind == FORWARD_NONE && message->type != RAFT_TIMEOUT_NOW) {
+    const enum messages_kind kind = messages_kind(message);
+    if (kind == MESSAGES_NONE && message->type != RAFT_TIMEOUT_NOW) {
         driver_receive(&voter->driver, message);
         return;
     }
-    if (kind == FORWARD_CLOCK) { /* A new leader may need the time of a majority of the voters. */
-        const struct forward_frame frame = forward_frame_of(message, 0);
+    if (kind == MESSAGES_CLOCK) { /* A new leader may need the time of a majority of the voters. */
+        const struct messages_frame frame = messages_frame_of(message, 0);
         timekeeper_answer_bare(&voter->batch, &voter->driver, &frame);
     }
     message_free(message);

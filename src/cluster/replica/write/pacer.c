@@ -80,7 +80,7 @@ void pacer_applied(struct replica *replica, uint64_t index, uint64_t bytes)
     const struct flush_debt_mark mark = {index, replica_now_ms(replica), bytes};
     flush_debt_add(&pacer->debt, mark, bytes_max / MARK_SHARE);
     /* Flush each half of the limit, so that the next steps overlap with that flush. */
-    const uint64_t begun_index = number_most(pacer->flush_index, flushed_index(replica));
+    const uint64_t begun_index = number_max(pacer->flush_index, flushed_index(replica));
     if (flush_debt_bytes(&pacer->debt, begun_index) >= bytes_max / 2) {
         pacer->flush_index = index;
         (void)history_feed_hurry(replica, index);
@@ -217,7 +217,7 @@ static void writes_count(struct replica *replica)
             return;
         }
         struct replica_operation *write = queue_pop(&replica->queue, uncounted);
-        work += COUNT_KEYS_MIN + number_least(write->deleted_keys, DELETION_FEW_KEYS);
+        work += COUNT_KEYS_MIN + number_min(write->deleted_keys, DELETION_FEW_KEYS);
         if (passes_steps(replica, write->deleted_keys)) {
             write_release(replica, write);
         } else {
@@ -238,7 +238,7 @@ static bool list_is_due(const struct replica *replica, enum pacer_list list, boo
     }
     uint64_t until_ms = first->paced_until_ms;
     if (list == PACER_OWN) {
-        until_ms = number_most(until_ms, pacer->own_step_ms + replica->options.delete_wait_ms_max);
+        until_ms = number_max(until_ms, pacer->own_step_ms + replica->options.delete_wait_ms_max);
     }
     return are_debts_low || replica_now_ms(replica) >= until_ms;
 }

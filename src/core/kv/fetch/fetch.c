@@ -113,7 +113,7 @@ static size_t slack_choose(const struct fetch *fetch)
         return SLACK;
     }
     if (fetch->counts || fetch->n_pages > 0) {
-        return (size_t)SLACK << number_least(2 * fetch->n_pages, 10);
+        return (size_t)SLACK << number_min(2 * fetch->n_pages, 10);
     }
     return 1;
 }
@@ -143,15 +143,15 @@ static enum kv_step rows_continue(struct kv_call *call)
         if ((fetch->at != 0 || fetch->n_pages > 0) && fetch->revision != kv_applied(call)) {
             n = FETCH_FOLDED_KEYS_MAX; /* Read a small page, because much of it may be discarded */
         }
-        return names_ask(call, number_least(n, fetch->keep - fetch->rows.n),
-                         number_least(bytes, enough - fetch->bytes));
+        return names_ask(call, number_min(n, fetch->keep - fetch->rows.n),
+                         number_min(bytes, enough - fetch->bytes));
     }
     if (fetch->separator.n > 0) {
         n = call->losses > 0 ? n : FETCH_FOLDED_KEYS_MAX;
     } else if (fetch->keep - fetch->rows.n < n) {
-        n = number_least(n, fetch->keep - fetch->rows.n + slack_choose(fetch));
+        n = number_min(n, fetch->keep - fetch->rows.n + slack_choose(fetch));
     }
-    return fetch_page_ask(call, n, number_least(bytes, enough - fetch->bytes), fetch->values,
+    return fetch_page_ask(call, n, number_min(bytes, enough - fetch->bytes), fetch->values,
                           page_taken);
 }
 

@@ -96,7 +96,7 @@ static enum kv_step count_continue(struct kv_call *call)
         mark_abandon(fetch);
     }
     const uint64_t wanted = fetch->marked != NULL ? fetch->marked->gap_left : UINT64_MAX;
-    return fetch_page_ask(call, number_least(wanted, FETCH_PAGE_KEYS_MAX), FETCH_PAGE_BYTES, false,
+    return fetch_page_ask(call, number_min(wanted, FETCH_PAGE_KEYS_MAX), FETCH_PAGE_BYTES, false,
                           count_taken);
 }
 
@@ -108,7 +108,7 @@ static void count_add(struct fetch *fetch, int64_t n)
         return;
     }
     fetch->count -= (uint64_t)n;
-    fetch->marked->gap_left -= number_least(fetch->marked->gap_left, fetch->n_read);
+    fetch->marked->gap_left -= number_min(fetch->marked->gap_left, fetch->n_read);
 }
 
 static enum kv_step count_rebased(struct kv_call *call)

@@ -22,8 +22,8 @@ enum kv_step fetch_end(struct kv_call *call, bool is_lost)
  * shorten each page to FETCH_FOLDED_KEYS_MAX keys. */
 static size_t omitted_max_choose(const struct fetch *fetch, size_t keys_max)
 {
-    return number_least(keys_max << number_least(3 * fetch->n_pages, 15),
-                        fetch->separator.n > 0 ? FETCH_FOLDED_KEYS_MAX : OMITTED_KEYS_MAX);
+    return number_min(keys_max << number_min(3 * fetch->n_pages, 15),
+                      fetch->separator.n > 0 ? FETCH_FOLDED_KEYS_MAX : OMITTED_KEYS_MAX);
 }
 
 enum kv_step fetch_page_ask(struct kv_call *call, size_t keys_max, size_t bytes_max, bool values,

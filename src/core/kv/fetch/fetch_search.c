@@ -56,9 +56,9 @@ static bool wants_values(const struct fetch *fetch)
  * enough. One key beyond the limit shows that there are more. */
 static size_t keys_wanted(const struct fetch *fetch, size_t rounds)
 {
-    const size_t first = number_least((uint64_t)fetch->search->limit + 1, FETCH_PAGE_KEYS_MAX);
+    const size_t first = number_min((uint64_t)fetch->search->limit + 1, FETCH_PAGE_KEYS_MAX);
 
-    return number_least(first << number_least(2 * rounds, 14), FETCH_PAGE_KEYS_MAX);
+    return number_min(first << number_min(2 * rounds, 14), FETCH_PAGE_KEYS_MAX);
 }
 
 /* ---- Choosing and completing the final rows ---- */

@@ -38,7 +38,7 @@ static enum kv_step done(struct kv_call *call)
 
 bool lease_id_permit(struct kv_call *call, uint64_t id)
 {
-    return !naming_is_timer(id) || kv_permit(call, GRANTS_RIGHT_ADMIN, (struct grants_scope){0});
+    return !catalog_is_timer(id) || kv_permit(call, GRANTS_RIGHT_ADMIN, (struct grants_scope){0});
 }
 
 /* ---- Reading lease rows from this node's state ---- */
@@ -452,7 +452,7 @@ static enum kv_step listed_take(struct kv_call *call, const struct tiers_row *ro
         return KV_STEP_AGAIN;
     }
     struct kv_lease lease = lease_of_row(row);
-    if (naming_is_timer(lease.id) || !lease_rule_lists(call, &lease)) {
+    if (catalog_is_timer(lease.id) || !lease_rule_lists(call, &lease)) {
         return KV_STEP_AGAIN;
     }
     if (!text_keep(call, &lease) || !arena_reserve(&call->work, &leases, call->n_leases,

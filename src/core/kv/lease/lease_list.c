@@ -101,7 +101,7 @@ static enum kv_step lease_take(struct kv_call *call, const struct tiers_row *row
 {
     struct kv_leases *leases = call->context;
 
-    if (row->key_len != REPLICA_LEASE_KEY_BYTES || naming_is_timer(lease_row_id(row))) {
+    if (row->key_len != REPLICA_LEASE_KEY_BYTES || catalog_is_timer(lease_row_id(row))) {
         return KV_STEP_AGAIN;
     }
     if (call->n_leases == leases->limit) {

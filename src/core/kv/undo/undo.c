@@ -298,8 +298,8 @@ static enum kv_step recalled(struct kv_call *call)
     undo->written = call->recalled;
     if (undo->written != 0) {
         /* The present, and the revisions of ages, have moved on since the first attempt. */
-        undo->until = number_least(undo->until, undo->written - 1);
-        undo->cursor.since = number_least(undo->cursor.since, undo->until);
+        undo->until = number_min(undo->until, undo->written - 1);
+        undo->cursor.since = number_min(undo->cursor.since, undo->until);
     }
     if (undo->cursor.since > undo->until || undo->until > call->revision) {
         return kv_fail(call, KV_FUTURE_REVISION);

@@ -46,8 +46,8 @@ static struct undo_schemas *schemas_of(struct kv_call *call)
 
 static size_t document_bytes_max(const struct kv_call *call)
 {
-    return number_least(DOCUMENT_BYTES_MAX,
-                        budget_max(call->account.budget) / MEMORY_PER_DOCUMENT_BYTE);
+    return number_min(DOCUMENT_BYTES_MAX,
+                      budget_max(call->account.budget) / MEMORY_PER_DOCUMENT_BYTE);
 }
 
 static size_t document_keys_max(const struct kv_call *call)
@@ -62,15 +62,15 @@ static const char *size_obstacle(const struct kv_call *call)
                : "its prefix has more than 65536 keys or 8 MiB";
 }
 
-static struct form_key key_of(const struct kv_row *row)
+static struct document_key key_of(const struct kv_row *row)
 {
-    return (struct form_key){.key = row->key.at,
-                             .key_len = row->key.n,
-                             .value = row->value.at,
-                             .value_len = row->value.n,
-                             .flags = row->flags,
-                             .lease = row->claims.lease,
-                             .holder = row->claims.holder};
+    return (struct document_key){.key = row->key.at,
+                                 .key_len = row->key.n,
+                                 .value = row->value.at,
+                                 .value_len = row->value.n,
+                                 .flags = row->flags,
+                                 .lease = row->claims.lease,
+                                 .holder = row->claims.holder};
 }
 
 /* Returns the version that the entry's change writes or deletes. */
@@ -93,7 +93,7 @@ static bool refusal_take(struct kv_call *call, const struct rule_refusal *refusa
                          struct undo_entry *entry)
 {
     struct kv_undo *undo = call->context;
-    const struct form_fault *fault = &refusal->fault;
+    const struct document_fault *fault = &refusal->fault;
     char violation[sizeof(fault->pointer) + sizeof(fault->message) + 2];
 
     snprintf(violation, sizeof(violation), "%s%s%s", fault->pointer,
@@ -133,7 +133,7 @@ static struct rule_document *document_new(struct kv_call *call, const struct kv_
                                           size_t n_changed)
 {
     const struct kv_undo *undo = call->context;
-    const size_t head = sizeof(struct rule_document) + rows->n * sizeof(struct form_key) +
+    const size_t head = sizeof(struct rule_document) + rows->n * sizeof(struct document_key) +
                         n_changed * sizeof(struct rule_refusal *);
     size_t bytes = head;
 
@@ -156,7 +156,7 @@ static struct rule_document *document_new(struct kv_call *call, const struct kv_
     char *room = (char *)document + head;
     for (; document->n < rows->n; document->n++) {
         const struct kv_row *row = &rows->rows[document->n];
-        struct form_key *key = &document->keys[document->n];
+        struct document_key *key = &document->keys[document->n];
         *key = key_of(row);
         key->key = room;
         room = mempcpy(room, row->key.at, row->key.n);
@@ -351,14 +351,14 @@ static enum kv_step document_read(struct kv_call *call)
 /* A quick test, without the compiled schema. */
 static bool may_change_field(const struct undo_findings *findings, const struct rule *rule)
 {
-    const struct form_rule form = {.prefix = rule->prefix, .suffix = rule->suffix};
+    const struct document_rule form = {.prefix = rule->prefix, .suffix = rule->suffix};
 
     for (size_t i = 0; i < findings->n; i++) {
-        const struct form_key key = key_of(changed_row(&findings->entries[i]));
-        const size_t at = form_rule_folder(&form, key.key, key.key_len);
+        const struct document_key key = key_of(changed_row(&findings->entries[i]));
+        const size_t at = document_rule_folder(&form, key.key, key.key_len);
         if (undo_entry_writes(&findings->entries[i]) && at < key.key_len &&
-            (form_key_has_hint(&key) ||
-             form_rule_may_name(rule->schema, key.key + at, key.key_len - at))) {
+            (document_key_has_hint(&key) ||
+             document_rule_may_name(rule->schema, key.key + at, key.key_len - at))) {
             return true;
         }
     }

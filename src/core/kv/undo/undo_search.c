@@ -78,7 +78,7 @@ static void mark_drop(struct kv_call *call, struct undo_entry *entry)
     const size_t mark = utf8_mark_bytes(value->at, value->n);
     const struct rule *matches[RULES_MAX];
 
-    if (mark > 0 && !form_key_has_hint(&(struct form_key){.flags = entry->then.flags}) &&
+    if (mark > 0 && !document_key_has_hint(&(struct document_key){.flags = entry->then.flags}) &&
         rules_match(call->host->rules(call), RULE_FORM, entry->key.at, entry->key.n, matches) > 0) {
         *value = (struct kv_bytes){value->at + mark, value->n - mark};
         entry->drops_mark = true;
@@ -569,7 +569,7 @@ static enum kv_step changes_ask(struct kv_call *call)
 {
     struct kv_undo *undo = call->context;
     struct undo_search *search = &undo->search;
-    const size_t bytes = number_least(PAGE_BYTES, budget_max(call->account.budget) / 32);
+    const size_t bytes = number_min(PAGE_BYTES, budget_max(call->account.budget) / 32);
 
     if (search->compares_lists && call->fetch.is_lost) {
         return fetch_lost(call, page_ask);

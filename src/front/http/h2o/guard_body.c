@@ -43,10 +43,10 @@ const char *guard_body_at_least(const h2o_req_t *req)
 static void cut_payload(h2o_http2_stream_t *stream, size_t bytes_max,
                         h2o_http2_data_payload_t *payload)
 {
-    size_t room = bytes_max - stream->_req_body->size;
+    size_t left = bytes_max - stream->_req_body->size;
 
-    if (payload->length > room) {
-        payload->length = room;
+    if (payload->length > left) {
+        payload->length = left;
         /* Keep libh2o from comparing the truncated body with Content-Length. */
         stream->_expected_content_length = SIZE_MAX;
     }
@@ -67,7 +67,7 @@ static void buffer_fit(h2o_http2_stream_t *stream, const h2o_http2_frame_t *fram
 
 /* A request body's reservation in the memory budget. Allocated in the request's pool. */
 struct guard_body {
-    struct room room; /* Must be the first field */
+    struct reservation reservation; /* Must be the first field */
     h2o_http2_stream_t *stream;
     struct guard_body *next, **link; /* Links in the list guard.bodies */
 };
@@ -100,10 +100,10 @@ bool guard_body_greet(struct st_h2o_http2_conn_t *http2)
 }
 
 /* Continues a body after its wait for room in the memory budget. Opens the stream's full window if
- * the room was granted, and otherwise refuses the stream. */
-static void body_wait_ended(struct room *room, bool is_granted)
+ * the reservation was granted, and otherwise refuses the stream. */
+static void body_wait_ended(struct reservation *reservation, bool is_granted)
 {
-    h2o_http2_stream_t *stream = ((struct guard_body *)room)->stream;
+    h2o_http2_stream_t *stream = ((struct guard_body *)reservation)->stream;
     h2o_http2_conn_t *http2 = (h2o_http2_conn_t *)stream->req.conn;
 
     if (stream->state != H2O_HTTP2_STREAM_STATE_RECV_BODY ||
@@ -115,8 +115,9 @@ static void body_wait_ended(struct room *room, bool is_granted)
         return;
     }
     h2o_http2_conn_request_write(http2);
-    if (room->bytes == stream->_expected_content_length && room->bytes > stream->_req_body->size) {
-        intake_buffer_fit(&stream->_req_body, room->bytes);
+    if (reservation->bytes == stream->_expected_content_length &&
+        reservation->bytes > stream->_req_body->size) {
+        intake_buffer_fit(&stream->_req_body, reservation->bytes);
     }
     /* Widen the client's window to the size that libh2o has assumed from the start. */
     h2o_http2_encode_window_update_frame(
@@ -132,7 +133,7 @@ static void body_disposed(void *pointer)
     if (body->next != NULL) {
         body->next->link = body->link;
     }
-    room_leave(&body->room);
+    reservation_leave(&body->reservation);
 }
 
 void guard_body_release(h2o_req_t *req)
@@ -143,7 +144,7 @@ void guard_body_release(h2o_req_t *req)
         body = body->next;
     }
     if (body != NULL) {
-        room_leave(&body->room);
+        reservation_leave(&body->reservation);
     }
 }
 
@@ -165,17 +166,18 @@ static void body_ask(h2o_http2_conn_t *http2, h2o_http2_stream_t *stream,
     struct guard_body *body = h2o_mem_alloc_shared(&stream->req.pool, sizeof(*body), body_disposed);
     struct guard_body **first = &http_of(connection)->guard.bodies;
     *body = (struct guard_body){
-        .room.sender = connection, .stream = stream, .next = *first, .link = first};
+        .reservation.sender = connection, .stream = stream, .next = *first, .link = first};
     if (body->next != NULL) {
         body->next->link = &body->next;
     }
     *first = body;
-    if (room_ask(&body->room, connection->loop,
-                 length == SIZE_MAX || length == 0 ? intake_body_bytes_max(connection->loop->server)
-                 : length < most                   ? length
-                                                   : most,
-                 body_wait_ended)) {
-        body_wait_ended(&body->room, true);
+    if (reservation_ask(&body->reservation, connection->loop,
+                        length == SIZE_MAX || length == 0
+                            ? intake_body_bytes_max(connection->loop->server)
+                        : length < most ? length
+                                        : most,
+                        body_wait_ended)) {
+        body_wait_ended(&body->reservation, true);
     }
 }
 

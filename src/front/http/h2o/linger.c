@@ -117,8 +117,8 @@ void linger_begin(struct loop_connection *connection)
     loop->lingering.newest = linger;
     h2o_socket_read_start(linger->socket, on_readable);
     const uint64_t share =
-        number_most(LINGERING_SHARED / loop->server->options.loops, LINGERING_MIN);
-    if (++loop->lingering.n > number_least(share, LINGERING_MAX) && !atomic_load(&loop->stopping)) {
+        number_max(LINGERING_SHARED / loop->server->options.loops, LINGERING_MIN);
+    if (++loop->lingering.n > number_min(share, LINGERING_MAX) && !atomic_load(&loop->stopping)) {
         lingering_end(loop, loop->lingering.oldest);
     }
 }

@@ -34,6 +34,6 @@ TEST(no_id_names_the_timer_of_a_check)
 {
     char id[SESSION_ID_BYTES];
 
-    session_id_print(NAMING_TIMER_FIRST + 1, id);
+    session_id_print(CATALOG_TIMER_FIRST + 1, id);
     assert_int_equal(session_id_read(id, strlen(id)), 0);
 }

@@ -16,7 +16,7 @@ static size_t n_blocks, n_blocks_max;
 static void *block_take(size_t bytes)
 {
     n_blocks++;
-    n_blocks_max = number_most(n_blocks_max, n_blocks);
+    n_blocks_max = number_max(n_blocks_max, n_blocks);
     return malloc(bytes);
 }
 

@@ -51,7 +51,7 @@ static void stream_make(void)
 
 struct decoded {
     int error;
-    size_t n_messages, n_slices, room_bytes_max;
+    size_t n_messages, n_slices, reservation_bytes_max;
     enum raft_message_type last;
 };
 
@@ -63,7 +63,8 @@ static struct decoded decode(size_t piece_max)
         struct raft_message message;
         bool complete;
         unsigned char *room = slices_decoder_room(&decoder, &piece);
-        decoded.room_bytes_max = piece > decoded.room_bytes_max ? piece : decoded.room_bytes_max;
+        decoded.reservation_bytes_max =
+            piece > decoded.reservation_bytes_max ? piece : decoded.reservation_bytes_max;
         piece = piece < piece_max ? piece : piece_max;
         piece = piece < stream_bytes - at ? piece : stream_bytes - at;
         memcpy(room, stream + at, piece);
@@ -100,12 +101,13 @@ TEST(messages_pass_between_the_slices_of_another)
 TEST(each_flipped_bit_is_found_before_a_wrong_size_is_believed)
 {
     stream_make();
-    const size_t room_bytes_max = decode(SIZE_MAX).room_bytes_max;
+    const size_t reservation_bytes_max = decode(SIZE_MAX).reservation_bytes_max;
     for (size_t bit = 0; bit < 8 * stream_bytes; bit++) {
         stream[bit / 8] ^= 1u << bit % 8;
         const struct decoded decoded = decode(SIZE_MAX);
         assert_int_equal(decoded.error, RAFT_CORRUPT);
-        assert_true(decoded.n_messages < N_MESSAGES && decoded.room_bytes_max <= room_bytes_max);
+        assert_true(decoded.n_messages < N_MESSAGES &&
+                    decoded.reservation_bytes_max <= reservation_bytes_max);
         stream[bit / 8] ^= 1u << bit % 8;
     }
 }

@@ -13,7 +13,7 @@ static void expect(struct check_definition definition, const char *results, cons
     static const char letters[] = "pwc";
     struct check_streak streak =
         isupper(*statuses) ? check_streak_first(&definition) : (struct check_streak){0};
-    enum naming_status status = strchr(letters, tolower(*statuses++)) - letters;
+    enum catalog_status status = strchr(letters, tolower(*statuses++)) - letters;
     for (size_t i = 0; results[i] != '\0'; i++) {
         status =
             check_streak_add(&streak, &definition, status, strchr(letters, results[i]) - letters);

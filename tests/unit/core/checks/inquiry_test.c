@@ -12,7 +12,7 @@
 static struct inquiries inquiries;
 static struct inquiry inquiry;
 static struct replica_operation *questions[OTHERS];
-static const struct naming_item *passing, *critical;
+static const struct catalog_item *passing, *critical;
 
 uint64_t replica_raft_id(const struct replica *replica)
 {
@@ -95,11 +95,11 @@ static enum inquiry_verdict verdict_after(uint64_t ms, unsigned answering)
 
 static int set_up(void **state)
 {
-    struct naming_item check = {
-        .kind = NAMING_CHECK, .node = "n", .id = "c", .type = "tcp", .output = "x"};
-    passing = naming_item_copy(&check);
-    check.status = NAMING_CRITICAL;
-    critical = naming_item_copy(&check);
+    struct catalog_item check = {
+        .kind = CATALOG_CHECK, .node = "n", .id = "c", .type = "tcp", .output = "x"};
+    passing = catalog_item_copy(&check);
+    check.status = CATALOG_CRITICAL;
+    critical = catalog_item_copy(&check);
     inquiries = (struct inquiries){.now_ms = 1};
     inquiry = (struct inquiry){0};
     inquiry_open(&inquiries, &inquiry, passing);
@@ -115,8 +115,8 @@ static int tear_down(void **state)
         replica_operation_free(questions[i]);
         questions[i] = NULL;
     }
-    naming_item_release(passing);
-    naming_item_release(critical);
+    catalog_item_release(passing);
+    catalog_item_release(critical);
     return 0;
 }
 

@@ -40,7 +40,7 @@ TEST(a_check_passes_although_the_first_addresses_are_silent)
     struct runs *runs = runs_new("127.0.0.0/8", 1);
     struct run run = {.ended = result_keep};
     assert_true(
-        run_begin(runs, &run, &(struct naming_item){.type = "tcp", .details = details}, NULL));
+        run_begin(runs, &run, &(struct catalog_item){.type = "tcp", .details = details}, NULL));
     while (run.is_under_way) {
         poll(&(struct pollfd){.fd = runs_fd(runs), .events = POLLIN}, 1, 20);
         runs_work(runs);

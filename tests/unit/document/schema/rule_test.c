@@ -13,15 +13,15 @@
     "'port':{'type':'integer','minimum':1},'tls':{'type':'boolean'},'wait':{'minimum':1},"         \
     "'hosts':{'type':'array','items':{'required':['ip']}}}}}}"
 
-static struct form_rule rule;
+static struct document_rule rule;
 static uint64_t flags;
 
-static void rule_set(enum form_syntax syntax, const char *suffix, const char *source)
+static void rule_set(enum document_syntax syntax, const char *suffix, const char *source)
 {
-    struct form_fault fault;
+    struct document_fault fault;
 
-    form_schema_free(rule.schema);
-    rule = (struct form_rule){.syntax = syntax, .prefix = "web/", .suffix = suffix};
+    document_schema_free(rule.schema);
+    rule = (struct document_rule){.syntax = syntax, .prefix = "web/", .suffix = suffix};
     flags = 0;
     if (source != NULL) {
         char *text = strdup(source);
@@ -29,7 +29,8 @@ static void rule_set(enum form_syntax syntax, const char *suffix, const char *so
         for (char *quote = text; (quote = strchr(quote, '\'')) != NULL;) {
             *quote = '"';
         }
-        assert_int_equal(form_schema_new(text, strlen(text), &rule.schema, &fault), FORM_FITS);
+        assert_int_equal(document_schema_new(text, strlen(text), &rule.schema, &fault),
+                         DOCUMENT_FITS);
         free(text);
     }
 }
@@ -37,16 +38,16 @@ static void rule_set(enum form_syntax syntax, const char *suffix, const char *so
 /* `cause` NULL: the value fits. */
 static void breaks(const char *key, const char *value, const char *pointer, const char *cause)
 {
-    const struct form_key put = {.key = key,
-                                 .key_len = strlen(key),
-                                 .value = value,
-                                 .value_len = strlen(value),
-                                 .flags = flags};
-    struct form_fault fault = {0};
-    const enum form_result result = form_rule_check(&rule, &put, &fault);
+    const struct document_key put = {.key = key,
+                                     .key_len = strlen(key),
+                                     .value = value,
+                                     .value_len = strlen(value),
+                                     .flags = flags};
+    struct document_fault fault = {0};
+    const enum document_result result = document_rule_check(&rule, &put, &fault);
 
-    if (cause == NULL ? result != FORM_FITS
-                      : result != FORM_BROKEN || strcmp(fault.pointer, pointer) != 0 ||
+    if (cause == NULL ? result != DOCUMENT_FITS
+                      : result != DOCUMENT_BROKEN || strcmp(fault.pointer, pointer) != 0 ||
                             strstr(fault.message, cause) == NULL) {
         fail_msg("%s = %s: %d at %s: %s", key, value, result, fault.pointer, fault.message);
     }
@@ -60,7 +61,7 @@ static void fits(const char *key, const char *value)
 TEST(a_setting_must_fit_the_schema_at_its_path)
 {
     for (int i = 0; i < 2; i++) {
-        rule_set(FORM_YAML, i == 0 ? "" : ".yaml", WEB);
+        rule_set(DOCUMENT_YAML, i == 0 ? "" : ".yaml", WEB);
         fits("web/http/port", "80");
         fits("web/name", "80");
         fits("web/name", "[a");
@@ -78,14 +79,14 @@ TEST(a_setting_must_fit_the_schema_at_its_path)
 
 TEST(other_keys_are_judged_as_before)
 {
-    rule_set(FORM_YAML, ".yaml", "{'properties':{'a':{}},'additionalProperties':false}");
+    rule_set(DOCUMENT_YAML, ".yaml", "{'properties':{'a':{}},'additionalProperties':false}");
     fits("web/logo.png", "\x89PNG");
     breaks("web/a/b.yaml", "b: 1", "/b", "not allowed");
-    rule_set(FORM_YAML, "", WEB);
+    rule_set(DOCUMENT_YAML, "", WEB);
     fits("web/name", "http: {port: 1, tls: true}");
     breaks("web/shop", "hello", "",
            "no such setting, so the value counts as a document: must have the type object");
-    flags = FORM_HINT_WIDE | 1 << 24;
+    flags = DOCUMENT_HINT_WIDE | 1 << 24;
     fits("web/shop", "hello");
 }
 
@@ -94,14 +95,14 @@ TEST(a_folder_named_like_a_section_has_documents)
     static const struct {
         const char *key, *values[4];
     } files[] = {
-        [FORM_JSON] = {"web/auth/a.json",
-                       {"{\"port\": 80}", "{\"port\": \"x\"}", "{\"port\": 80,", "{"}},
-        [FORM_YAML] = {"web/auth/a.yml", {"port: 80", "port: x", "port: [80", "- a\n- b"}},
-        [FORM_PROPERTIES] = {"web/auth.properties",
-                             {"port=80", "port = x", "port: x", "# a\nport x"}},
-        [FORM_ENV] = {"web/auth/.env", {"port=80", "export port=x", "port='80", "a\nb"}},
+        [DOCUMENT_JSON] = {"web/auth/a.json",
+                           {"{\"port\": 80}", "{\"port\": \"x\"}", "{\"port\": 80,", "{"}},
+        [DOCUMENT_YAML] = {"web/auth/a.yml", {"port: 80", "port: x", "port: [80", "- a\n- b"}},
+        [DOCUMENT_PROPERTIES] = {"web/auth.properties",
+                                 {"port=80", "port = x", "port: x", "# a\nport x"}},
+        [DOCUMENT_ENV] = {"web/auth/.env", {"port=80", "export port=x", "port='80", "a\nb"}},
     };
-    for (enum form_syntax syntax = FORM_JSON; syntax <= FORM_ENV; syntax++) {
+    for (enum document_syntax syntax = DOCUMENT_JSON; syntax <= DOCUMENT_ENV; syntax++) {
         const char *const *values = files[syntax].values;
         const char *keys[] = {files[syntax].key, "web/auth/config", "web/auth", "web/map/config"};
         const char *broken[] = {values[1],          values[2],     values[3], "<html>502",
@@ -118,12 +119,14 @@ TEST(a_folder_named_like_a_section_has_documents)
                     fits(keys[k], broken[i]);
                     continue;
                 }
-                const struct form_key put = {.key = keys[k],
-                                             .key_len = strlen(keys[k]),
-                                             .value = broken[i],
-                                             .value_len = strlen(broken[i])};
-                if (form_rule_check(&rule, &put, &(struct form_fault){0}) != FORM_BROKEN) {
-                    fail_msg("%s: %s = %s passes", form_syntax_name(syntax), keys[k], broken[i]);
+                const struct document_key put = {.key = keys[k],
+                                                 .key_len = strlen(keys[k]),
+                                                 .value = broken[i],
+                                                 .value_len = strlen(broken[i])};
+                if (document_rule_check(&rule, &put, &(struct document_fault){0}) !=
+                    DOCUMENT_BROKEN) {
+                    fail_msg("%s: %s = %s passes", document_syntax_name(syntax), keys[k],
+                             broken[i]);
                 }
             }
         }
@@ -132,7 +135,7 @@ TEST(a_folder_named_like_a_section_has_documents)
 
 TEST(a_declared_or_imported_setting_may_look_like_a_file)
 {
-    rule_set(FORM_YAML, "",
+    rule_set(DOCUMENT_YAML, "",
              "{'required':['a'],'properties':{'a':{'properties':{'json':{'type':'string'}},"
              "'additionalProperties':{'properties':{'page':{'type':'string'}}}}},"
              "'patternProperties':{'^X_':{'type':'string'}}}");
@@ -143,13 +146,13 @@ TEST(a_declared_or_imported_setting_may_look_like_a_file)
     fits("web/a", "{}");
     breaks("web/X_1", "\ufeffa: {}", "", "byte-order mark");
     breaks("web/a/other", "{}", "", "\"a\" is missing");
-    flags = FORM_HINT_WIDE;
+    flags = DOCUMENT_HINT_WIDE;
     fits("web/a/b.yaml", "b: 1\nc: 2");
 }
 
 TEST(a_suffix_leaves_other_files_alone)
 {
-    rule_set(FORM_JSON, ".json", WEB);
+    rule_set(DOCUMENT_JSON, ".json", WEB);
     breaks("web/http/prot", "3\n", "/http/prot", "not allowed");
     rule.takes_files = true;
     fits("web/http/schema.sql", "select 1;");
@@ -158,15 +161,15 @@ TEST(a_suffix_leaves_other_files_alone)
     fits("web/http/logo", "\x89PNG");
     fits("web/name/README", "a\nb");
     breaks("web/http/port", "80\n", "/http/port", "integer");
-    flags = FORM_HINT_WIDE;
+    flags = DOCUMENT_HINT_WIDE;
     breaks("web/http/schema.sql", "a\nb", "/http/schema.sql", "not allowed");
 }
 
-static enum form_kind kinds[2]; /* Of the key, and of its neighbours */
+static enum document_kind kinds[2]; /* Of the key, and of its neighbours */
 static unsigned n_asked;
 
-static enum form_kind store_ask(const struct form_rule *asker, const struct form_key *key,
-                                bool of_neighbours)
+static enum document_kind store_ask(const struct document_rule *asker,
+                                    const struct document_key *key, bool of_neighbours)
 {
     n_asked++;
     return kinds[of_neighbours];
@@ -174,7 +177,7 @@ static enum form_kind store_ask(const struct form_rule *asker, const struct form
 
 TEST(the_store_decides_only_what_is_in_doubt)
 {
-    rule_set(FORM_YAML, "", WEB);
+    rule_set(DOCUMENT_YAML, "", WEB);
     rule.store_ask = store_ask;
     fits("web/shop", "http: {port: 1, tls: true}");
     fits("web/labels/a", "http: {port: 1, tls: true}");
@@ -183,10 +186,10 @@ TEST(the_store_decides_only_what_is_in_doubt)
     fits("web/http/port", "80");
     assert_int_equal(n_asked, 1);
     breaks("web/http/port", "http: {port: 1, tls: true}", "/http/port", "integer");
-    kinds[1] = FORM_FILE;
+    kinds[1] = DOCUMENT_FILE;
     fits("web/http/port", "http: {port: 1, tls: true}");
     breaks("web/labels/a", "htt", "", "type object");
-    kinds[0] = FORM_SETTING;
+    kinds[0] = DOCUMENT_SETTING;
     fits("web/labels/a", "Note: hi");
     rule.takes_files = true;
     breaks("web/name", "htt", "", "type object");
@@ -194,7 +197,7 @@ TEST(the_store_decides_only_what_is_in_doubt)
 
 TEST(dotted_names_and_placeholders_are_read_as_spring_does)
 {
-    rule_set(FORM_YAML, ".yaml", WEB);
+    rule_set(DOCUMENT_YAML, ".yaml", WEB);
     breaks("web/a.yaml", "http.port: abc\nhttp: {port: 1, tls: true}", "/http/port", "integer");
     breaks("web/http.port", "abc", "/http/port", "integer");
     breaks("web/a.yaml", "http.port: 1", "", "\"http\" is missing; in YAML a dotted name");
@@ -203,17 +206,17 @@ TEST(dotted_names_and_placeholders_are_read_as_spring_does)
     breaks("web/http/port", "${PORT:0}", "/http/port", "at least 1");
     breaks("web/http/port", "${PORT:abc}", "/http/port", "integer");
     breaks("web/http/prot", "${PORT}", "/http/prot", "not allowed");
-    rule_set(FORM_PROPERTIES, ".properties", WEB);
+    rule_set(DOCUMENT_PROPERTIES, ".properties", WEB);
     fits("web/a.properties",
          "http.port=80\nhttp.tls=true\nname.first=a\nlabels.a.b=c\nhttp.hosts=a,b");
     breaks("web/a.properties", "http.port=abc\nhttp.tls=true", "/http/port", "integer");
-    rule_set(FORM_JSON, ".json", WEB);
+    rule_set(DOCUMENT_JSON, ".json", WEB);
     breaks("web/http/port", "${PORT:8080}", "/http/port", "integer");
 }
 
 TEST(a_choice_names_the_place_of_its_closest_schema)
 {
-    rule_set(FORM_YAML, "",
+    rule_set(DOCUMENT_YAML, "",
              "{'anyOf':[{'type':'null'},{'type':'array'},{'type':'object','oneOf':["
              "{'properties':{'kind':{'const':'a'}}},"
              "{'properties':{'kind':{'const':'b'},'size':{'maximum':9}}}]}]}");
@@ -224,7 +227,7 @@ TEST(a_choice_names_the_place_of_its_closest_schema)
 
 TEST(a_flat_number_is_a_string_first)
 {
-    rule_set(FORM_ENV, ".env",
+    rule_set(DOCUMENT_ENV, ".env",
              "{'properties':{'A':{'oneOf':[{'type':'integer'},{'type':'string'}]},"
              "'B':{'oneOf':[{'type':'integer'},{'type':'number'}]}}}");
     fits("web/a.env", "A=80\nB=0.5");
@@ -233,10 +236,10 @@ TEST(a_flat_number_is_a_string_first)
 
 TEST(only_a_hint_makes_a_form_of_yaml_a_number_or_boolean)
 {
-    rule_set(FORM_YAML, "", WEB);
+    rule_set(DOCUMENT_YAML, "", WEB);
     breaks("web/http/port", "0x50", "/http/port", "integer, not string");
     breaks("web/http/tls", "True", "/http/tls", "boolean, not string");
-    flags = FORM_HINT_WIDE | SETTING_BARE;
+    flags = DOCUMENT_HINT_WIDE | SETTING_BARE;
     fits("web/http/port", "0x50");
     fits("web/http/tls", "True");
 }
@@ -253,7 +256,7 @@ TEST(only_a_hint_makes_a_form_of_yaml_a_number_or_boolean)
 
 TEST(dotted_properties_are_judged_as_whole_objects)
 {
-    rule_set(FORM_PROPERTIES, ".properties", SPRING);
+    rule_set(DOCUMENT_PROPERTIES, ".properties", SPRING);
     fits("web/a.properties", "a.n=1\na.c.t=x\na.c.u=1\na.m.k.p=1\na.m.k.q=1");
     breaks("web/a.properties", "a.c.t=y", "/a", "\"n\" is missing");
     breaks("web/a.properties", "a.n=1\na.c.t=x", "/a/c", "\"u\" is missing");
@@ -264,7 +267,7 @@ TEST(dotted_properties_are_judged_as_whole_objects)
 
 TEST(properties_have_lists_and_null_as_spring_has)
 {
-    rule_set(FORM_PROPERTIES, ".properties", SPRING);
+    rule_set(DOCUMENT_PROPERTIES, ".properties", SPRING);
     fits("web/a.properties", "a.n=\na.l[0]=1\na.l[1]=2\na.r[0].p=1\na.r[0].q=1");
     fits("web/a.properties", "a.n=1\na.l=1, 2\na.r=");
     fits("web/a.properties", "a.n=1\na.r=[{\"p\":1}]");
@@ -277,7 +280,7 @@ TEST(properties_have_lists_and_null_as_spring_has)
 
 TEST(references_of_env_are_read_as_a_shell_does)
 {
-    rule_set(FORM_ENV, "",
+    rule_set(DOCUMENT_ENV, "",
              "{'additionalProperties':false,'properties':{'N':{'type':'integer','maximum':9},'U':{'"
              "pattern':'^h'}}}");
     fits("web/a.env", "N=${X:-9}");
@@ -290,21 +293,21 @@ TEST(references_of_env_are_read_as_a_shell_does)
 
 TEST(an_unnamed_path_stays_a_document)
 {
-    rule_set(FORM_YAML, "", WEB);
+    rule_set(DOCUMENT_YAML, "", WEB);
     breaks("web/feature/y", "2", "", "names no such setting");
     breaks("web/feature/y.yaml", "2", "", "type object");
     breaks("web/feature/y", "", "", "type object");
     breaks("web/feature/y", "a: 1", "", "\"http\" is missing");
-    rule_set(FORM_YAML, "", "{'type':'object','additionalProperties':false}");
+    rule_set(DOCUMENT_YAML, "", "{'type':'object','additionalProperties':false}");
     breaks("web/b/n", "1", "", "names no such setting");
-    rule_set(FORM_JSON, "", WEB);
+    rule_set(DOCUMENT_JSON, "", WEB);
     breaks("web/feature/y", "on", "", "names no such setting");
 }
 
 TEST(refusals_name_allowed_values_white_space_and_the_document)
 {
     rule_set(
-        FORM_YAML, "",
+        DOCUMENT_YAML, "",
         "{'properties':{'e':{'enum':['a',1,null]},'c':{'const':true},'n':{'type':'integer'}}}");
     breaks("web/e", "b", "/e", "enum: \"a\", 1, null");
     breaks("web/c", "b", "/c", "const: true");
@@ -314,11 +317,11 @@ TEST(refusals_name_allowed_values_white_space_and_the_document)
 
 TEST(marks_and_web_pages_are_refused)
 {
-    for (enum form_syntax syntax = FORM_JSON; syntax <= FORM_ENV; syntax++) {
+    for (enum document_syntax syntax = DOCUMENT_JSON; syntax <= DOCUMENT_ENV; syntax++) {
         rule_set(syntax, "", NULL);
         breaks("web/a", "\xef\xbb\xbf{}", "", "byte-order mark");
     }
-    rule_set(FORM_YAML, "", NULL);
+    rule_set(DOCUMENT_YAML, "", NULL);
     breaks("web/a", "\n<!DOCTYPE html>\n<h1>Not Found</h1>", "", "HTML");
     fits("web/a", "<unset>");
     fits("web/a", "<header-name>");
@@ -326,7 +329,7 @@ TEST(marks_and_web_pages_are_refused)
 
 TEST(an_enum_of_words_takes_no_setting_below_it)
 {
-    rule_set(FORM_YAML, "",
+    rule_set(DOCUMENT_YAML, "",
              "{'properties':{'m':{'anyOf':[{'enum':['a']},{'properties':{'n':{'type':'integer'},'e'"
              ":{'const':1}}}]},"
              "'o':{'enum':['a',{'x':1,'y':2}]}}}");
@@ -338,7 +341,7 @@ TEST(an_enum_of_words_takes_no_setting_below_it)
 
 TEST(a_choice_between_formats_takes_each_string)
 {
-    rule_set(FORM_YAML, "",
+    rule_set(DOCUMENT_YAML, "",
              "{'properties':{'h':{'type':'string','oneOf':[{'format':'ipv4'},{'format':'ipv6'}]},"
              "'u':{'oneOf':[{'format':'uri'},{'enum':['none']}]},'o':{'oneOf':[{'properties':{'a':{"
              "'format':'uri'}}},{}]}}}");

@@ -10,8 +10,8 @@
 #define SECRET "hunter2"
 #define LATER  "'$schema':'https://json-schema.org/draft/2020-12/schema',"
 
-static enum form_result compile(const char *source, struct form_schema **ret_schema,
-                                struct form_fault *ret_fault)
+static enum document_result compile(const char *source, struct document_schema **ret_schema,
+                                    struct document_fault *ret_fault)
 {
     char *text = strdup(source);
 
@@ -19,37 +19,40 @@ static enum form_result compile(const char *source, struct form_schema **ret_sch
     for (char *quote = text; (quote = strchr(quote, '\'')) != NULL;) {
         *quote = '"';
     }
-    const enum form_result result = form_schema_new(text, strlen(text), ret_schema, ret_fault);
+    const enum document_result result =
+        document_schema_new(text, strlen(text), ret_schema, ret_fault);
     free(text);
     return result;
 }
 
-static enum form_result check(const char *source, const char *value, struct form_fault *ret_fault)
+static enum document_result check(const char *source, const char *value,
+                                  struct document_fault *ret_fault)
 {
-    struct form_schema *schema = NULL;
+    struct document_schema *schema = NULL;
 
-    if (compile(source, &schema, ret_fault) != FORM_FITS) {
+    if (compile(source, &schema, ret_fault) != DOCUMENT_FITS) {
         fail_msg("%.200s: %s", source, ret_fault->message);
     }
-    const enum form_result result = form_check(FORM_YAML, schema, value, strlen(value), ret_fault);
-    form_schema_free(schema);
+    const enum document_result result =
+        document_text_check(DOCUMENT_YAML, schema, value, strlen(value), ret_fault);
+    document_schema_free(schema);
     return result;
 }
 
 static void fits(const char *source, const char *value)
 {
-    struct form_fault fault;
+    struct document_fault fault;
 
-    if (check(source, value, &fault) != FORM_FITS) {
+    if (check(source, value, &fault) != DOCUMENT_FITS) {
         fail_msg("%.200s: %.200s: %s", source, value, fault.message);
     }
 }
 
 /* `pointer` is NULL if there is none. */
-static void fault_is(const char *source, enum form_result result, const struct form_fault *fault,
-                     const char *pointer, const char *cause)
+static void fault_is(const char *source, enum document_result result,
+                     const struct document_fault *fault, const char *pointer, const char *cause)
 {
-    if (result != FORM_BROKEN || fault->has_pointer != (pointer != NULL) ||
+    if (result != DOCUMENT_BROKEN || fault->has_pointer != (pointer != NULL) ||
         (pointer != NULL && strcmp(fault->pointer, pointer) != 0) ||
         strstr(fault->message, cause) == NULL || strstr(fault->message, SECRET) != NULL) {
         fail_msg("%.200s: %s: %s", source, fault->pointer, fault->message);
@@ -58,15 +61,15 @@ static void fault_is(const char *source, enum form_result result, const struct f
 
 static void breaks(const char *source, const char *value, const char *pointer, const char *cause)
 {
-    struct form_fault fault = {0};
+    struct document_fault fault = {0};
 
     fault_is(source, check(source, value, &fault), &fault, pointer, cause);
 }
 
 static void is_refused(const char *source, const char *pointer, const char *cause)
 {
-    struct form_schema *schema = NULL;
-    struct form_fault fault = {0};
+    struct document_schema *schema = NULL;
+    struct document_fault fault = {0};
 
     fault_is(source, compile(source, &schema, &fault), &fault, pointer, cause);
     assert_null(schema);

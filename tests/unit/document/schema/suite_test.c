@@ -31,21 +31,22 @@ static struct body_range member(const char *object, const char *quoted_name)
 static void group_run(const char *path, const char *group, struct counts *counts)
 {
     const struct body_range text = member(group, "\"schema\"");
-    struct form_schema *schema = NULL;
-    struct form_fault fault = {0};
+    struct document_schema *schema = NULL;
+    struct document_fault fault = {0};
     struct body_item item;
 
-    form_schema_new(text.at, body_range_bytes(text), &schema, &fault);
+    document_schema_new(text.at, body_range_bytes(text), &schema, &fault);
     for (const char *at = member(group, "\"tests\"").at + 1; body_item_next(at, false, &item);
          at = body_value_end(item.value)) {
         const struct body_range data = member(item.value, "\"data\"");
-        const enum form_result wanted =
-            *member(item.value, "\"valid\"").at == 't' ? FORM_FITS : FORM_BROKEN;
+        const enum document_result wanted =
+            *member(item.value, "\"valid\"").at == 't' ? DOCUMENT_FITS : DOCUMENT_BROKEN;
         if (schema == NULL && strstr(path, "refRemote") != NULL &&
             strstr(fault.message, "is remote") != NULL) {
             counts->remote++;
-        } else if (schema != NULL && form_check(FORM_JSON, schema, data.at, body_range_bytes(data),
-                                                &fault) == wanted) {
+        } else if (schema != NULL &&
+                   document_text_check(DOCUMENT_JSON, schema, data.at, body_range_bytes(data),
+                                       &fault) == wanted) {
             counts->passed++;
         } else {
             const struct body_range name = member(item.value, "\"description\"");
@@ -54,7 +55,7 @@ static void group_run(const char *path, const char *group, struct counts *counts
             counts->failed++;
         }
     }
-    form_schema_free(schema);
+    document_schema_free(schema);
 }
 
 static struct counts files_run(const char *pattern)

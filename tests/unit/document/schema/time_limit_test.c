@@ -45,18 +45,19 @@ static char *repeated(const char *head, const char *middle, size_t n, const char
 /* Frees `source` and `value`. */
 static void expect_interrupted(char *source, char *value, uint32_t limit_ms)
 {
-    struct form_schema *schema;
-    struct form_fault fault;
+    struct document_schema *schema;
+    struct document_fault fault;
 
-    assert_int_equal(form_schema_new(source, strlen(source), &schema, &fault), FORM_FITS);
+    assert_int_equal(document_schema_new(source, strlen(source), &schema, &fault), DOCUMENT_FITS);
     const uint64_t began_ms = time_limit_used_ms();
     time_limit_begin(limit_ms);
-    assert_int_equal(form_check(FORM_YAML, schema, value, strlen(value), &fault), FORM_BROKEN);
+    assert_int_equal(document_text_check(DOCUMENT_YAML, schema, value, strlen(value), &fault),
+                     DOCUMENT_BROKEN);
     assert_false(time_limit_end());
     assert_in_range(time_limit_used_ms() - began_ms, 0, USED_MS_MAX);
     /* The schema and the thread are still fit for use. */
-    assert_int_equal(form_check(FORM_YAML, schema, "1", 1, &fault), FORM_FITS);
-    form_schema_free(schema);
+    assert_int_equal(document_text_check(DOCUMENT_YAML, schema, "1", 1, &fault), DOCUMENT_FITS);
+    document_schema_free(schema);
     free(source);
     free(value);
 }
@@ -64,12 +65,12 @@ static void expect_interrupted(char *source, char *value, uint32_t limit_ms)
 /* Frees `source`. */
 static void expect_compilation_interrupted(char *source)
 {
-    struct form_schema *schema;
-    struct form_fault fault;
+    struct document_schema *schema;
+    struct document_fault fault;
     const uint64_t began_ms = time_limit_used_ms();
 
     time_limit_begin(LIMIT_MS);
-    assert_int_equal(form_schema_new(source, strlen(source), &schema, &fault), FORM_BROKEN);
+    assert_int_equal(document_schema_new(source, strlen(source), &schema, &fault), DOCUMENT_BROKEN);
     assert_false(time_limit_end());
     assert_in_range(time_limit_used_ms() - began_ms, 0, USED_MS_MAX);
     free(source);
@@ -78,16 +79,17 @@ static void expect_compilation_interrupted(char *source)
 /* Frees `source` and `value`. */
 static void expect_in_time(char *source, char *value)
 {
-    struct form_schema *schema;
-    struct form_fault fault;
+    struct document_schema *schema;
+    struct document_fault fault;
 
     time_limit_begin(TIME_LIMIT_COMPILE_MS);
-    assert_int_equal(form_schema_new(source, strlen(source), &schema, &fault), FORM_FITS);
+    assert_int_equal(document_schema_new(source, strlen(source), &schema, &fault), DOCUMENT_FITS);
     assert_true(time_limit_end());
     time_limit_begin(TIME_LIMIT_CHECK_MS);
-    assert_int_equal(form_check(FORM_JSON, schema, value, strlen(value), &fault), FORM_FITS);
+    assert_int_equal(document_text_check(DOCUMENT_JSON, schema, value, strlen(value), &fault),
+                     DOCUMENT_FITS);
     assert_true(time_limit_end());
-    form_schema_free(schema);
+    document_schema_free(schema);
     free(source);
     free(value);
 }
@@ -175,10 +177,10 @@ TEST_WITH(a_compilation_is_interrupted_between_patterns, set_up, tear_down)
 TEST_WITH(one_pattern_cannot_compile_for_long_even_without_a_limit, set_up, tear_down)
 {
     char *source = repeated("{\"pattern\":\"(?i)", "[a-\U0010ffff]", 200, "\"}");
-    struct form_schema *schema;
-    struct form_fault fault;
+    struct document_schema *schema;
+    struct document_fault fault;
 
-    assert_int_equal(form_schema_new(source, strlen(source), &schema, &fault), FORM_BROKEN);
+    assert_int_equal(document_schema_new(source, strlen(source), &schema, &fault), DOCUMENT_BROKEN);
     assert_non_null(strstr(fault.message, "more than 1 s to compile"));
     assert_in_range(time_limit_used_ms(), 0, USED_MS_MAX);
     free(source);

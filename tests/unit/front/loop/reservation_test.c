@@ -43,7 +43,7 @@ static pthread_t wait_begin(struct fixture *f)
 {
     pthread_t thread;
 
-    WAIT_UNTIL(f->server->rooms.granted == 0);
+    WAIT_UNTIL(f->server->reservations.granted == 0);
     budget_fill(f);
     assert_int_equal(pthread_create(&thread, NULL, budget_empty, f), 0);
     return thread;
@@ -149,7 +149,7 @@ SERVER_TEST(nothing_waits_for_longer_than_the_request_timeout)
     const uint64_t began_ms = clock_now_ms();
     assert_int_equal(http_status(put), 0); /* REFUSED_STREAM */
     assert_true(clock_now_ms() - began_ms < HTTP_TIMEOUT_MS);
-    WAIT_UNTIL(budget_used(f->server->rooms.bodies) == 0);
+    WAIT_UNTIL(budget_used(f->server->reservations.bodies) == 0);
     budget_give(f->server->budget, BUDGET_BYTES);
     grpc_client_close(client);
 }
@@ -174,7 +174,7 @@ SERVER_TEST(uploads_that_stand_still_give_way_to_one_that_waits)
 
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++) {
         fds[i] = upload_begin(f);
-        WAIT_UNTIL(budget_used(f->server->rooms.bodies) > (i + 1) * LARGE_BYTES);
+        WAIT_UNTIL(budget_used(f->server->reservations.bodies) > (i + 1) * LARGE_BYTES);
     }
     expect_status(f, "PUT", "/key/b", large, 200);
     assert_true(http_metric(f->address, "tierkv_http_connections_cut_total") > 0);

@@ -17,7 +17,7 @@ static struct rule *rule_new(size_t number, char *schema)
     size_t bytes;
 
     snprintf(name, sizeof(name), "%zu", number);
-    void *row = rule_row_encode(&(struct rule){.syntax = FORM_JSON, .schema = schema}, &bytes);
+    void *row = rule_row_encode(&(struct rule){.syntax = DOCUMENT_JSON, .schema = schema}, &bytes);
     assert_int_equal(rule_row_decode(name, 1, row, bytes, &rule), RULES_ACCEPTED);
     free(row);
     return rule;
@@ -28,7 +28,7 @@ TEST(huge_schemas_push_out_only_each_other)
     static struct schema_cache cache = {.bytes_max = CACHE_BYTES_MAX};
     char small[] = "{}", huge[] = "{\"pattern\":\"(ab){1000}\"}";
     struct rule *items[RULES_N];
-    struct form_schema *schema;
+    struct document_schema *schema;
 
     for (size_t i = 0; i < RULES_N; i++) {
         items[i] = rule_new(i, i == 1 ? small : huge);
@@ -36,17 +36,17 @@ TEST(huge_schemas_push_out_only_each_other)
     const struct rules *all = rules_new(1, items, RULES_N), *one = rules_new(2, &items[1], 1);
     schema_cache_switch(&cache, all);
     for (size_t i = 0; i < RULES_N; i++) {
-        assert_int_equal(schema_cache_get(&cache, items[i], &schema), FORM_FITS);
-        assert_in_range(cache.bytes, form_schema_bytes(schema), CACHE_BYTES_MAX);
+        assert_int_equal(schema_cache_get(&cache, items[i], &schema), DOCUMENT_FITS);
+        assert_in_range(cache.bytes, document_schema_bytes(schema), CACHE_BYTES_MAX);
         rule_release(items[i]);
     }
     assert_null(cache.items[0]);
-    const struct form_schema *kept = cache.items[1];
+    const struct document_schema *kept = cache.items[1];
     assert_non_null(kept);
 
     schema_cache_switch(&cache, one);
     assert_ptr_equal(cache.items[0], kept);
-    assert_int_equal(cache.bytes, form_schema_bytes(kept));
+    assert_int_equal(cache.bytes, document_schema_bytes(kept));
     schema_cache_switch(&cache, rules_empty());
     assert_int_equal(cache.bytes, 0);
     rules_release(all);

@@ -26,15 +26,15 @@ static const char *_Atomic user; /* Replaces the name of the sender, unless NULL
 #define SLOW    's'
 #define QUICK   'q'
 
-typeof(form_rule_check) check_held __asm__("__wrap_form_rule_check");
-typeof(form_schema_new) schema_counted __asm__("__wrap_form_schema_new");
-typeof(form_schema_free) schema_freed __asm__("__wrap_form_schema_free");
-typeof(form_schema_bytes) schema_sized __asm__("__wrap_form_schema_bytes");
+typeof(document_rule_check) check_held __asm__("__wrap_document_rule_check");
+typeof(document_schema_new) schema_counted __asm__("__wrap_document_schema_new");
+typeof(document_schema_free) schema_freed __asm__("__wrap_document_schema_free");
+typeof(document_schema_bytes) schema_sized __asm__("__wrap_document_schema_bytes");
 typeof(write_gate_submit) submit_counted __asm__("__wrap_write_gate_submit");
 typeof(write_gate_submit) submit_real __asm__("__real_write_gate_submit");
 
-enum form_result check_held(const struct form_rule *rule, const struct form_key *key,
-                            struct form_fault *ret_fault)
+enum document_result check_held(const struct document_rule *rule, const struct document_key *key,
+                                struct document_fault *ret_fault)
 {
     const char first = key->value_len > 0 ? *key->value : '-';
 
@@ -42,30 +42,30 @@ enum form_result check_held(const struct form_rule *rule, const struct form_key 
     if ((n_begun++ == 0 && first == SLOW) || first == ENDLESS) {
         while (!time_limit_is_over()) {
         }
-        return FORM_BROKEN;
+        return DOCUMENT_BROKEN;
     }
     if (first == QUICK) {
-        return FORM_FITS;
+        return DOCUMENT_FITS;
     }
     while (sem_wait(&may_end) != 0) {
     }
-    return FORM_FITS;
+    return DOCUMENT_FITS;
 }
 
-enum form_result schema_counted(const char *text, size_t n, struct form_schema **ret_schema,
-                                struct form_fault *ret_fault)
+enum document_result schema_counted(const char *text, size_t n, struct document_schema **ret_schema,
+                                    struct document_fault *ret_fault)
 {
     n_compiled++;
     *ret_schema = malloc(1);
-    return FORM_FITS;
+    return DOCUMENT_FITS;
 }
 
-void schema_freed(struct form_schema *schema)
+void schema_freed(struct document_schema *schema)
 {
     free(schema);
 }
 
-size_t schema_sized(const struct form_schema *schema)
+size_t schema_sized(const struct document_schema *schema)
 {
     return 1;
 }
@@ -92,7 +92,7 @@ static struct rule *rule_new(const char *prefix, struct rule_team team)
     void *row = rule_row_encode(&(struct rule){.prefix = text,
                                                .prefix_len = strlen(text),
                                                .suffix = text,
-                                               .syntax = FORM_JSON,
+                                               .syntax = DOCUMENT_JSON,
                                                .schema = schema,
                                                .team = team},
                                 &bytes);

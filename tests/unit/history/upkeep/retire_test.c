@@ -216,8 +216,7 @@ static void round_run(void)
 static void kept_entry_add(void)
 {
     struct period *period = &keeper.period;
-    const uint64_t limit =
-        number_most(period->retiring_upto, volume_series_begin(&period->journal));
+    const uint64_t limit = number_max(period->retiring_upto, volume_series_begin(&period->journal));
     tiers_apply_observe_replaced(story.tiers, limit, version_keep, NULL);
     entry_tell();
     assert_int_equal(tiers_flush(story.tiers), 0);

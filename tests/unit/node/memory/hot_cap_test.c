@@ -36,7 +36,7 @@ static void model_fill(struct model *model)
 {
     struct hot_cap_sample *sample = &model->sample;
 
-    sample->hot.used_bytes = number_least(sample->hot.limit_bytes, model->data_bytes);
+    sample->hot.used_bytes = number_min(sample->hot.limit_bytes, model->data_bytes);
     sample->used_bytes = model->other_bytes + sample->buffers_bytes + sample->hot.used_bytes;
 }
 

@@ -9,40 +9,40 @@
 
 #define KEYS 200
 
-static struct naming_key by_node(const struct naming_item *item)
+static struct catalog_key by_node(const struct catalog_item *item)
 {
-    return (struct naming_key){.texts = {item->node}};
+    return (struct catalog_key){.texts = {item->node}};
 }
 
 /* Version 0 removes the key. */
-static void key_set(struct naming_tree **tree, unsigned key, uint64_t version)
+static void key_set(struct catalog_tree **tree, unsigned key, uint64_t version)
 {
     char name[16];
     snprintf(name, sizeof(name), "%06u", key);
-    const struct naming_item *item =
-        naming_item_copy(&(struct naming_item){.node = name, .modified = version});
-    assert_true((version != 0 ? naming_tree_put : naming_tree_remove)(tree, by_node, item));
-    naming_item_release(item);
+    const struct catalog_item *item =
+        catalog_item_copy(&(struct catalog_item){.node = name, .modified = version});
+    assert_true((version != 0 ? catalog_tree_put : catalog_tree_remove)(tree, by_node, item));
+    catalog_item_release(item);
 }
 
 struct model {
-    struct naming_tree *tree;
+    struct catalog_tree *tree;
     uint64_t versions[KEYS];
 };
 
 static void model_end(struct model *model)
 {
-    struct naming_cursor cursor;
-    naming_tree_seek(model->tree, by_node, (struct naming_key){0}, &cursor);
+    struct catalog_cursor cursor;
+    catalog_tree_seek(model->tree, by_node, (struct catalog_key){0}, &cursor);
     for (size_t i = 0; i < KEYS; i++) {
         if (model->versions[i] != 0) {
-            const struct naming_item *item = naming_next(&cursor);
+            const struct catalog_item *item = catalog_next(&cursor);
             assert_non_null(item);
             assert_int_equal(item->modified, model->versions[i]);
         }
     }
-    assert_null(naming_next(&cursor));
-    naming_tree_release(model->tree);
+    assert_null(catalog_next(&cursor));
+    catalog_tree_release(model->tree);
 }
 
 TEST(no_change_shows_in_another_copy)
@@ -58,7 +58,7 @@ TEST(no_change_shows_in_another_copy)
         if (i % 20 == 0 && other != model) {
             model_end(other);
             *other = *model;
-            naming_tree_retain(other->tree);
+            catalog_tree_retain(other->tree);
         }
     }
     for (size_t i = 0; i < 4; i++) {
@@ -68,14 +68,14 @@ TEST(no_change_shows_in_another_copy)
 
 TEST(sorted_keys_leave_the_tree_low)
 {
-    struct naming_tree *tree = NULL;
-    struct naming_cursor cursor;
+    struct catalog_tree *tree = NULL;
+    struct catalog_cursor cursor;
     for (unsigned key = 4095; key > 0; key--) {
         key_set(&tree, key, 1);
     }
-    naming_tree_seek(tree, by_node, (struct naming_key){0}, &cursor);
+    catalog_tree_seek(tree, by_node, (struct catalog_key){0}, &cursor);
     assert_int_equal(cursor.n, 12);
-    naming_tree_release(tree);
+    catalog_tree_release(tree);
 }
 
 #define REVISIONS 2000
@@ -84,16 +84,16 @@ TEST(sorted_keys_leave_the_tree_low)
 static void *catalogs_read(void *registry)
 {
     for (uint64_t revision = 0; revision < REVISIONS;) {
-        struct naming_catalog catalog;
-        struct naming_cursor cursor;
-        const uint64_t stamp = naming_registry_stamp(registry, 7);
+        struct catalog catalog;
+        struct catalog_cursor cursor;
+        const uint64_t stamp = catalog_registry_stamp(registry, 7);
         uint64_t newest = 0;
-        revision = naming_registry_read(registry, &catalog);
-        naming_seek(&catalog, NAMING_NODES, NULL, NULL, &cursor);
-        for (const struct naming_item *item; (item = naming_next(&cursor)) != NULL;) {
+        revision = catalog_registry_read(registry, &catalog);
+        catalog_seek(&catalog, CATALOG_NODES, NULL, NULL, &cursor);
+        for (const struct catalog_item *item; (item = catalog_next(&cursor)) != NULL;) {
             newest = item->modified > newest ? item->modified : newest;
         }
-        naming_catalog_free(&catalog);
+        catalog_free(&catalog);
         if (newest != revision || stamp > revision) {
             return registry;
         }
@@ -103,21 +103,21 @@ static void *catalogs_read(void *registry)
 
 TEST(a_reader_has_the_catalog_of_one_revision)
 {
-    struct naming_registry *registry = naming_registry_new(0);
-    struct naming_catalog catalog = {0};
+    struct catalog_registry *registry = catalog_registry_new(0);
+    struct catalog catalog = {0};
     pthread_t reader;
     void *failure;
     assert_int_equal(pthread_create(&reader, NULL, catalogs_read, registry), 0);
     for (unsigned revision = 1; revision <= REVISIONS; revision++) {
-        key_set(&catalog.trees[NAMING_NODES], revision * 37 % KEYS, revision);
-        const struct naming_catalog copy = naming_catalog_copy(&catalog);
-        naming_registry_touch(registry, 7);
-        naming_registry_publish(registry, &copy, revision);
+        key_set(&catalog.trees[CATALOG_NODES], revision * 37 % KEYS, revision);
+        const struct catalog copy = catalog_copy(&catalog);
+        catalog_registry_touch(registry, 7);
+        catalog_registry_publish(registry, &copy, revision);
     }
     pthread_join(reader, &failure);
     assert_null(failure);
-    assert_int_equal(naming_registry_stamp(registry, 7), REVISIONS);
-    assert_int_equal(naming_registry_stamp(registry, 8), 0);
-    naming_catalog_free(&catalog);
-    naming_registry_free(registry);
+    assert_int_equal(catalog_registry_stamp(registry, 7), REVISIONS);
+    assert_int_equal(catalog_registry_stamp(registry, 8), 0);
+    catalog_free(&catalog);
+    catalog_registry_free(registry);
 }

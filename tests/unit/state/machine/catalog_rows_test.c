@@ -15,73 +15,75 @@
 
 #define NAMES    4
 #define SESSIONS 3
-#define QUERIES  (NAMING_OF_SESSIONS * NAMES * 2)
+#define QUERIES  (CATALOG_OF_SESSIONS * NAMES * 2)
 
 /* For nodes, services and checks alike. A member has the first one, too. */
 static const char *const rows[NAMES] = {"a", "b", "B", "consul"};
 static struct random numbers;
 static struct tiers *engines[2];
 static struct state *states[2];
-static struct naming_catalog catalog; /* After the last command */
+static struct catalog catalog; /* After the last command */
 static uint64_t revision, fingerprints[QUERIES];
 
-static struct naming_query query_of(size_t i)
+static struct catalog_query query_of(size_t i)
 {
-    const enum naming_subject subject = i / 2 / NAMES;
-    return (struct naming_query){.subject = subject,
-                                 .name = subject >= NAMING_OF_INSTANCES ? rows[i / 2 % NAMES] : "",
-                                 .node_meta = {"k\0v", i % 2 * 2}};
+    const enum catalog_subject subject = i / 2 / NAMES;
+    return (struct catalog_query){.subject = subject,
+                                  .name =
+                                      subject >= CATALOG_OF_INSTANCES ? rows[i / 2 % NAMES] : "",
+                                  .node_meta = {"k\0v", i % 2 * 2}};
 }
 
 /* Both states give the same answers, and none changes without a new stamp of its topic. */
 static void answers_check(void)
 {
-    struct naming_registry *registry = state_naming(states[0]);
-    struct naming_catalog other;
+    struct catalog_registry *registry = state_naming(states[0]);
+    struct catalog other;
     const uint64_t before = revision;
-    naming_catalog_free(&catalog);
-    revision = naming_registry_read(registry, &catalog);
-    assert_int_equal(naming_registry_read(state_naming(states[1]), &other), revision);
+    catalog_free(&catalog);
+    revision = catalog_registry_read(registry, &catalog);
+    assert_int_equal(catalog_registry_read(state_naming(states[1]), &other), revision);
     assert_int_equal(other.bytes, catalog.bytes);
     for (size_t i = 0; i < QUERIES; i++) {
-        const struct naming_query query = query_of(i);
-        const uint64_t fingerprint = naming_fingerprint(&catalog, &query);
-        assert_int_equal(naming_fingerprint(&other, &query), fingerprint);
+        const struct catalog_query query = query_of(i);
+        const uint64_t fingerprint = catalog_fingerprint(&catalog, &query);
+        assert_int_equal(catalog_fingerprint(&other, &query), fingerprint);
         assert_true(fingerprint == fingerprints[i] ||
-                    naming_registry_stamp(registry, naming_topic(query.subject, query.name)) >
+                    catalog_registry_stamp(registry, catalog_topic(query.subject, query.name)) >
                         before);
         fingerprints[i] = fingerprint;
     }
-    naming_catalog_free(&other);
+    catalog_free(&other);
 }
 
 /* Also checks that a timer has its check. */
 static int lease_count(void *context, const struct state_lease *lease)
 {
-    const struct naming_item *item = naming_find_lease(&catalog, lease->id);
-    assert_true(!naming_is_timer(lease->id) ||
-                (item != NULL && naming_timer_ms(item) == lease->ttl_ms));
-    *(size_t *)context += naming_is_timer(lease->id);
+    const struct catalog_item *item = catalog_find_lease(&catalog, lease->id);
+    assert_true(!catalog_is_timer(lease->id) ||
+                (item != NULL && catalog_timer_ms(item) == lease->ttl_ms));
+    *(size_t *)context += catalog_is_timer(lease->id);
     return 0;
 }
 
 static void leases_check(void)
 {
-    struct naming_cursor cursor;
+    struct catalog_cursor cursor;
     size_t n_timers = 0;
     assert_int_equal(state_leases(states[0], lease_count, &n_timers), 0);
-    naming_seek(&catalog, NAMING_CHECKS, NULL, NULL, &cursor);
-    for (const struct naming_item *check; (check = naming_next(&cursor)) != NULL;) {
-        n_timers -= naming_timer_ms(check) != 0;
+    catalog_seek(&catalog, CATALOG_CHECKS, NULL, NULL, &cursor);
+    for (const struct catalog_item *check; (check = catalog_next(&cursor)) != NULL;) {
+        n_timers -= catalog_timer_ms(check) != 0;
         assert_true(*check->service == '\0' ||
-                    naming_find(&catalog, NAMING_SERVICES, check->node, check->service) != NULL);
+                    catalog_find(&catalog, CATALOG_SERVICES, check->node, check->service) != NULL);
     }
     assert_int_equal(n_timers, 0);
-    naming_seek(&catalog, NAMING_SESSION_CHECKS, NULL, NULL, &cursor);
-    for (const struct naming_item *session_check; (session_check = naming_next(&cursor)) != NULL;) {
-        const struct naming_item *check =
-            naming_find(&catalog, NAMING_CHECKS, session_check->node, session_check->id);
-        assert_true(check != NULL && check->status != NAMING_CRITICAL);
+    catalog_seek(&catalog, CATALOG_SESSION_CHECKS, NULL, NULL, &cursor);
+    for (const struct catalog_item *session_check;
+         (session_check = catalog_next(&cursor)) != NULL;) {
+        const struct catalog_item *check =
+            catalog_find(&catalog, CATALOG_CHECKS, session_check->node, session_check->id);
+        assert_true(check != NULL && check->status != CATALOG_CRITICAL);
         assert_int_equal(state_lease_find(states[0], session_check->lease, lease_count, &n_timers),
                          0);
     }
@@ -140,33 +142,33 @@ static uint64_t below(uint64_t bound)
 
 static struct command_op step_choose(unsigned char ret_bytes[static 128])
 {
-    const struct naming_item item = {.kind = below(4),
-                                     .node = rows[below(NAMES)],
-                                     .id = rows[below(NAMES)],
-                                     .name = rows[below(NAMES)],
-                                     .address = rows[below(NAMES)],
-                                     .service = below(3) == 0 ? "" : rows[below(NAMES)],
-                                     .meta = {"k\0v", below(2) * 2},
-                                     .flags = below(2),
-                                     .status = below(3),
-                                     .ttl_ms = below(3) * 10,
-                                     .deregister_ms = below(3) * 60,
-                                     .lease = 1 + below(SESSIONS)};
-    ret_bytes[0] = below(2) == 0 ? NAMING_SET : below(NAMING_TRIM + 1);
-    naming_item_encode(&item, ret_bytes + 1);
+    const struct catalog_item item = {.kind = below(4),
+                                      .node = rows[below(NAMES)],
+                                      .id = rows[below(NAMES)],
+                                      .name = rows[below(NAMES)],
+                                      .address = rows[below(NAMES)],
+                                      .service = below(3) == 0 ? "" : rows[below(NAMES)],
+                                      .meta = {"k\0v", below(2) * 2},
+                                      .flags = below(2),
+                                      .status = below(3),
+                                      .ttl_ms = below(3) * 10,
+                                      .deregister_ms = below(3) * 60,
+                                      .lease = 1 + below(SESSIONS)};
+    ret_bytes[0] = below(2) == 0 ? CATALOG_SET : below(CATALOG_TRIM + 1);
+    catalog_item_encode(&item, ret_bytes + 1);
     return (struct command_op){.type = COMMAND_OP_PUT,
                                .key = ret_bytes,
                                .key_len = 1,
                                .value = ret_bytes + 1,
-                               .value_len = naming_item_size(&item)};
+                               .value_len = catalog_item_size(&item)};
 }
 
 static void disturb(void)
 {
     static const struct command_member member = {
         .raft_id = 1, .name = "a", .http_address = "[::1]:1", .raft_address = "[::1]:2"};
-    const struct naming_item *check =
-        naming_find(&catalog, NAMING_CHECKS, rows[below(NAMES)], rows[below(NAMES)]);
+    const struct catalog_item *check =
+        catalog_find(&catalog, CATALOG_CHECKS, rows[below(NAMES)], rows[below(NAMES)]);
     size_t bytes;
     if (check != NULL && check->lease != 0) {
         id_apply(COMMAND_LEASE_END, check->lease);
@@ -196,14 +198,14 @@ static void engine_open(size_t i)
 /* A member of release 0.2 refuses the same entry. */
 static void probed_checks_wait_for_the_cluster_version(void)
 {
-    const struct naming_item node = {.kind = NAMING_NODE, .node = "probed"};
-    unsigned char bytes[128] = {NAMING_PROBE};
-    naming_item_encode(&node, bytes + 1);
+    const struct catalog_item node = {.kind = CATALOG_NODE, .node = "probed"};
+    unsigned char bytes[128] = {CATALOG_PROBE};
+    catalog_item_encode(&node, bytes + 1);
     const struct command_op step = {.type = COMMAND_OP_PUT,
                                     .key = bytes,
                                     .key_len = 1,
                                     .value = bytes + 1,
-                                    .value_len = naming_item_size(&node)};
+                                    .value_len = catalog_item_size(&node)};
     assert_int_equal(ops_apply(COMMAND_NAMING, &step, 1), STATE_REFUSED);
     id_apply(COMMAND_CLUSTER_VERSION, 2);
     assert_int_equal(ops_apply(COMMAND_NAMING, &step, 1), 0);
@@ -238,7 +240,7 @@ IN_FOLDER(rows_timers_and_topics_follow_every_change)
     }
     assert_in_range(accepted, rounds / 5, rounds - rounds / 5);
     probed_checks_wait_for_the_cluster_version();
-    naming_catalog_free(&catalog);
+    catalog_free(&catalog);
     for (size_t i = 0; i < 2; i++) {
         state_close(states[i]);
         assert_int_equal(tiers_close(engines[i]), 0);

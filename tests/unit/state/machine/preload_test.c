@@ -110,34 +110,34 @@ IN_FOLDER(the_end_of_a_lease_finds_its_keys_and_rows)
 }
 
 /* Makes ops[i] a step for the node "n", or for one of its services, or for check number `port` of that. */
-static void step_set(size_t i, const unsigned char *verb, enum naming_kind kind, uint64_t port)
+static void step_set(size_t i, const unsigned char *verb, enum catalog_kind kind, uint64_t port)
 {
     static unsigned char bytes[KEYS][512];
     char id[24], service[24], details[400];
     snprintf(service, sizeof(service), "%zu", i);
-    snprintf(id, sizeof(id), "%zu", kind == NAMING_CHECK ? i + KEYS * (size_t)port : i);
+    snprintf(id, sizeof(id), "%zu", kind == CATALOG_CHECK ? i + KEYS * (size_t)port : i);
     snprintf(details, sizeof(details), "{\"a\":\"%0380d\"}", 0);
-    const struct naming_item item = {.kind = kind,
-                                     .node = "n",
-                                     .id = id,
-                                     .name = "web",
-                                     .details = details,
-                                     .port = port,
-                                     .service = kind == NAMING_CHECK ? service : NULL,
-                                     .ttl_ms = kind == NAMING_CHECK ? 60000 : 0};
-    naming_item_encode(&item, bytes[i]);
+    const struct catalog_item item = {.kind = kind,
+                                      .node = "n",
+                                      .id = id,
+                                      .name = "web",
+                                      .details = details,
+                                      .port = port,
+                                      .service = kind == CATALOG_CHECK ? service : NULL,
+                                      .ttl_ms = kind == CATALOG_CHECK ? 60000 : 0};
+    catalog_item_encode(&item, bytes[i]);
     ops[i] = (struct command_op){.type = COMMAND_OP_PUT,
                                  .key = verb,
                                  .key_len = 1,
                                  .value = bytes[i],
-                                 .value_len = naming_item_size(&item)};
+                                 .value_len = catalog_item_size(&item)};
 }
 
 static void services_set(uint64_t port)
 {
-    static const unsigned char verb = NAMING_SET;
+    static const unsigned char verb = CATALOG_SET;
     for (size_t i = 0; i < KEYS; i++) {
-        step_set(i, &verb, i == 0 ? NAMING_NODE : NAMING_SERVICE, port);
+        step_set(i, &verb, i == 0 ? CATALOG_NODE : CATALOG_SERVICE, port);
     }
 }
 
@@ -158,24 +158,24 @@ IN_FOLDER(registrations_find_their_rows)
 
 IN_FOLDER(a_node_that_goes_finds_the_rows_of_its_services)
 {
-    static const unsigned char verb = NAMING_REMOVE;
+    static const unsigned char verb = CATALOG_REMOVE;
     struct node *node = services_evicted();
-    step_set(0, &verb, NAMING_NODE, 0);
+    step_set(0, &verb, CATALOG_NODE, 0);
     apply_without_waiting(node, COMMAND_NAMING, 1);
 }
 
 IN_FOLDER(a_node_that_goes_finds_the_timers_of_its_checks)
 {
-    static const unsigned char set = NAMING_SET, verb = NAMING_REMOVE;
+    static const unsigned char set = CATALOG_SET, verb = CATALOG_REMOVE;
     struct node *node = services_evicted();
     /* So many that they are not read ahead with their neighbours. */
     for (uint64_t check = 0; check < 16; check++) {
         for (size_t i = 1; i < KEYS; i++) {
-            step_set(i, &set, NAMING_CHECK, check);
+            step_set(i, &set, CATALOG_CHECK, check);
         }
         assert_int_equal(apply(node, COMMAND_NAMING, ops, KEYS).status, 0);
     }
-    step_set(0, &verb, NAMING_NODE, 0);
+    step_set(0, &verb, CATALOG_NODE, 0);
     apply_without_waiting(node_evict(node), COMMAND_NAMING, 1);
 }
 

@@ -237,19 +237,19 @@ IN_FOLDER(cluster_version_1_has_no_limit_in_sum)
     node_close(node);
 }
 
-static struct command_op step_make(enum naming_verb verb, const struct naming_item *item,
+static struct command_op step_make(enum catalog_verb verb, const struct catalog_item *item,
                                    unsigned char bytes[static 256])
 {
     bytes[0] = (unsigned char)verb;
-    naming_item_encode(item, bytes + 1);
-    return (struct command_op){.type = verb == NAMING_SET ? COMMAND_OP_PUT : COMMAND_OP_DELETE,
+    catalog_item_encode(item, bytes + 1);
+    return (struct command_op){.type = verb == CATALOG_SET ? COMMAND_OP_PUT : COMMAND_OP_DELETE,
                                .key = bytes,
                                .key_len = 1,
                                .value = bytes + 1,
-                               .value_len = naming_item_size(item)};
+                               .value_len = catalog_item_size(item)};
 }
 
-static int step_apply(struct node *node, enum naming_verb verb, struct naming_item item)
+static int step_apply(struct node *node, enum catalog_verb verb, struct catalog_item item)
 {
     unsigned char bytes[256];
     return apply_one(node, COMMAND_NAMING, step_make(verb, &item, bytes)).status;
@@ -257,19 +257,19 @@ static int step_apply(struct node *node, enum naming_verb verb, struct naming_it
 
 IN_FOLDER(the_sessions_that_end_with_a_node_share_one_limit)
 {
-    const struct naming_item host = {.kind = NAMING_NODE, .node = "host"};
+    const struct catalog_item host = {.kind = CATALOG_NODE, .node = "host"};
     struct node *node = node_new();
-    assert_int_equal(step_apply(node, NAMING_SET, host), 0);
+    assert_int_equal(step_apply(node, CATALOG_SET, host), 0);
     for (uint64_t id = 1; id <= 2; id++) {
         struct command_op session = lease_op(COMMAND_OP_PUT, id, 1000);
         session.expires_ms = COMMAND_LEASE_SESSION | COMMAND_LEASE_DELETES;
         assert_int_equal(apply_one(node, COMMAND_LEASE_SET, session).status, 0);
         fill(node, (char)('a' + id), HALF, id);
-        const struct naming_item session_check = {
-            .kind = NAMING_SESSION_CHECK, .node = "host", .lease = id};
-        assert_int_equal(step_apply(node, NAMING_SET, session_check), 0);
+        const struct catalog_item session_check = {
+            .kind = CATALOG_SESSION_CHECK, .node = "host", .lease = id};
+        assert_int_equal(step_apply(node, CATALOG_SET, session_check), 0);
     }
-    assert_int_equal(step_apply(node, NAMING_REMOVE, host), 0);
+    assert_int_equal(step_apply(node, CATALOG_REMOVE, host), 0);
     assert_int_equal(effects.n_changes, COMMAND_RANGE_KEYS_MAX);
     assert_int_equal(apply_one(node, COMMAND_LEASE_END, lease_op(COMMAND_OP_DELETE, 2, 0)).status,
                      0);
@@ -281,21 +281,21 @@ IN_FOLDER(a_node_with_too_many_services_is_not_removed_at_once)
 {
     static unsigned char steps[COMMAND_OPS_MAX][256];
     static struct command_op ops[COMMAND_OPS_MAX];
-    const struct naming_item host = {.kind = NAMING_NODE, .node = "host"};
+    const struct catalog_item host = {.kind = CATALOG_NODE, .node = "host"};
     struct node *node = node_new();
     char id[16];
-    const struct naming_item service = {
-        .kind = NAMING_SERVICE, .node = "host", .id = id, .name = "s"};
-    assert_int_equal(step_apply(node, NAMING_SET, host), 0);
+    const struct catalog_item service = {
+        .kind = CATALOG_SERVICE, .node = "host", .id = id, .name = "s"};
+    assert_int_equal(step_apply(node, CATALOG_SET, host), 0);
     for (unsigned i = 0; i < COMMAND_RANGE_KEYS_MAX; i++) {
         snprintf(id, sizeof(id), "%u", i);
-        ops[i % COMMAND_OPS_MAX] = step_make(NAMING_SET, &service, steps[i % COMMAND_OPS_MAX]);
+        ops[i % COMMAND_OPS_MAX] = step_make(CATALOG_SET, &service, steps[i % COMMAND_OPS_MAX]);
         if ((i + 1) % COMMAND_OPS_MAX == 0) {
             assert_int_equal(apply(node, COMMAND_NAMING, ops, COMMAND_OPS_MAX).status, 0);
         }
     }
     const uint64_t revision = effects.revision;
-    assert_int_equal(step_apply(node, NAMING_REMOVE, host), STATE_TOO_MANY);
+    assert_int_equal(step_apply(node, CATALOG_REMOVE, host), STATE_TOO_MANY);
     assert_int_equal(effects.revision, revision);
     node_close(node);
 }

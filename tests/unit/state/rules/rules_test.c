@@ -119,7 +119,7 @@ TEST(an_earlier_cluster_version_keeps_its_limit)
 /* The team 10 has the prefix "10", and its rules have the names 10000 to 10999. */
 static int team_set(const struct rules **rules, size_t team, size_t number, char *schema)
 {
-    struct rule rule = {.prefix_len = 2, .syntax = FORM_JSON, .schema = schema};
+    struct rule rule = {.prefix_len = 2, .syntax = DOCUMENT_JSON, .schema = schema};
     rule.team.granted_len = (size_t)snprintf(rule.team.role, sizeof(rule.team.role), "%zu", team);
     rule.prefix = rule.team.role;
     return change_apply(rules, 1000 * team + number, &rule);
@@ -129,7 +129,7 @@ static int team_set(const struct rules **rules, size_t team, size_t number, char
 static void expect_shares(char *schema, size_t n, size_t n_teams)
 {
     const struct rules *rules = rules_empty();
-    const struct rule of_admin = {.syntax = FORM_JSON, .schema = schema};
+    const struct rule of_admin = {.syntax = DOCUMENT_JSON, .schema = schema};
     for (size_t team = 10; team < 10 + n_teams; team++) {
         for (size_t i = 0; i <= n; i++) {
             assert_int_equal(team_set(&rules, team, i, schema),
@@ -158,7 +158,7 @@ TEST(a_row_that_is_cut_off_is_invalid_and_a_schema_is_only_a_text)
     char prefix[] = "a/", schema[] = "no schema";
     const struct rule rule = {.prefix = prefix,
                               .prefix_len = 2,
-                              .syntax = FORM_YAML,
+                              .syntax = DOCUMENT_YAML,
                               .schema = schema,
                               .team = {"role", 1}};
     struct rule *read = NULL;

@@ -71,8 +71,8 @@ static struct outcome flood_run(struct fixture *f, struct flood flood)
         f->clock_ms += flood.step_ms;
         assert_true(++steps < STEPS_MAX);
         if (f->durable_index != durable_index) {
-            outcome.load_before_flush_max = number_most(outcome.load_before_flush_max, load);
-            outcome.steps_per_flush_max = (unsigned)number_most(outcome.steps_per_flush_max, steps);
+            outcome.load_before_flush_max = number_max(outcome.load_before_flush_max, load);
+            outcome.steps_per_flush_max = (unsigned)number_max(outcome.steps_per_flush_max, steps);
             steps = 0;
             flushes++;
         }

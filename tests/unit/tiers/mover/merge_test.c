@@ -503,7 +503,7 @@ static uint64_t values_churn(struct fixture *f, unsigned seconds)
         f->clock_ms += 250;
         for (unsigned steps = 0; mover_step(f->tiers->mover); steps++) {
             assert_true(steps < 1000);
-            used_bytes = number_most(used_bytes, fixture_stats(f).warm_used_bytes);
+            used_bytes = number_max(used_bytes, fixture_stats(f).warm_used_bytes);
         }
     }
     tiers_reader_close(reader);

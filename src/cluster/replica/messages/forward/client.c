@@ -121,7 +121,7 @@ void forward_client_open(struct replica *replica)
 
 void forward_client_close(struct replica *replica)
 {
-    forward_batch_free(&replica->client->batch);
+    messages_batch_free(&replica->client->batch);
 }
 
 /* ---- Accepting operations for forwarding, and returning them ---- */
@@ -251,7 +251,7 @@ static void waiting_expire(struct replica *replica)
 static bool batch_takes(const struct forward_client *client, const struct request *request)
 {
     const struct replica_operation *operation = request->operation;
-    return !forward_batch_is_full(&client->batch) &&
+    return !messages_batch_is_full(&client->batch) &&
            (operation->type != REPLICA_WRITE ||
             client->waiting.first->operation->type == REPLICA_WRITE ||
             client->batch.bytes + operation->command_bytes <= MIXED_BYTES_MAX);
@@ -264,7 +264,7 @@ static bool requests_send(struct replica *replica)
     struct forward_client *client = replica->client;
     uint64_t now = replica_now_ms(replica);
     const struct request *last = NULL;
-    forward_batch_begin(&client->batch, FORWARD_REQUESTS, replica->run);
+    messages_batch_begin(&client->batch, MESSAGES_REQUESTS, replica->run);
     for (const struct request *request = client->waiting.first;
          request != NULL && batch_takes(client, request) &&
          forward_request_encode(&client->batch, request->number, request->operation,
@@ -274,7 +274,7 @@ static bool requests_send(struct replica *replica)
     }
     const bool leads = client->leader == replica->identity.raft_id;
     if (last == NULL ||
-        (!leads && !forward_batch_send(&client->batch, &replica->driver, client->leader))) {
+        (!leads && !messages_batch_send(&client->batch, &replica->driver, client->leader))) {
         return false;
     }
     const struct driver_peer *peer = NULL;
@@ -399,7 +399,7 @@ static bool request_id_refused(struct replica *replica, struct request *request)
     return true;
 }
 
-void forward_client_receive(struct replica *replica, const struct forward_frame *frame)
+void forward_client_receive(struct replica *replica, const struct messages_frame *frame)
 {
     struct forward_client *client = replica->client;
     struct request **link = &client->sent.first;

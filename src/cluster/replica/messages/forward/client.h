@@ -24,7 +24,7 @@ struct forward_client {
     raft_term term;
     uint64_t again_ms;  /* When to ask again after the leader could not answer */
     uint64_t looked_ms; /* When the requests were last checked for timeouts */
-    struct forward_batch batch;
+    struct messages_batch batch;
 };
 
 void forward_client_open(struct replica *replica);
@@ -39,7 +39,7 @@ bool forward_client_turn(struct replica *replica);
 /* Whether no forwarded request is open. */
 bool forward_client_is_idle(const struct forward_client *client);
 /* Handles a response from the leader. */
-void forward_client_receive(struct replica *replica, const struct forward_frame *frame);
+void forward_client_receive(struct replica *replica, const struct messages_frame *frame);
 /* Fails all forwarded operations when the node stops. Writes that may be in the log get
  * REPLICA_UNKNOWN, and all others `status`. */
 void forward_client_abandon(struct replica *replica, int status);

@@ -47,14 +47,14 @@ static enum request_type write_type(const struct replica_operation *operation)
     return operation->deletes ? REQUEST_DELETES : REQUEST_WRITE;
 }
 
-bool forward_request_encode(struct forward_batch *batch, uint64_t number,
+bool forward_request_encode(struct messages_batch *batch, uint64_t number,
                             const struct replica_operation *operation, uint64_t wait_ms)
 {
     bool write = operation->type == REPLICA_WRITE;
     size_t bytes = write ? operation->command_bytes : 0;
     bool waits = write && operation->wait_ms > 0, contends = write && operation->contender != 0;
     size_t tail = contends ? CONTENDS_BYTES : waits ? WAITED_BYTES : 0;
-    unsigned char *frame = forward_batch_add(batch, number, REQUEST_BYTES + bytes + tail);
+    unsigned char *frame = messages_batch_add(batch, number, REQUEST_BYTES + bytes + tail);
     if (frame == NULL) {
         return false;
     }
@@ -165,7 +165,7 @@ static void text_write(struct bytes_writer *out, const void *text, size_t n)
     bytes_put_string(out, text, n);
 }
 
-static bool lease_write(struct forward_batch *batch, uint64_t number,
+static bool lease_write(struct messages_batch *batch, uint64_t number,
                         const struct replica_operation *operation)
 {
     const struct replica_lease *lease = operation->lease;
@@ -173,7 +173,7 @@ static bool lease_write(struct forward_batch *batch, uint64_t number,
     for (size_t i = 0; i < lease->n_keys; i++) {
         bytes += 4 + lease->keys[i].len;
     }
-    unsigned char *frame = forward_batch_add(batch, number, RESPONSE_BYTES + bytes);
+    unsigned char *frame = messages_batch_add(batch, number, RESPONSE_BYTES + bytes);
     if (frame == NULL) {
         return false;
     }
@@ -191,12 +191,12 @@ static bool lease_write(struct forward_batch *batch, uint64_t number,
     return true;
 }
 
-static bool refusal_write(struct forward_batch *batch, uint64_t number,
+static bool refusal_write(struct messages_batch *batch, uint64_t number,
                           const struct rule_refusal *refusal)
 {
     const size_t name_len = strlen(refusal->rule), message_len = strlen(refusal->fault.message);
     const size_t bytes = REFUSAL_BYTES + name_len + message_len + refusal->key_len;
-    unsigned char *frame = forward_batch_add(batch, number, RESPONSE_BYTES + bytes);
+    unsigned char *frame = messages_batch_add(batch, number, RESPONSE_BYTES + bytes);
     if (frame == NULL) {
         return false;
     }
@@ -210,7 +210,7 @@ static bool refusal_write(struct forward_batch *batch, uint64_t number,
     return true;
 }
 
-bool forward_response_encode(struct forward_batch *batch, uint64_t number,
+bool forward_response_encode(struct messages_batch *batch, uint64_t number,
                              const struct replica_operation *operation)
 {
     if (is_lease(operation->type)) {
@@ -222,7 +222,7 @@ bool forward_response_encode(struct forward_batch *batch, uint64_t number,
     bool write = operation->type == REPLICA_WRITE;
     size_t n_counts = write && operation->counts != NULL ? command_ops(operation->command) : 0;
     unsigned char *frame =
-        forward_batch_add(batch, number, RESPONSE_BYTES + n_counts * sizeof(uint32_t));
+        messages_batch_add(batch, number, RESPONSE_BYTES + n_counts * sizeof(uint32_t));
     if (frame == NULL) {
         return false;
     }

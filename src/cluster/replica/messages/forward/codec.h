@@ -36,9 +36,9 @@ bool forward_is_possible(enum replica_operation_type type);
 
 /* Both functions append a frame to the batch, and return false if out of memory. `wait_ms` is how
  * long a write may still wait for its lock. */
-bool forward_request_encode(struct forward_batch *batch, uint64_t number,
+bool forward_request_encode(struct messages_batch *batch, uint64_t number,
                             const struct replica_operation *operation, uint64_t wait_ms);
-bool forward_response_encode(struct forward_batch *batch, uint64_t number,
+bool forward_response_encode(struct messages_batch *batch, uint64_t number,
                              const struct replica_operation *operation);
 
 /* Decodes a request into `operation`. Returns false if the frame is malformed, or if out of memory.

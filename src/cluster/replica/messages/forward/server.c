@@ -53,7 +53,7 @@ void forward_server_close(struct replica *replica)
     while (replica->server->done != NULL) {
         replica_operation_free(&done_remove(replica)->operation);
     }
-    forward_batch_free(&replica->server->batch);
+    messages_batch_free(&replica->server->batch);
 }
 
 static void operation_returned(struct replica *replica, struct replica_operation *operation)
@@ -64,7 +64,7 @@ static void operation_returned(struct replica *replica, struct replica_operation
     done_append(replica, (struct response *)(void *)operation);
 }
 
-void forward_server_take(struct replica *replica, const struct forward_frame *frame)
+void forward_server_take(struct replica *replica, const struct messages_frame *frame)
 {
     struct response *response = calloc(1, sizeof(*response));
     if (response == NULL) {
@@ -103,9 +103,9 @@ bool forward_server_turn(struct replica *replica)
         uint64_t run = server->done->run;
         raft_index index = 0;
         bool client_waits = false;
-        forward_batch_begin(&server->batch, FORWARD_RESPONSES, run);
+        messages_batch_begin(&server->batch, MESSAGES_RESPONSES, run);
         while (server->done != NULL && server->done->from == from && server->done->run == run &&
-               !forward_batch_is_full(&server->batch)) {
+               !messages_batch_is_full(&server->batch)) {
             struct response *response = done_remove(replica);
             forward_response_encode(&server->batch, response->number, &response->operation);
             index = response->operation.index > index ? response->operation.index : index;
@@ -116,7 +116,7 @@ bool forward_server_turn(struct replica *replica)
             return true;
         }
         if (server->batch.n > 0) {
-            forward_batch_send(&server->batch, &replica->driver, from);
+            messages_batch_send(&server->batch, &replica->driver, from);
         }
         if (client_waits) {
             driver_hurry(&replica->driver, from, index);

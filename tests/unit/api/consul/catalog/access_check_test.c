@@ -3,24 +3,24 @@
 
 #include "lib/test.h"
 
-static const struct naming_item node = {.kind = NAMING_NODE, .node = "n"};
+static const struct catalog_item node = {.kind = CATALOG_NODE, .node = "n"};
 
-static struct naming_catalog catalog_with(const char *name)
+static struct catalog catalog_with(const char *name)
 {
-    const struct naming_item service = {
-        .kind = NAMING_SERVICE, .node = "n", .id = "1", .name = name};
-    struct naming_catalog catalog = {0};
-    assert_true(naming_catalog_add(&catalog, &node) && naming_catalog_add(&catalog, &service));
+    const struct catalog_item service = {
+        .kind = CATALOG_SERVICE, .node = "n", .id = "1", .name = name};
+    struct catalog catalog = {0};
+    assert_true(catalog_add(&catalog, &node) && catalog_add(&catalog, &service));
     return catalog;
 }
 
 /* The instance "1" of that service is on the node when the steps arrive. */
-static enum naming_refusal steps_apply(const struct form *form, const char *name)
+static enum catalog_refusal steps_apply(const struct form *form, const char *name)
 {
     struct catalog_txn draft = {.catalog = catalog_with(name)};
-    enum naming_refusal refusal = NAMING_ACCEPTED;
-    for (size_t i = 0; i < form->steps.size && refusal == NAMING_ACCEPTED; i++) {
-        const struct naming_item item = form_step_item(form, i);
+    enum catalog_refusal refusal = CATALOG_ACCEPTED;
+    for (size_t i = 0; i < form->steps.size && refusal == CATALOG_ACCEPTED; i++) {
+        const struct catalog_item item = form_step_item(form, i);
         refusal = catalog_txn_step(&draft, form_step_verb(form, i), &item);
     }
     catalog_txn_free(&draft);
@@ -34,11 +34,11 @@ TEST(a_service_that_came_after_the_check_is_not_touched)
     h2o_mem_pool_t pool;
     h2o_mem_init_pool(&pool);
     struct form form = {.pool = &pool};
-    struct naming_catalog catalog = catalog_with("web");
-    form_step(&form, NAMING_REMOVE, &node);
+    struct catalog catalog = catalog_with("web");
+    form_step(&form, CATALOG_REMOVE, &node);
     assert_true(access_check_steps(&permit, &catalog, &form));
-    assert_int_equal(steps_apply(&form, "web"), NAMING_ACCEPTED);
-    assert_int_equal(steps_apply(&form, "vault"), NAMING_BEYOND_LIMIT);
-    naming_catalog_free(&catalog);
+    assert_int_equal(steps_apply(&form, "web"), CATALOG_ACCEPTED);
+    assert_int_equal(steps_apply(&form, "vault"), CATALOG_BEYOND_LIMIT);
+    catalog_free(&catalog);
     h2o_mem_clear_pool(&pool);
 }

@@ -23,8 +23,8 @@ static void body_register(const char *body)
     registration_in_catalog(&form, form_parse(&form, json));
     assert_int_equal(form.status, 0);
     for (size_t i = 0; i < form.steps.size; i++) {
-        const struct naming_item item = form_step_item(&form, i);
-        assert_int_equal(catalog_txn_step(&txn, form_step_verb(&form, i), &item), NAMING_ACCEPTED);
+        const struct catalog_item item = form_step_item(&form, i);
+        assert_int_equal(catalog_txn_step(&txn, form_step_verb(&form, i), &item), CATALOG_ACCEPTED);
     }
     h2o_mem_clear_pool(&pool);
 }
@@ -51,7 +51,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-static bool node_note(void *context, const struct naming_match *match)
+static bool node_note(void *context, const struct catalog_match *match)
 {
     char *nodes = context;
     nodes[strlen(nodes)] = *match->node->node;
@@ -59,18 +59,18 @@ static bool node_note(void *context, const struct naming_match *match)
 }
 
 /* The nodes of the matches, or the error. Valid until the next call. */
-static const char *selected(enum naming_subject subject, enum render_shape shape, const char *text)
+static const char *selected(enum catalog_subject subject, enum render_shape shape, const char *text)
 {
     static char result[512];
     h2o_mem_pool_t pool;
     h2o_mem_init_pool(&pool);
     struct form form = {.pool = &pool};
-    const struct naming_query query = {
+    const struct catalog_query query = {
         .subject = subject,
         .name = "web",
         .condition = filter_new(&form, h2o_iovec_init(text, strlen(text)), shape, "dc1")};
     memset(result, 0, sizeof(result));
-    naming_select(&txn.catalog, &query, node_note, result);
+    catalog_select(&txn.catalog, &query, node_note, result);
     if (form.status != 0 || !filter_pass_end(query.condition)) {
         snprintf(result, sizeof(result), "%s", form.status == 400 ? form.error : "exhausted");
     }
@@ -80,7 +80,7 @@ static const char *selected(enum naming_subject subject, enum render_shape shape
 
 static const char *healthy(const char *text)
 {
-    return selected(NAMING_OF_HEALTH, RENDER_HEALTH, text);
+    return selected(CATALOG_OF_HEALTH, RENDER_HEALTH, text);
 }
 
 TEST_GROUP(set_up, tear_down)
@@ -156,11 +156,12 @@ TEST(each_operator_selects_as_in_consul)
 
 TEST(each_kind_of_answer_has_its_own_selectors)
 {
-    assert_string_equal(selected(NAMING_OF_NODES, RENDER_NODES, "rack in Meta"), "a");
-    assert_string_equal(selected(NAMING_OF_INSTANCES, RENDER_INSTANCES, "ServiceMeta.v == 2"), "b");
-    assert_string_equal(selected(NAMING_OF_SERVICES, RENDER_NAMES, "NodeMeta is empty"), "bc");
-    assert_string_equal(selected(NAMING_OF_CHECKS, RENDER_CHECKS, "Name == up"), "ab");
-    assert_string_equal(selected(NAMING_OF_SERVICE_CHECKS, RENDER_CHECKS, "ServiceID == 2"), "b");
+    assert_string_equal(selected(CATALOG_OF_NODES, RENDER_NODES, "rack in Meta"), "a");
+    assert_string_equal(selected(CATALOG_OF_INSTANCES, RENDER_INSTANCES, "ServiceMeta.v == 2"),
+                        "b");
+    assert_string_equal(selected(CATALOG_OF_SERVICES, RENDER_NAMES, "NodeMeta is empty"), "bc");
+    assert_string_equal(selected(CATALOG_OF_CHECKS, RENDER_CHECKS, "Name == up"), "ab");
+    assert_string_equal(selected(CATALOG_OF_SERVICE_CHECKS, RENDER_CHECKS, "ServiceID == 2"), "b");
 }
 
 TEST(a_refusal_names_its_place)

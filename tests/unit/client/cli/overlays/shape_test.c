@@ -69,7 +69,7 @@ TEST(an_array_that_gets_its_type_from_a_schema_loses_only_its_marks)
     struct setting *one = settings_add(&settings, "a", 1, array, strlen(array));
 
     assert_non_null(one);
-    format_type_set(one, false);
+    document_type_set(one, false);
     assert_string_equal(one->value, "[\"no\",\"a\\\" b\\\\\",{\"on\":1}]");
     assert_int_equal(one->value_len, strlen(one->value));
     settings_free(&settings);

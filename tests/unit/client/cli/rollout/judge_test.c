@@ -362,7 +362,7 @@ static const char *step_play(struct world *world, struct judge_share share,
         return "a bad change passes";
     }
     const size_t needed = is_steady && world->change != HARMS_ONE ? allowed : 1;
-    if (truth.n_baked < number_least(needed, truth.n_affected) ||
+    if (truth.n_baked < number_min(needed, truth.n_affected) ||
         (*verdict == JUDGE_PASSED) != (truth.n_affected > 0)) {
         return "too few have baked";
     }

@@ -23,7 +23,7 @@ static struct world {
     } members[2];
     struct raft_server servers[2];
     struct frame {
-        enum forward_kind kind;
+        enum messages_kind kind;
         raft_id to;
         uint64_t run, number;
         unsigned char *bytes;
@@ -39,7 +39,7 @@ static struct world {
     type name##_faked(__VA_ARGS__) __asm__("__wrap_" #name);                                       \
     type name##_faked(__VA_ARGS__)
 
-WRAPPED(bool, forward_batch_send, struct forward_batch *batch, struct driver *driver, raft_id to)
+WRAPPED(bool, messages_batch_send, struct messages_batch *batch, struct driver *driver, raft_id to)
 {
     world->largest_bytes =
         batch->bytes > world->largest_bytes ? batch->bytes : world->largest_bytes;
@@ -148,12 +148,12 @@ static void settle(void)
             memmove(world->frames, world->frames + 1, --world->n_frames * sizeof(frame));
             world->members[frame.to - 1].n_received++;
             history_sharing_receive(&world->members[frame.to - 1].replica,
-                                    &(struct forward_frame){.kind = frame.kind,
-                                                            .from = 3 - frame.to,
-                                                            .run = frame.run,
-                                                            .number = frame.number,
-                                                            .payload = frame.bytes,
-                                                            .bytes = frame.n});
+                                    &(struct messages_frame){.kind = frame.kind,
+                                                             .from = 3 - frame.to,
+                                                             .run = frame.run,
+                                                             .number = frame.number,
+                                                             .payload = frame.bytes,
+                                                             .bytes = frame.n});
             free(frame.bytes);
             quiet = 0;
         }

@@ -6,14 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-static struct forward_batch batch;
+static struct messages_batch batch;
 
 /* Returns the size of the shortest part of the letter's frame that is accepted. */
 static size_t carry(struct replica_operation *sent, struct replica_operation *got,
                     struct replica_change *room)
 {
     size_t n = 0;
-    forward_batch_begin(&batch, FORWARD_LETTER, 1);
+    messages_batch_begin(&batch, MESSAGES_LETTER, 1);
     assert_true(mail_encode(&batch, 1, sent));
     for (bool is_read = false; !is_read && ++n <= batch.bytes;) {
         const struct raft_buffer part = {malloc(n), n};
@@ -22,7 +22,7 @@ static size_t carry(struct replica_operation *sent, struct replica_operation *go
         free(part.base);
     }
     n = n <= batch.bytes ? n : 0;
-    forward_batch_free(&batch);
+    messages_batch_free(&batch);
     batch.capacity = 0;
     return n;
 }

@@ -19,10 +19,10 @@ int check_maybe(struct deduplication *deduplication, const struct store *store, 
                 const struct command_view *command, struct state_result *ret_result,
                 bool *ret_is_new) __asm__("__wrap_deduplication_check");
 bool encode_really(
-    struct forward_batch *batch, uint64_t number,
+    struct messages_batch *batch, uint64_t number,
     const struct replica_operation *operation) __asm__("__real_forward_response_encode");
 bool encode_maybe(
-    struct forward_batch *batch, uint64_t number,
+    struct messages_batch *batch, uint64_t number,
     const struct replica_operation *operation) __asm__("__wrap_forward_response_encode");
 
 int check_maybe(struct deduplication *deduplication, const struct store *store, uint64_t index,
@@ -40,7 +40,7 @@ int check_maybe(struct deduplication *deduplication, const struct store *store, 
     return 0;
 }
 
-bool encode_maybe(struct forward_batch *batch, uint64_t number,
+bool encode_maybe(struct messages_batch *batch, uint64_t number,
                   const struct replica_operation *operation)
 {
     if (operation->type != REPLICA_WRITE || operation->status != 0 || !loses_response) {

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const unsigned char *frame_of(const struct forward_batch *batch, size_t *ret_bytes)
+static const unsigned char *frame_of(const struct messages_batch *batch, size_t *ret_bytes)
 {
     const size_t last = batch->n - 1;
     *ret_bytes = batch->frames[last].bytes;
@@ -15,7 +15,7 @@ static const unsigned char *frame_of(const struct forward_batch *batch, size_t *
 }
 
 /* As another node reads it. */
-static struct replica_operation *request_pass(struct forward_batch *batch,
+static struct replica_operation *request_pass(struct messages_batch *batch,
                                               const struct replica_operation *operation)
 {
     struct replica_operation *copy = calloc(1, sizeof(*copy));
@@ -29,12 +29,12 @@ static struct replica_operation *request_pass(struct forward_batch *batch,
 
 TEST(requests_arrive_as_they_were_sent)
 {
-    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    struct messages_batch *batch = calloc(1, sizeof(*batch));
     struct replica_operation *asked[] = {
         replica_read_index_new(), replica_delete_new("key", 3),
         replica_put_new(&(struct replica_put){"key", 3, "value", 5}, 1),
         replica_lease_new(REPLICA_LEASE_RENEW, 12), replica_lease_new(REPLICA_LEASE_GET, 13)};
-    forward_batch_begin(batch, FORWARD_REQUESTS, 1);
+    messages_batch_begin(batch, MESSAGES_REQUESTS, 1);
     for (size_t i = 0; i < sizeof(asked) / sizeof(asked[0]); i++) {
         struct replica_operation *copy = request_pass(batch, asked[i]);
         if (copy->type == REPLICA_WRITE) {
@@ -48,7 +48,7 @@ TEST(requests_arrive_as_they_were_sent)
         replica_operation_free(copy);
         replica_operation_free(asked[i]);
     }
-    forward_batch_free(batch);
+    messages_batch_free(batch);
     free(batch);
 }
 
@@ -61,7 +61,7 @@ static char *copy_of(const char *text)
 
 TEST(a_lease_arrives_with_its_keys_and_no_frame_is_read_beyond_its_end)
 {
-    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    struct messages_batch *batch = calloc(1, sizeof(*batch));
     struct replica_operation *known = replica_lease_new(REPLICA_LEASE_GET, 5);
     size_t bytes;
     known->index = 9;
@@ -75,7 +75,7 @@ TEST(a_lease_arrives_with_its_keys_and_no_frame_is_read_beyond_its_end)
                                            .more_keys = true};
     known->lease->keys[0] = (struct tiers_key){.bytes = copy_of("first"), .len = 5};
     known->lease->keys[1] = (struct tiers_key){.bytes = copy_of("second"), .len = 6};
-    forward_batch_begin(batch, FORWARD_RESPONSES, 1);
+    messages_batch_begin(batch, MESSAGES_RESPONSES, 1);
     assert_true(forward_response_encode(batch, 1, known));
     const unsigned char *frame = frame_of(batch, &bytes);
     for (size_t n = 0; n <= bytes; n++) {
@@ -100,19 +100,19 @@ TEST(a_lease_arrives_with_its_keys_and_no_frame_is_read_beyond_its_end)
         replica_operation_free(asked);
     }
     replica_operation_free(known);
-    forward_batch_free(batch);
+    messages_batch_free(batch);
     free(batch);
 }
 
 /* The request may be sent again, and its response then fills the lease. */
 TEST(a_refusal_leaves_the_lease_empty)
 {
-    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    struct messages_batch *batch = calloc(1, sizeof(*batch));
     struct replica_operation *refused = replica_lease_new(REPLICA_LEASE_GET, 5);
     struct replica_operation *asked = replica_lease_new(REPLICA_LEASE_GET, 5);
     size_t bytes;
     refused->status = REPLICA_NOT_LEADER;
-    forward_batch_begin(batch, FORWARD_RESPONSES, 1);
+    messages_batch_begin(batch, MESSAGES_RESPONSES, 1);
     assert_true(forward_response_encode(batch, 1, refused));
     const unsigned char *frame = frame_of(batch, &bytes);
     assert_true(forward_response_decode(frame, bytes, false, asked));
@@ -121,17 +121,17 @@ TEST(a_refusal_leaves_the_lease_empty)
     assert_null(asked->lease->keys);
     replica_operation_free(asked);
     replica_operation_free(refused);
-    forward_batch_free(batch);
+    messages_batch_free(batch);
     free(batch);
 }
 
 TEST(a_dry_write_stays_dry_and_its_refusal_comes_back)
 {
-    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    struct messages_batch *batch = calloc(1, sizeof(*batch));
     struct replica_operation *asked = replica_delete_new("key", 3);
     size_t bytes;
     asked->is_dry = true;
-    forward_batch_begin(batch, FORWARD_REQUESTS, 1);
+    messages_batch_begin(batch, MESSAGES_REQUESTS, 1);
     struct replica_operation *copy = request_pass(batch, asked);
     assert_true(copy->is_dry && copy->deletes);
 
@@ -158,6 +158,6 @@ TEST(a_dry_write_stays_dry_and_its_refusal_comes_back)
     assert_memory_equal(asked->refusal->key, refusal->key, 3);
     replica_operation_free(copy);
     replica_operation_free(asked);
-    forward_batch_free(batch);
+    messages_batch_free(batch);
     free(batch);
 }

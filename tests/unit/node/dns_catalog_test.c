@@ -4,7 +4,7 @@
 
 #include "front/dns/records.h"
 #include "lib/random.h"
-#include "node/catalog_index.h"
+#include "node/dns_catalog.h"
 
 #include <malloc.h>
 #include <stdio.h>
@@ -20,49 +20,49 @@ int compare_counted(const char *a, const char *b)
     return compare_real(a, b);
 }
 
-static struct naming_catalog catalog;
-static struct dns_index names;
+static struct catalog catalog;
+static struct dns_catalog names;
 static struct dns_instance found[DNS_INSTANCES_MAX];
 
 static int all_free(void **state)
 {
-    dns_index_free(&names);
-    naming_catalog_free(&catalog);
+    dns_catalog_free(&names);
+    catalog_free(&catalog);
     return 0;
 }
 
 #define INDEX_TEST(name) TEST_WITH(name, NULL, all_free)
 
-static void item_set(struct naming_item item, bool exists)
+static void item_set(struct catalog_item item, bool exists)
 {
-    const struct naming_item *copy = naming_item_copy(&item);
-    const struct naming_item *old = naming_item_retain(naming_find_same(&catalog, copy));
-    assert_true(naming_catalog_replace(&catalog, old, exists ? copy : NULL));
-    naming_item_release(old);
-    naming_item_release(copy);
+    const struct catalog_item *copy = catalog_item_copy(&item);
+    const struct catalog_item *old = catalog_item_retain(catalog_find_same(&catalog, copy));
+    assert_true(catalog_replace(&catalog, old, exists ? copy : NULL));
+    catalog_item_release(old);
+    catalog_item_release(copy);
 }
 
 static void node_set(const char *node, const char *address)
 {
-    item_set((struct naming_item){NAMING_NODE, node, .address = address}, true);
+    item_set((struct catalog_item){CATALOG_NODE, node, .address = address}, true);
 }
 
 static void check_set(const char *node, const char *id, const char *service, uint64_t status)
 {
-    item_set((struct naming_item){NAMING_CHECK, node, id, .service = service, .status = status},
+    item_set((struct catalog_item){CATALOG_CHECK, node, id, .service = service, .status = status},
              true);
 }
 
 static void index_update(void)
 {
-    assert_true(dns_index_update(&names, naming_catalog_copy(&catalog)));
+    assert_true(dns_catalog_update(&names, catalog_copy(&catalog)));
 }
 
 static int find(struct dns_question question)
 {
     question.subject = question.subject != 0 ? question.subject : DNS_SUBJECT_SERVICE;
     question.instances_max = question.instances_max != 0 ? question.instances_max : 32;
-    return dns_index_find(&names, &question, NULL, found);
+    return dns_catalog_find(&names, &question, NULL, found);
 }
 
 /* Adds hosts with an instance of three services. Only 40 instances of "sick" pass, 40 of "web" have
@@ -74,13 +74,14 @@ static void hosts_add(unsigned from, unsigned to)
         snprintf(node, sizeof(node), "host%u.rack", i);
         snprintf(address, sizeof(address), "10.0.%u.%u", i / 256, i % 256);
         node_set(node, address);
-        item_set((struct naming_item){NAMING_SERVICE, node, "web", "web", .tags = {"a.b", i < 40}},
+        item_set(
+            (struct catalog_item){CATALOG_SERVICE, node, "web", "web", .tags = {"a.b", i < 40}},
+            true);
+        item_set((struct catalog_item){CATALOG_SERVICE, node, "sick", .name = "sick"}, true);
+        item_set((struct catalog_item){CATALOG_SERVICE, node, "crowd", "crowd",
+                                       .address = i > 0 ? "::1" : "::2"},
                  true);
-        item_set((struct naming_item){NAMING_SERVICE, node, "sick", .name = "sick"}, true);
-        item_set((struct naming_item){NAMING_SERVICE, node, "crowd", "crowd",
-                                      .address = i > 0 ? "::1" : "::2"},
-                 true);
-        check_set(node, "c", "sick", i < 40 ? NAMING_PASSING : NAMING_CRITICAL);
+        check_set(node, "c", "sick", i < 40 ? CATALOG_PASSING : CATALOG_CRITICAL);
     }
     index_update();
 }
@@ -113,7 +114,7 @@ INDEX_TEST(a_query_and_a_change_cost_little_more_among_ten_times_the_instances)
             assert_in_range(find(cases[i].question), cases[i].least, cases[i].most);
             costs[round][i] = n_comparisons;
         }
-        check_set("host99.rack", "own", "", round == 0 ? NAMING_WARNING : NAMING_CRITICAL);
+        check_set("host99.rack", "own", "", round == 0 ? CATALOG_WARNING : CATALOG_CRITICAL);
         n_comparisons = 0;
         index_update();
         costs[round][CASES] = n_comparisons;
@@ -151,9 +152,9 @@ INDEX_TEST(an_instance_with_an_odd_address_is_left_out)
 
     node_set("n", "10.0.0.1");
     for (size_t i = 0; i < sizeof(addresses) / sizeof(addresses[0]); i++) {
-        item_set(
-            (struct naming_item){NAMING_SERVICE, "n", addresses[i], "db", .address = addresses[i]},
-            true);
+        item_set((struct catalog_item){CATALOG_SERVICE, "n", addresses[i], "db",
+                                       .address = addresses[i]},
+                 true);
     }
     index_update();
     assert_int_equal(find((struct dns_question){.name = "db", .type = ns_t_srv}), 1);
@@ -168,26 +169,26 @@ static void random_change(struct random *random)
     const char *node = nodes[random_below(random, 8)];
     const bool exists = random_below(random, 3) > 0;
 
-    if (naming_find(&catalog, NAMING_NODES, node, NULL) == NULL || random_below(random, 5) == 0) {
+    if (catalog_find(&catalog, CATALOG_NODES, node, NULL) == NULL || random_below(random, 5) == 0) {
         node_set(node, addresses[1 + random_below(random, 4)]);
     } else if (random_below(random, 2) == 0) {
-        item_set((struct naming_item){NAMING_SERVICE, node, ids[1 + random_below(random, 3)],
-                                      random_below(random, 4) > 0 ? "web" : "db",
-                                      addresses[random_below(random, 5)],
-                                      .tags = {"x\0V1\0v1", random_below(random, 4)},
-                                      .port = random_below(random, 60000), .weight_passing = 5,
-                                      .weight_warning = 1},
+        item_set((struct catalog_item){CATALOG_SERVICE, node, ids[1 + random_below(random, 3)],
+                                       random_below(random, 4) > 0 ? "web" : "db",
+                                       addresses[random_below(random, 5)],
+                                       .tags = {"x\0V1\0v1", random_below(random, 4)},
+                                       .port = random_below(random, 60000), .weight_passing = 5,
+                                       .weight_warning = 1},
                  exists);
     } else {
-        item_set((struct naming_item){NAMING_CHECK, node, ids[1 + random_below(random, 2)],
-                                      .service = ids[random_below(random, 4)],
-                                      .status = random_below(random, 3)},
+        item_set((struct catalog_item){CATALOG_CHECK, node, ids[1 + random_below(random, 2)],
+                                       .service = ids[random_below(random, 4)],
+                                       .status = random_below(random, 3)},
                  exists);
     }
 }
 
 /* Crosses the match off the instances that were found. `context` points to their number. */
-static bool match_cross_off(void *context, const struct naming_match *match)
+static bool match_cross_off(void *context, const struct catalog_match *match)
 {
     int *n = context;
     for (int i = 0; i < *n; i++) {
@@ -195,7 +196,7 @@ static bool match_cross_off(void *context, const struct naming_match *match)
             strcmp(found[i].node_address, match->node->address) == 0 &&
             strcmp(found[i].address, match->service->address) == 0 &&
             found[i].port == match->service->port &&
-            found[i].weight == (match->status == NAMING_PASSING ? 5 : 1)) {
+            found[i].weight == (match->status == CATALOG_PASSING ? 5 : 1)) {
             found[i] = found[--*n];
             return true;
         }
@@ -215,15 +216,15 @@ INDEX_TEST(the_index_finds_what_a_walk_of_the_catalog_finds)
         }
         index_update();
         for (size_t n_tags = 0; n_tags < 2; n_tags++) {
-            const struct naming_query query = {NAMING_OF_HEALTH, "web", .tags = {"v1", n_tags},
-                                               .unwanted = 1u << NAMING_CRITICAL};
+            const struct catalog_query query = {CATALOG_OF_HEALTH, "web", .tags = {"v1", n_tags},
+                                                .unwanted = 1u << CATALOG_CRITICAL};
             int n = find((struct dns_question){
                 .name = "web", .tag = n_tags > 0 ? "v1" : NULL, .type = ns_t_srv});
-            naming_select(&catalog, &query, match_cross_off, &n);
+            catalog_select(&catalog, &query, match_cross_off, &n);
             assert_int_equal(n, 0);
         }
     }
-    naming_catalog_free(&catalog);
+    catalog_free(&catalog);
     index_update();
     assert_null(names.groups);
 }
@@ -244,7 +245,7 @@ INDEX_TEST(the_catalog_charges_for_all_memory_of_the_index)
             tag[at] = at % 2 == 0 ? 'a' : '.';
         }
         tag[i] = '\0';
-        item_set((struct naming_item){NAMING_SERVICE, node, "id", node, .tags = {tag, 1}}, true);
+        item_set((struct catalog_item){CATALOG_SERVICE, node, "id", node, .tags = {tag, 1}}, true);
     }
     const size_t before = mallinfo2().uordblks;
     index_update();

@@ -9,7 +9,7 @@
  *
  * The catalog limits the memory of this index in advance: see state/catalog/dns_charge.h.
  */
-#include "node/catalog_index.h"
+#include "node/dns_catalog.h"
 
 #include "front/dns/records.h"
 
@@ -36,7 +36,7 @@ struct group_name {
 
 struct group {
     struct group_name name; /* Must be first, because group_order() compares groups too */
-    struct naming_tree *members;
+    struct catalog_tree *members;
 };
 
 /* In an entry, `name` is the address that clients get, and `lease` is its sort key: an enum
@@ -46,9 +46,9 @@ struct group {
 enum address_kind { ADDRESS_IPV4, ADDRESS_IPV6, ADDRESS_HOST };
 #define ADDRESS_HASH_BITS 62
 
-static struct naming_key by_address(const struct naming_item *item)
+static struct catalog_key by_address(const struct catalog_item *item)
 {
-    return (struct naming_key){.lease = item->lease, .texts = {item->name, item->node, item->id}};
+    return (struct catalog_key){.lease = item->lease, .texts = {item->name, item->node, item->id}};
 }
 
 static int group_order(const void *first, const void *second)
@@ -61,7 +61,7 @@ static int group_order(const void *first, const void *second)
     return order != 0 ? order : strcasecmp(a->text, b->text);
 }
 
-static struct group *group_find(const struct dns_index *index, const struct group_name *wanted)
+static struct group *group_find(const struct dns_catalog *index, const struct group_name *wanted)
 {
     struct group *const *found = tfind(wanted, &index->groups, group_order);
     return found != NULL ? *found : NULL;
@@ -69,12 +69,12 @@ static struct group *group_find(const struct dns_index *index, const struct grou
 
 static void group_free(void *group)
 {
-    naming_tree_release(((struct group *)group)->members);
+    catalog_tree_release(((struct group *)group)->members);
     free(group);
 }
 
 /* Adds an empty group with a copy of the names. Returns NULL if memory runs out. */
-static struct group *group_new(struct dns_index *index, const struct group_name *wanted)
+static struct group *group_new(struct dns_catalog *index, const struct group_name *wanted)
 {
     const size_t service_size = strlen(wanted->service) + 1, text_size = strlen(wanted->text) + 1;
     struct group *group = malloc(sizeof(*group) + service_size + text_size);
@@ -93,27 +93,27 @@ static struct group *group_new(struct dns_index *index, const struct group_name 
 }
 
 /* Adds a member to a group, or removes it. Returns false if memory runs out. */
-typedef bool group_edit(struct dns_index *index, struct group_name wanted,
-                        const struct naming_item *member);
+typedef bool group_edit(struct dns_catalog *index, struct group_name wanted,
+                        const struct catalog_item *member);
 
-static bool member_add(struct dns_index *index, struct group_name wanted,
-                       const struct naming_item *member)
+static bool member_add(struct dns_catalog *index, struct group_name wanted,
+                       const struct catalog_item *member)
 {
     struct group *group = group_find(index, &wanted);
     if (group == NULL) {
         group = group_new(index, &wanted);
     }
-    return group != NULL && naming_tree_put(&group->members, by_address, member);
+    return group != NULL && catalog_tree_put(&group->members, by_address, member);
 }
 
-static bool member_remove(struct dns_index *index, struct group_name wanted,
-                          const struct naming_item *member)
+static bool member_remove(struct dns_catalog *index, struct group_name wanted,
+                          const struct catalog_item *member)
 {
     struct group *group = group_find(index, &wanted);
     if (group == NULL) {
         return true;
     }
-    if (!naming_tree_remove(&group->members, by_address, member)) {
+    if (!catalog_tree_remove(&group->members, by_address, member)) {
         return false;
     }
     if (group->members == NULL) {
@@ -124,8 +124,8 @@ static bool member_remove(struct dns_index *index, struct group_name wanted,
 }
 
 /* Edits the group of each suffix of name.text that follows a dot. */
-static bool suffixes_edit(struct dns_index *index, struct group_name name,
-                          const struct naming_item *member, group_edit *edit)
+static bool suffixes_edit(struct dns_catalog *index, struct group_name name,
+                          const struct catalog_item *member, group_edit *edit)
 {
     for (const char *dot = strchr(name.text, '.'); dot != NULL; dot = strchr(dot + 1, '.')) {
         name.text = dot + 1;
@@ -148,16 +148,16 @@ static uint64_t address_key(const struct dns_place *place)
 }
 
 /* Edits all groups of an instance of `catalog`. `service` may be NULL. */
-static bool instance_edit(struct dns_index *index, const struct naming_catalog *catalog,
-                          const struct naming_item *service, group_edit *edit)
+static bool instance_edit(struct dns_catalog *index, const struct catalog *catalog,
+                          const struct catalog_item *service, group_edit *edit)
 {
     if (service == NULL) {
         return true;
     }
-    const struct naming_item *node = naming_find(catalog, NAMING_NODES, service->node, NULL);
-    const enum naming_status status =
-        naming_worst(catalog, &(struct naming_match){.node = node, .service = service});
-    if (status == NAMING_CRITICAL) {
+    const struct catalog_item *node = catalog_find(catalog, CATALOG_NODES, service->node, NULL);
+    const enum catalog_status status =
+        catalog_worst(catalog, &(struct catalog_match){.node = node, .service = service});
+    if (status == CATALOG_CRITICAL) {
         return true;
     }
     const struct dns_place place = dns_place_of(
@@ -165,7 +165,7 @@ static bool instance_edit(struct dns_index *index, const struct naming_catalog *
     if (place.family == AF_UNSPEC && !dns_is_host_name(place.text)) {
         return true; /* No record can hold this address */
     }
-    const struct naming_item *entry = naming_item_copy(&(struct naming_item){
+    const struct catalog_item *entry = catalog_item_copy(&(struct catalog_item){
         .node = node->node,
         .details = node->address,
         .flags = node->meta.n > 0 ? ENTRY_NODE_HAS_META : 0,
@@ -175,11 +175,11 @@ static bool instance_edit(struct dns_index *index, const struct naming_catalog *
         .address = service->address,
         .port = service->port,
         .weight_passing =
-            status == NAMING_PASSING ? service->weight_passing : service->weight_warning});
+            status == CATALOG_PASSING ? service->weight_passing : service->weight_warning});
     bool is_done =
         entry != NULL && edit(index, (struct group_name){GROUP_SERVICE, service->name, ""}, entry);
     const char *tag = service->tags.first;
-    for (size_t i = 0; i < service->tags.n && is_done; i++, tag = naming_text_next(tag)) {
+    for (size_t i = 0; i < service->tags.n && is_done; i++, tag = catalog_text_next(tag)) {
         if (strlen(tag) >= NS_MAXCDNAME) {
             /* No query can name this tag. */
             continue;
@@ -188,18 +188,18 @@ static bool instance_edit(struct dns_index *index, const struct naming_catalog *
                   suffixes_edit(index, (struct group_name){GROUP_TAG_SUFFIX, service->name, tag},
                                 entry, edit);
     }
-    naming_item_release(entry);
+    catalog_item_release(entry);
     return is_done;
 }
 
 struct update {
-    struct dns_index *index;
-    const struct naming_catalog *before, *after;
+    struct dns_catalog *index;
+    const struct catalog *before, *after;
 };
 
 /* Replaces the entry of an instance. Doing that twice does no harm. */
-static bool instance_changed(void *context, const struct naming_item *before,
-                             const struct naming_item *after)
+static bool instance_changed(void *context, const struct catalog_item *before,
+                             const struct catalog_item *after)
 {
     const struct update *update = context;
     return instance_edit(update->index, update->before, before, member_remove) &&
@@ -210,10 +210,10 @@ static bool instance_changed(void *context, const struct naming_item *before,
  * themselves, because instance_changed() gets them anyway. */
 static bool instances_renew(struct update *update, const char *node, const char *id)
 {
-    struct naming_cursor cursor;
-    naming_seek(update->after, NAMING_SERVICES, node, id, &cursor);
-    for (const struct naming_item *service; (service = naming_next(&cursor)) != NULL;) {
-        if (naming_find_same(update->before, service) == service &&
+    struct catalog_cursor cursor;
+    catalog_seek(update->after, CATALOG_SERVICES, node, id, &cursor);
+    for (const struct catalog_item *service; (service = catalog_next(&cursor)) != NULL;) {
+        if (catalog_find_same(update->before, service) == service &&
             !instance_changed(update, service, service)) {
             return false;
         }
@@ -221,14 +221,14 @@ static bool instances_renew(struct update *update, const char *node, const char 
     return true;
 }
 
-static bool node_edit(struct dns_index *index, const struct naming_item *node, group_edit *edit)
+static bool node_edit(struct dns_catalog *index, const struct catalog_item *node, group_edit *edit)
 {
     return node == NULL ||
            suffixes_edit(index, (struct group_name){GROUP_NODE_SUFFIX, "", node->node}, node, edit);
 }
 
-static bool node_changed(void *context, const struct naming_item *before,
-                         const struct naming_item *after)
+static bool node_changed(void *context, const struct catalog_item *before,
+                         const struct catalog_item *after)
 {
     struct update *update = context;
     return node_edit(update->index, before, member_remove) &&
@@ -236,14 +236,14 @@ static bool node_changed(void *context, const struct naming_item *before,
            (after == NULL || instances_renew(update, after->node, NULL));
 }
 
-static bool checked_renew(struct update *update, const struct naming_item *check)
+static bool checked_renew(struct update *update, const struct catalog_item *check)
 {
     return check == NULL ||
            instances_renew(update, check->node, *check->service != '\0' ? check->service : NULL);
 }
 
-static bool check_changed(void *context, const struct naming_item *before,
-                          const struct naming_item *after)
+static bool check_changed(void *context, const struct catalog_item *before,
+                          const struct catalog_item *after)
 {
     if (before == NULL || after == NULL || strcasecmp(before->service, after->service) != 0) {
         return checked_renew(context, before) && checked_renew(context, after);
@@ -251,32 +251,32 @@ static bool check_changed(void *context, const struct naming_item *before,
     return before->status == after->status || checked_renew(context, after);
 }
 
-bool dns_index_update(struct dns_index *index, struct naming_catalog catalog)
+bool dns_catalog_update(struct dns_catalog *index, struct catalog catalog)
 {
-    struct naming_catalog before = index->catalog;
+    struct catalog before = index->catalog;
     struct update update = {index, &before, &catalog};
     const bool is_done =
-        naming_catalog_differences(&before, &catalog, NAMING_NODES, node_changed, &update) &&
-        naming_catalog_differences(&before, &catalog, NAMING_SERVICES, instance_changed, &update) &&
-        naming_catalog_differences(&before, &catalog, NAMING_CHECKS, check_changed, &update);
-    naming_catalog_free(&before);
+        catalog_differences(&before, &catalog, CATALOG_NODES, node_changed, &update) &&
+        catalog_differences(&before, &catalog, CATALOG_SERVICES, instance_changed, &update) &&
+        catalog_differences(&before, &catalog, CATALOG_CHECKS, check_changed, &update);
+    catalog_free(&before);
     index->catalog = catalog;
     if (!is_done) {
-        dns_index_free(index);
+        dns_catalog_free(index);
     }
     return is_done;
 }
 
-void dns_index_free(struct dns_index *index)
+void dns_catalog_free(struct dns_catalog *index)
 {
     tdestroy(index->groups, group_free);
     index->groups = NULL;
-    naming_catalog_free(&index->catalog);
+    catalog_free(&index->catalog);
 }
 
 /* ---- Answering a question ---- */
 
-static struct dns_instance instance_of_node(const struct naming_item *node)
+static struct dns_instance instance_of_node(const struct catalog_item *node)
 {
     return (struct dns_instance){.node = node->node,
                                  .node_address = node->address,
@@ -285,12 +285,13 @@ static struct dns_instance instance_of_node(const struct naming_item *node)
                                  .address = ""};
 }
 
-static struct dns_instance instance_of_entry(const struct dns_index *index,
-                                             const struct naming_item *entry)
+static struct dns_instance instance_of_entry(const struct dns_catalog *index,
+                                             const struct catalog_item *entry)
 {
     struct dns_instance instance = {.node = entry->node, .node_address = entry->details};
     if (entry->flags == ENTRY_NODE_HAS_META) {
-        instance = instance_of_node(naming_find(&index->catalog, NAMING_NODES, entry->node, NULL));
+        instance =
+            instance_of_node(catalog_find(&index->catalog, CATALOG_NODES, entry->node, NULL));
     }
     instance.address = entry->address;
     instance.port = (uint16_t)entry->port;
@@ -300,49 +301,49 @@ static struct dns_instance instance_of_entry(const struct dns_index *index,
 
 /* Picks up to `most` entries, evenly spaced from a random position. So each has the same chance,
  * and the entries of one address do not fill the answer. Returns the size of the group. */
-static size_t servers_pick(const struct dns_index *index, const struct naming_tree *entries,
+static size_t servers_pick(const struct dns_catalog *index, const struct catalog_tree *entries,
                            size_t most, struct dns_instance *ret_instances)
 {
-    const size_t n = naming_tree_size(entries), n_picked = n < most ? n : most;
+    const size_t n = catalog_tree_size(entries), n_picked = n < most ? n : most;
     const size_t start = (size_t)random() % n;
     for (size_t i = 0; i < n_picked; i++) {
         const size_t position = (start + i * n / n_picked) % n;
-        ret_instances[i] = instance_of_entry(index, naming_tree_at(entries, position));
+        ret_instances[i] = instance_of_entry(index, catalog_tree_at(entries, position));
     }
     return n;
 }
 
 /* Returns the number of entries whose kind of address is at most `kind`. */
-static size_t kind_end(const struct naming_tree *entries, uint64_t kind)
+static size_t kind_end(const struct catalog_tree *entries, uint64_t kind)
 {
-    const struct naming_key last = {.lease = ((kind + 1) << ADDRESS_HASH_BITS) - 1};
-    return naming_tree_count_upto(entries, by_address, last);
+    const struct catalog_key last = {.lease = ((kind + 1) << ADDRESS_HASH_BITS) - 1};
+    return catalog_tree_count_upto(entries, by_address, last);
 }
 
-static bool is_same_address(const struct naming_item *a, const struct naming_item *b)
+static bool is_same_address(const struct catalog_item *a, const struct catalog_item *b)
 {
     return a->lease == b->lease && strcasecmp(a->name, b->name) == 0;
 }
 
 /* Returns the position after the last entry that has the same address as the one at `position`. */
-static size_t address_end(const struct naming_tree *entries, size_t position)
+static size_t address_end(const struct catalog_tree *entries, size_t position)
 {
-    const struct naming_item *entry = naming_tree_at(entries, position);
-    if (position + 1 == naming_tree_size(entries) ||
-        !is_same_address(entry, naming_tree_at(entries, position + 1))) {
+    const struct catalog_item *entry = catalog_tree_at(entries, position);
+    if (position + 1 == catalog_tree_size(entries) ||
+        !is_same_address(entry, catalog_tree_at(entries, position + 1))) {
         return position + 1;
     }
-    const struct naming_key address = {.lease = entry->lease, .texts = {entry->name}};
-    return naming_tree_count_upto(entries, by_address, address);
+    const struct catalog_key address = {.lease = entry->lease, .texts = {entry->name}};
+    return catalog_tree_count_upto(entries, by_address, address);
 }
 
 /* Picks one entry for each of up to `most` addresses among the positions [from, to), starting at a
  * random one. Returns their number, or one more if there are further addresses. */
-static size_t distinct_pick(const struct dns_index *index, const struct naming_tree *entries,
+static size_t distinct_pick(const struct dns_catalog *index, const struct catalog_tree *entries,
                             size_t from, size_t to, size_t most, struct dns_instance *ret_instances)
 {
     size_t position = from + (size_t)random() % (to - from), n = 0;
-    const struct naming_item *first = naming_tree_at(entries, position), *entry = first;
+    const struct catalog_item *first = catalog_tree_at(entries, position), *entry = first;
     do {
         if (n == most) {
             return n + 1;
@@ -350,14 +351,14 @@ static size_t distinct_pick(const struct dns_index *index, const struct naming_t
         ret_instances[n++] = instance_of_entry(index, entry);
         const size_t next = address_end(entries, position);
         position = next < to ? next : from;
-        entry = naming_tree_at(entries, position);
+        entry = catalog_tree_at(entries, position);
     } while (!is_same_address(entry, first));
     return n;
 }
 
 /* Picks the entries whose addresses suit the type of the query. If there is none, one entry is
  * enough: a host name for an alias, or any entry to show that the name exists. */
-static size_t addresses_pick(const struct dns_index *index, const struct naming_tree *entries,
+static size_t addresses_pick(const struct dns_catalog *index, const struct catalog_tree *entries,
                              const struct dns_question *question,
                              struct dns_instance *ret_instances)
 {
@@ -369,13 +370,13 @@ static size_t addresses_pick(const struct dns_index *index, const struct naming_
     if (from < to) {
         return distinct_pick(index, entries, from, to, question->instances_max, ret_instances);
     }
-    const size_t n_hosts = naming_tree_size(entries) - hosts;
+    const size_t n_hosts = catalog_tree_size(entries) - hosts;
     const size_t position = n_hosts > 0 ? hosts + (size_t)random() % n_hosts : 0;
-    ret_instances[0] = instance_of_entry(index, naming_tree_at(entries, position));
+    ret_instances[0] = instance_of_entry(index, catalog_tree_at(entries, position));
     return 1;
 }
 
-static int service_find(const struct dns_index *index, const struct dns_question *question,
+static int service_find(const struct dns_catalog *index, const struct dns_question *question,
                         struct dns_instance *ret_instances)
 {
     const enum group_kind kind = question->is_suffix     ? GROUP_TAG_SUFFIX
@@ -394,22 +395,22 @@ static int service_find(const struct dns_index *index, const struct dns_question
 }
 
 /* Whether the name of a visible node is a subdomain of `suffix`. */
-static bool has_node_below(const struct dns_index *index, const struct naming_filter *filter,
+static bool has_node_below(const struct dns_catalog *index, const struct catalog_filter *filter,
                            const char *suffix)
 {
     const struct group *group =
         group_find(index, &(struct group_name){GROUP_NODE_SUFFIX, "", suffix});
-    for (size_t i = 0; group != NULL && i < naming_tree_size(group->members); i++) {
-        const struct naming_item *node = naming_tree_at(group->members, i);
-        if (naming_node_shown(&index->catalog, filter, node->node) != NULL) {
+    for (size_t i = 0; group != NULL && i < catalog_tree_size(group->members); i++) {
+        const struct catalog_item *node = catalog_tree_at(group->members, i);
+        if (catalog_node_shown(&index->catalog, filter, node->node) != NULL) {
             return true;
         }
     }
     return false;
 }
 
-int dns_index_find(const struct dns_index *index, const struct dns_question *question,
-                   const struct naming_filter *filter, struct dns_instance *ret_instances)
+int dns_catalog_find(const struct dns_catalog *index, const struct dns_question *question,
+                     const struct catalog_filter *filter, struct dns_instance *ret_instances)
 {
     if (question->subject == DNS_SUBJECT_SERVICE) {
         if (filter != NULL && !filter->shows(filter, question->name)) {
@@ -420,7 +421,7 @@ int dns_index_find(const struct dns_index *index, const struct dns_question *que
     if (question->is_suffix) {
         return has_node_below(index, filter, question->name);
     }
-    const struct naming_item *node = naming_node_shown(&index->catalog, filter, question->name);
+    const struct catalog_item *node = catalog_node_shown(&index->catalog, filter, question->name);
     if (node != NULL) {
         ret_instances[0] = instance_of_node(node);
     }
