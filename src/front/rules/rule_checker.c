@@ -4,7 +4,7 @@
  * - rule_checker_survey() finds out whether a rule applies. A "light" job has only a little JSON
  *   and no schema, and is checked at once on the caller's thread.
  * - Any other job waits in the lanes of the quick thread (rule_lanes.h). That thread works on one job
- *   for one time slice, called a turn.
+ *   for one time slice, and then chooses again.
  * - If one value is too large or too slow for the quick thread, the job moves to the lanes of the slow
  *   thread, which checks that value anew, and all further ones.
  * - When a job is finished, its write operation is sent back to the submitter with a status.
@@ -49,7 +49,7 @@
     "compiling the rule's schema takes more than 4 s of processor time; simplify its patterns"
 /* The length of a time slice. After it, a write with many values or rules yields to the other
  * lanes. */
-#define TURN_US 2000
+#define SLICE_US 2000
 /* The most puts of the same write that are examined to decide whether a key is a file or a field.
  */
 #define SIBLINGS_MAX           64
@@ -201,7 +201,7 @@ void rule_checker_survey(struct rule_job *job)
 /* ---- Checking the values of one write ---- */
 
 /* The state of one time slice of work on a job. */
-struct turn {
+struct slice {
     struct rule_job *job;
     struct level *level; /* NULL for a light job, which is checked without a time limit */
     struct rule_store *store;
@@ -242,23 +242,23 @@ static bool classify_sibling(void *context, const struct command_op *put)
 static enum document_kind neighbours_ask(const struct document_rule *rule,
                                          const struct document_key *key)
 {
-    const struct turn *turn = rule->store;
-    struct rule_job *job = turn->job;
+    const struct slice *slice = rule->store;
+    struct rule_job *job = slice->job;
 
     const char *slash = memrchr(key->key, '/', key->key_len);
     const size_t n = slash != NULL ? (size_t)(slash + 1 - key->key) : 0;
     const size_t root = document_rule_folder(rule, key->key, key->key_len);
     if (job->asked_prefix == rule->prefix && job->asked_len == n &&
         memcmp(job->asked_folder, key->key, n) == 0 &&
-        !(job->answer_has_skipped && turn->store->reads_cold)) {
-        turn->store->has_skipped |= job->answer_has_skipped;
+        !(job->answer_has_skipped && slice->store->reads_cold)) {
+        slice->store->has_skipped |= job->answer_has_skipped;
         return job->answer;
     }
     struct siblings siblings = {.rule = rule,
                                 .except = key->key,
-                                .kind = rule_store_folder_kind(turn->store, rule, key->key, n)};
+                                .kind = rule_store_folder_kind(slice->store, rule, key->key, n)};
     if (siblings.kind == DOCUMENT_UNKNOWN && root < n) {
-        siblings.kind = rule_store_folder_kind(turn->store, rule, key->key, root);
+        siblings.kind = rule_store_folder_kind(slice->store, rule, key->key, root);
     }
     if (siblings.kind == DOCUMENT_UNKNOWN) {
         replica_operation_puts_visit(job->operation, classify_sibling, &siblings);
@@ -266,43 +266,43 @@ static enum document_kind neighbours_ask(const struct document_rule *rule,
     job->asked_prefix = rule->prefix;
     job->asked_folder = key->key;
     job->asked_len = (uint32_t)n;
-    job->answer_has_skipped = turn->store->has_skipped;
+    job->answer_has_skipped = slice->store->has_skipped;
     return job->answer = siblings.kind;
 }
 
 static enum document_kind store_ask(const struct document_rule *rule,
                                     const struct document_key *key, bool of_neighbours)
 {
-    struct turn *turn = rule->store;
+    struct slice *slice = rule->store;
     enum document_kind kind;
 
     if (of_neighbours) {
         kind = neighbours_ask(rule, key);
     } else {
-        kind = rule_store_own_kind(turn->store, rule, key);
+        kind = rule_store_own_kind(slice->store, rule, key);
     }
-    turn->needs_cold = turn->store->has_skipped && !document_rule_is_plain(rule, key);
+    slice->needs_cold = slice->store->has_skipped && !document_rule_is_plain(rule, key);
     return kind;
 }
 
 /* Checks one put against one rule. The check may read stored keys, to decide whether the put's key
  * is a file or a field. A first attempt skips the values in the cold tier. If it skipped any, and
  * it rejected the put or found that the key may be a file, a second attempt reads them too. */
-static enum document_result check_put_warm_first(struct turn *turn, struct document_rule form,
+static enum document_result check_put_warm_first(struct slice *slice, struct document_rule form,
                                                  const struct command_op *put,
                                                  struct document_fault *ret_fault)
 {
-    struct rule_store *store = turn->store;
+    struct rule_store *store = slice->store;
     const struct document_key key = key_of(put);
 
     form.store_ask = store_ask;
-    form.store = turn;
+    form.store = slice;
     enum document_result result = document_rule_check(&form, &key, ret_fault);
     if (store == NULL || !store->has_skipped) {
         return result;
     }
     store->has_skipped = false;
-    if ((result == DOCUMENT_BROKEN || turn->needs_cold) && !time_limit_is_over()) {
+    if ((result == DOCUMENT_BROKEN || slice->needs_cold) && !time_limit_is_over()) {
         store->reads_cold = true;
         result = document_rule_check(&form, &key, ret_fault);
         store->reads_cold = false;
@@ -328,37 +328,38 @@ static int refuse(struct replica_operation *operation, const struct rule *rule,
     return REPLICA_BREAKS_RULE;
 }
 
-static int refuse_as_slow(const struct turn *turn, const struct rule *rule,
+static int refuse_as_slow(const struct slice *slice, const struct rule *rule,
                           const struct command_op *put, const char *cause)
 {
     struct document_fault fault = {0};
 
     snprintf(fault.message, sizeof(fault.message), "%s", cause);
     rule_overrun_report(rule->name, rule->team.role, cause);
-    return refuse(turn->job->operation, rule, put, &fault);
+    return refuse(slice->job->operation, rule, put, &fault);
 }
 
-/* Ends a turn in which a time limit was over. Returns the turn's status. */
-static int give_up(struct turn *turn, const struct rule *rule, const struct command_op *put,
+/* Ends a slice in which a time limit was over. Returns the slice's status. */
+static int give_up(struct slice *slice, const struct rule *rule, const struct command_op *put,
                    const char *cause)
 {
     /* The interrupted check may have judged the neighbouring keys wrongly. */
-    turn->job->asked_prefix = NULL;
-    if (atomic_load(&turn->level->interrupts)) {
+    slice->job->asked_prefix = NULL;
+    if (atomic_load(&slice->level->interrupts)) {
         return REPLICA_SHUTDOWN;
     }
-    turn->moves_on = turn->level->slower != NULL;
-    return turn->moves_on ? 0 : refuse_as_slow(turn, rule, put, cause);
+    slice->moves_on = slice->level->slower != NULL;
+    return slice->moves_on ? 0 : refuse_as_slow(slice, rule, put, cause);
 }
 
-static int status_of(const struct turn *turn, const struct rule *rule, const struct command_op *put,
-                     enum document_result result, const struct document_fault *fault)
+static int status_of(const struct slice *slice, const struct rule *rule,
+                     const struct command_op *put, enum document_result result,
+                     const struct document_fault *fault)
 {
-    if (turn->store != NULL && turn->store->has_failed) {
+    if (slice->store != NULL && slice->store->has_failed) {
         return REPLICA_BUSY;
     }
     if (result == DOCUMENT_BROKEN) {
-        return refuse(turn->job->operation, rule, put, fault);
+        return refuse(slice->job->operation, rule, put, fault);
     }
     return result == DOCUMENT_FITS ? 0 : REPLICA_NO_MEMORY;
 }
@@ -366,11 +367,11 @@ static int status_of(const struct turn *turn, const struct rule *rule, const str
 /* ---- Checking the changes of an undo ---- */
 
 /* Checks a put of an undo that breaks the rule, once more: the violations of the present value pass. */
-static enum document_result put_compare(struct turn *turn, struct document_rule form,
+static enum document_result put_compare(struct slice *slice, struct document_rule form,
                                         const struct command_op *put,
                                         struct document_fault *ret_fault)
 {
-    const struct document_key *now = &turn->job->operation->document->keys[turn->job->n_checked];
+    const struct document_key *now = &slice->job->operation->document->keys[slice->job->n_checked];
     struct command_op present = *put;
     struct document_known known = {0};
 
@@ -381,9 +382,9 @@ static enum document_result put_compare(struct turn *turn, struct document_rule 
     present.value_len = now->value_len;
     present.flags = now->flags;
     form.known = &known;
-    (void)check_put_warm_first(turn, form, &present, ret_fault);
+    (void)check_put_warm_first(slice, form, &present, ret_fault);
     known.is_complete = true;
-    const enum document_result result = check_put_warm_first(turn, form, put, ret_fault);
+    const enum document_result result = check_put_warm_first(slice, form, put, ret_fault);
     free(known.lines.bytes);
     return result;
 }
@@ -439,7 +440,7 @@ static int refusal_collect(struct replica_operation *operation, size_t i, int st
     return 0;
 }
 
-/* Refuses each field that the undo changes in a broken document. Returns the turn's status. */
+/* Refuses each field that the undo changes in a broken document. Returns the slice's status. */
 static int fields_refuse(struct replica_operation *operation, const struct rule *rule,
                          const struct document_rule *form, const struct document_fault *fault)
 {
@@ -457,143 +458,143 @@ static int fields_refuse(struct replica_operation *operation, const struct rule 
 
 /* ---- Running a job ---- */
 
-/* Checks one put, or the write's document, against one rule, within the limits of the turn's thread. Compiles the rule's schema
- * if it is not cached yet. Returns the turn's status. */
-static int rule_check(struct turn *turn, const struct rule *rule, const struct command_op *put)
+/* Checks one put, or the write's document, against one rule, within the limits of the slice's thread. Compiles the rule's schema
+ * if it is not cached yet. Returns the slice's status. */
+static int rule_check(struct slice *slice, const struct rule *rule, const struct command_op *put)
 {
-    struct level *level = turn->level;
-    struct document_rule form = form_of(turn->job, rule);
+    struct level *level = slice->level;
+    struct document_rule form = form_of(slice->job, rule);
     struct document_fault fault;
 
     if (level == NULL) {
-        return status_of(turn, rule, put, check_put_warm_first(turn, form, put, &fault), &fault);
+        return status_of(slice, rule, put, check_put_warm_first(slice, form, put, &fault), &fault);
     }
-    const struct rule_document *document = turn->job->operation->document;
-    const bool is_whole = has_whole_document(turn->job);
+    const struct rule_document *document = slice->job->operation->document;
+    const bool is_whole = has_whole_document(slice->job);
     if (level->slower != NULL && (put->value_len > QUICK_BYTES_MAX || is_whole)) {
-        turn->moves_on = true;
+        slice->moves_on = true;
         return 0;
     }
-    if (turn->job->used_ms > WRITE_MS_MAX) {
+    if (slice->job->used_ms > WRITE_MS_MAX) {
         /* No single key is at fault, so the refusal names none. */
-        return refuse_as_slow(turn, rule, &(struct command_op){.key = ""}, WRITE_TOO_SLOW);
+        return refuse_as_slow(slice, rule, &(struct command_op){.key = ""}, WRITE_TOO_SLOW);
     }
     enum document_result result = rule->schema != NULL
                                       ? schema_cache_get(&level->schemas, rule, &form.schema)
                                       : DOCUMENT_FITS;
     if (result != DOCUMENT_FITS && schema_cache_is_slow(&level->schemas, rule)) {
-        return give_up(turn, rule, put, COMPILE_TOO_SLOW);
+        return give_up(slice, rule, put, COMPILE_TOO_SLOW);
     }
     if (result != DOCUMENT_FITS) {
         fault = (struct document_fault){.message = "this node cannot use the rule's schema"};
-        return status_of(turn, rule, put, result, &fault);
+        return status_of(slice, rule, put, result, &fault);
     }
     const uint64_t began_ms = time_limit_used_ms();
     time_limit_begin(level->check_ms_max);
     if (is_whole) {
         result = document_check(form, document, &fault);
     } else {
-        result = check_put_warm_first(turn, form, put, &fault);
+        result = check_put_warm_first(slice, form, put, &fault);
     }
     if (result == DOCUMENT_BROKEN && document != NULL && !is_whole) {
-        result = put_compare(turn, form, put, &fault);
+        result = put_compare(slice, form, put, &fault);
     }
     if (!time_limit_end()) {
-        return give_up(turn, rule, put, TIME_LIMIT_CHECK_TEXT);
+        return give_up(slice, rule, put, TIME_LIMIT_CHECK_TEXT);
     }
-    turn->job->used_ms += (uint32_t)(time_limit_used_ms() - began_ms);
+    slice->job->used_ms += (uint32_t)(time_limit_used_ms() - began_ms);
     if (result == DOCUMENT_BROKEN && is_whole) {
-        return fields_refuse(turn->job->operation, rule, &form, &fault);
+        return fields_refuse(slice->job->operation, rule, &form, &fault);
     }
-    return status_of(turn, rule, put, result, &fault);
+    return status_of(slice, rule, put, result, &fault);
 }
 
-static bool turn_is_over(const struct turn *turn)
+static bool slice_is_over(const struct slice *slice)
 {
-    return turn->level != NULL && clock_now_us() >= turn->until_us;
+    return slice->level != NULL && clock_now_us() >= slice->until_us;
 }
 
-/* Checks one put against all its rules, unless an earlier turn has done so. Returns false to stop
+/* Checks one put against all its rules, unless an earlier slice has done so. Returns false to stop
  * the visit, after a failure or at the end of the time slice. */
 static bool put_check(void *context, const struct command_op *put)
 {
-    struct turn *turn = context;
-    struct rule_job *job = turn->job;
+    struct slice *slice = context;
+    struct rule_job *job = slice->job;
     const struct rule *rules[RULES_MAX];
 
-    if (turn->n_seen++ < job->n_checked) {
-        /* The time slice begins after these puts. If passing them used it up, each turn would check
+    if (slice->n_seen++ < job->n_checked) {
+        /* The time slice begins after these puts. If passing them used it up, each slice would check
          * only one put. */
-        if (turn->n_seen == job->n_checked) {
-            turn->until_us = clock_now_us() + TURN_US;
+        if (slice->n_seen == job->n_checked) {
+            slice->until_us = clock_now_us() + SLICE_US;
         }
         return true;
     }
-    if (turn->is_cut_short) {
+    if (slice->is_cut_short) {
         return false;
     }
     const size_t n = rules_of(job, put, false, rules);
-    for (size_t i = job->n_rules_checked; i < n && turn->status == 0; i++) {
-        if (turn->is_cut_short) {
+    for (size_t i = job->n_rules_checked; i < n && slice->status == 0; i++) {
+        if (slice->is_cut_short) {
             job->n_rules_checked = i;
             return false;
         }
-        turn->status =
-            refusal_collect(job->operation, job->n_checked, rule_check(turn, rules[i], put));
-        if (turn->moves_on) {
+        slice->status =
+            refusal_collect(job->operation, job->n_checked, rule_check(slice, rules[i], put));
+        if (slice->moves_on) {
             job->n_rules_checked = i;
             return false;
         }
-        turn->is_cut_short = turn_is_over(turn);
+        slice->is_cut_short = slice_is_over(slice);
     }
     job->n_checked++;
     job->n_rules_checked = 0;
     if (n == 0) {
-        turn->is_cut_short = turn_is_over(turn);
+        slice->is_cut_short = slice_is_over(slice);
     }
-    return turn->status == 0;
+    return slice->status == 0;
 }
 
 int rule_checker_check_now(struct rule_job *job)
 {
-    struct turn turn = {.job = job};
+    struct slice slice = {.job = job};
 
-    replica_operation_puts_visit(job->operation, put_check, &turn);
-    return turn.status;
+    replica_operation_puts_visit(job->operation, put_check, &slice);
+    return slice.status;
 }
 
 /* Checks the job's document. If that is too slow, the refusal names the rule's prefix as its key. */
-static int document_turn(struct turn *turn)
+static int document_slice_run(struct slice *slice)
 {
-    const struct rule *rule = turn->job->rule;
+    const struct rule *rule = slice->job->rule;
     const char *key = rule->prefix_len > 0 ? rule->prefix : "/";
 
-    return rule_check(turn, rule, &(struct command_op){.key = key, .key_len = strlen(key)});
+    return rule_check(slice, rule, &(struct command_op){.key = key, .key_len = strlen(key)});
 }
 
 /* Works on a job for one time slice. Returns true if this thread is done with the job. Unless the job
  * moves on, the result is then in the operation's status. */
-static bool run_time_slice(struct turn *turn, uint64_t now_us)
+static bool run_time_slice(struct slice *slice, uint64_t now_us)
 {
-    struct level *level = turn->level;
-    struct rule_job *job = turn->job;
+    struct level *level = slice->level;
+    struct rule_job *job = slice->job;
 
-    turn->until_us = now_us + TURN_US;
+    slice->until_us = now_us + SLICE_US;
     if (atomic_load(&level->thread.stopping)) {
-        turn->status = REPLICA_SHUTDOWN;
+        slice->status = REPLICA_SHUTDOWN;
     } else if (atomic_load(&job->is_withdrawn) || now_us / 1000 >= job->until_ms) {
-        turn->status = REPLICA_BUSY;
+        slice->status = REPLICA_BUSY;
     } else {
         level->store.has_failed = false;
         schema_cache_switch(&level->schemas, job->rules);
         if (has_whole_document(job)) {
-            turn->status = document_turn(turn);
+            slice->status = document_slice_run(slice);
         } else {
-            replica_operation_puts_visit(job->operation, put_check, turn);
+            replica_operation_puts_visit(job->operation, put_check, slice);
         }
     }
-    job->operation->status = turn->status;
-    return turn->status != 0 || turn->moves_on || turn->n_seen == job->n_checked;
+    job->operation->status = slice->status;
+    return slice->status != 0 || slice->moves_on || slice->n_seen == job->n_checked;
 }
 
 /* ---- Queueing jobs ---- */
@@ -622,12 +623,12 @@ int rule_checker_submit(struct rule_checker *checker, struct rule_job *job, cons
 }
 
 /* Passes a job that has left its lane to the slow thread, or back to its submitter. */
-static void job_pass(const struct turn *turn)
+static void job_pass(const struct slice *slice)
 {
-    struct replica_operation *operation = turn->job->operation;
+    struct replica_operation *operation = slice->job->operation;
 
-    if (turn->moves_on) {
-        const int status = level_submit(turn->level->slower, turn->job);
+    if (slice->moves_on) {
+        const int status = level_submit(slice->level->slower, slice->job);
         if (status == 0) {
             return;
         }
@@ -657,16 +658,16 @@ static void level_run(void *context)
     rule_overrun_watch(&level->interrupts);
     thread_lock(&level->thread);
     for (struct rule_job *job; (job = job_await(level)) != NULL;) {
-        struct turn turn = {.job = job, .level = level, .store = &level->store};
+        struct slice slice = {.job = job, .level = level, .store = &level->store};
         thread_unlock(&level->thread);
         const uint64_t began_us = clock_now_us();
-        const bool is_over = run_time_slice(&turn, began_us);
+        const bool is_over = run_time_slice(&slice, began_us);
         const uint64_t took_us = clock_now_us() - began_us + 1;
         thread_lock(&level->thread);
         rule_lanes_charge(&level->lanes, took_us, is_over);
         if (is_over) {
             thread_unlock(&level->thread);
-            job_pass(&turn);
+            job_pass(&slice);
             thread_lock(&level->thread);
         }
     }

@@ -3,7 +3,7 @@
  *
  * Each write begins on the *quick* thread, which gives up on a value after a few milliseconds. The
  * *slow* thread then takes over the write, and refuses it beyond a limit of processor time. So slow
- * checks delay only each other. On both threads the writes take fair turns (rule_lanes.h).
+ * checks delay only each other. On both threads the writes get fair shares (rule_lanes.h).
  */
 #ifndef TIERKV_FRONT_RULES_RULE_CHECKER_H
 #define TIERKV_FRONT_RULES_RULE_CHECKER_H
@@ -27,7 +27,7 @@ struct rule_job {
      * than one field of a document, unless the key's flags say which it is. */
     bool takes_files;
 
-    /* The submitter may set this at any time. The checker then begins no further turn, and returns
+    /* The submitter may set this at any time. The checker then begins no further slice, and returns
      * the write with REPLICA_BUSY. */
     atomic_bool is_withdrawn;
 

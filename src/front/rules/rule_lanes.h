@@ -24,10 +24,10 @@ struct rule_lanes {
 
 /* Queues a job. Returns 0, REPLICA_BUSY or REPLICA_NO_MEMORY. */
 int rule_lanes_add(struct rule_lanes *lanes, struct rule_job *job);
-/* Returns the job whose turn it is, which stays queued. Returns NULL if no job is left; `lanes`
+/* Returns the job that goes next, which stays queued. Returns NULL if no job is left; `lanes`
  * then holds no memory. */
 struct rule_job *rule_lanes_choose(struct rule_lanes *lanes);
-/* Charges a turn to the lane of the chosen job. With `is_over`, also removes that job. */
+/* Charges a time slice to the lane of the chosen job. With `is_over`, also removes that job. */
 void rule_lanes_charge(struct rule_lanes *lanes, uint64_t took_us, bool is_over);
 
 #endif
