@@ -2,8 +2,8 @@
  * character by character. See utf8.h. */
 #include "base/utf8.h"
 
+#include "base/simd/utf8_block.h"
 #include "base/text.h"
-#include "base/utf8_block.h"
 
 /* Returns the length of the well-formed sequence at `at`, or 0 if there is none (RFC 3629, table in
  * section 4). Reads nothing after the first invalid byte. */

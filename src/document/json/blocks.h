@@ -3,7 +3,7 @@
 #ifndef TIERKV_DOCUMENT_JSON_BLOCKS_H
 #define TIERKV_DOCUMENT_JSON_BLOCKS_H
 
-#include "base/byte_block.h"
+#include "base/simd/byte_block.h"
 
 /* The functions may read this many bytes past the end of a block, and write this many past the end
  * of their output. */

@@ -8,9 +8,9 @@
 #include "document/json/body_object.h"
 
 #include "base/array.h"
-#include "base/byte_block.h"
 #include "base/key.h"
 #include "base/number.h"
+#include "base/simd/byte_block.h"
 #include "base/utf8.h"
 #include "document/json/body_fault.h"
 #include "document/json/body_value.h"

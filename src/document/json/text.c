@@ -2,7 +2,7 @@
  * blocks of 64 bytes. A bit mask for each block marks the bytes that must be escaped. */
 #include "document/json/text.h"
 
-#include "base/utf8_block.h"
+#include "base/simd/utf8_block.h"
 #include "document/json/blocks.h"
 
 #include <string.h>

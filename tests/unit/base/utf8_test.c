@@ -1,7 +1,7 @@
 /* UTF-8 in blocks and in words, held against a decoder that goes byte by byte. */
 #include "base/utf8.h"
 
-#include "base/byte_block.h"
+#include "base/simd/byte_block.h"
 
 #include "lib/random.h"
 #include "lib/test.h"

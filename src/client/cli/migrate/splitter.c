@@ -1,7 +1,7 @@
 /* Cuts JSON text into values. See splitter.h. */
 #include "client/cli/migrate/splitter.h"
 
-#include "base/byte_block.h"
+#include "base/simd/byte_block.h"
 #include "client/library/row.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
 /* Compares 64 bytes at once: bit i of a mask stands for byte i. Uses SSE2, which every x86-64
  * processor has, or else words of 8 bytes. No I/O. */
-#ifndef TIERKV_BASE_BYTE_BLOCK_H
-#define TIERKV_BASE_BYTE_BLOCK_H
+#ifndef TIERKV_BASE_SIMD_BYTE_BLOCK_H
+#define TIERKV_BASE_SIMD_BYTE_BLOCK_H
 
 #include <endian.h>
 #include <stddef.h>

@@ -1,8 +1,8 @@
 /* Checks UTF-8 in blocks of 64 bytes, for callers that already read the text in blocks. No I/O. */
-#ifndef TIERKV_BASE_UTF8_BLOCK_H
-#define TIERKV_BASE_UTF8_BLOCK_H
+#ifndef TIERKV_BASE_SIMD_UTF8_BLOCK_H
+#define TIERKV_BASE_SIMD_UTF8_BLOCK_H
 
-#include "base/byte_block.h"
+#include "base/simd/byte_block.h"
 
 /* The state that the check carries from one block to the next. All zeros is the right state at the
  * start of a text, and after any complete character. */
