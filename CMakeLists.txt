@@ -59,6 +59,7 @@ add_compile_options(-fno-strict-aliasing -fno-omit-frame-pointer -fstack-protect
 # Nobody replaces our own functions at run time, so that the compiler may inline them.
 add_compile_options(-fno-semantic-interposition)
 add_compile_definitions(_GNU_SOURCE)
+add_compile_definitions(TIERKV_OWN_BUILD) # See include/tiers/nodiscard.h
 # Assertions state invariants and stay on in release builds.
 foreach(type RELEASE RELWITHDEBINFO MINSIZEREL)
   string(REPLACE "-DNDEBUG" "" CMAKE_C_FLAGS_${type} "${CMAKE_C_FLAGS_${type}}")

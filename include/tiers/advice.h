@@ -43,7 +43,7 @@ struct tiers_advice {
 
 /* Fills in `advice` from a running engine. The prices, latencies, target and quantile of its input
  * stay as they are. Returns the same errors as tiers_cost_measure. */
-int tiers_advice_measure(struct tiers *tiers, struct tiers_advice *advice);
+TIERS_NODISCARD int tiers_advice_measure(struct tiers *tiers, struct tiers_advice *advice);
 
 /* Returns the bytes that the option warm_bytes leaves to the values, beside the index. */
 double tiers_advice_value_room(const struct tiers_advice *advice, double warm_bytes);
@@ -53,9 +53,10 @@ double tiers_advice_value_room(const struct tiers_advice *advice, double warm_by
 double tiers_advice_cold_extra_bytes(double keys, double key_bytes, double value_bytes);
 
 /* Like tiers_cost_of and tiers_cost, for any size of memory. `warm_bytes` counts values only. */
-int tiers_advice_of(const struct tiers_advice *advice, double hot_bytes, double warm_bytes,
-                    struct tiers_cost_split *ret_split);
-int tiers_advice_cheapest(const struct tiers_advice *advice, struct tiers_cost *ret_cost);
+TIERS_NODISCARD int tiers_advice_of(const struct tiers_advice *advice, double hot_bytes,
+                                    double warm_bytes, struct tiers_cost_split *ret_split);
+TIERS_NODISCARD int tiers_advice_cheapest(const struct tiers_advice *advice,
+                                          struct tiers_cost *ret_cost);
 
 /* Completes an advice that the caller has filled in without an engine, with a joint_curve from
  * tiers/reuse.h. Bends that curve so that the measured sizes have `share_cold` of cold reads, and

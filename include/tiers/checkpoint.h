@@ -28,7 +28,8 @@ struct tiers_checkpoint;
 /* Takes a snapshot of the durable state. Any thread may call this, but only one thread at a time
  * may use the checkpoint. Returns TIERS_BUSY while the engine copies the intact values out of a
  * damaged file; try again soon. */
-int tiers_checkpoint_open(struct tiers *tiers, struct tiers_checkpoint **ret_checkpoint);
+TIERS_NODISCARD int tiers_checkpoint_open(struct tiers *tiers,
+                                          struct tiers_checkpoint **ret_checkpoint);
 /* Makes all applied changes durable, and then works like tiers_checkpoint_open. tiers_purge
  * (tiers/purge.h) requests that old values be erased from the engine's files. The stream contains
  * no part of a value that an earlier such request covers, although this call does not wait for the
@@ -37,7 +38,8 @@ int tiers_checkpoint_open(struct tiers *tiers, struct tiers_checkpoint **ret_che
  * Returns TIERS_PENDING if a compression dictionary may contain parts of such a value. Then try
  * again after the next purge has finished.
  */
-int tiers_checkpoint_open_purged(struct tiers *tiers, struct tiers_checkpoint **ret_checkpoint);
+TIERS_NODISCARD int tiers_checkpoint_open_purged(struct tiers *tiers,
+                                                 struct tiers_checkpoint **ret_checkpoint);
 void tiers_checkpoint_close(struct tiers_checkpoint *checkpoint);
 
 /* Gets the position (log index, revision and state hash) at which the snapshot was taken. */
@@ -60,8 +62,8 @@ void tiers_checkpoint_allow_lost(struct tiers_checkpoint *checkpoint);
  * Call this before the stream is first written. It reads the whole index, reports each loss, and
  * borrows `options`. Returns the same codes as tiers_salvage.
  */
-int tiers_checkpoint_skip_hidden(struct tiers_checkpoint *checkpoint,
-                                 const struct tiers_salvage_options *options);
+TIERS_NODISCARD int tiers_checkpoint_skip_hidden(struct tiers_checkpoint *checkpoint,
+                                                 const struct tiers_salvage_options *options);
 
 /* Callback that is told of one lost or damaged value. Returns 0, or a negative code that aborts the
  * operation. */
@@ -92,13 +94,13 @@ typedef int (*tiers_checkpoint_sink)(void *context, const void *bytes, size_t n)
  *   TIERS_CORRUPT    a value is lost, or the index is damaged
  *   TIERS_NO_SPACE   see tiers_checkpoint_is_in_the_way
  *   other            0, the code of the sink, or another TIERS_ code */
-int tiers_checkpoint_write(struct tiers_checkpoint *checkpoint, tiers_checkpoint_sink sink,
-                           void *context);
+TIERS_NODISCARD int tiers_checkpoint_write(struct tiers_checkpoint *checkpoint,
+                                           tiers_checkpoint_sink sink, void *context);
 /* Like tiers_checkpoint_write, but omits the first `skip` bytes, which an earlier call has written.
  * The two streams may differ only in the heat (access statistics) of the keys. While skipping, it
  * calls the sink with n = 0. */
-int tiers_checkpoint_write_from(struct tiers_checkpoint *checkpoint, uint64_t skip,
-                                tiers_checkpoint_sink sink, void *context);
+TIERS_NODISCARD int tiers_checkpoint_write_from(struct tiers_checkpoint *checkpoint, uint64_t skip,
+                                                tiers_checkpoint_sink sink, void *context);
 
 /* Writes a repeatable stream, so that an interrupted backup can resume. Omits the first `skip`
  * bytes, and the heat (access statistics) of the keys. Each call on a checkpoint produces the same
@@ -108,8 +110,8 @@ int tiers_checkpoint_write_from(struct tiers_checkpoint *checkpoint, uint64_t sk
  * causes TIERS_BUSY, and never becomes a marker. If a cold segment is damaged, the call waits for
  * the repair and continues if it can. Later writes of this checkpoint then fail with TIERS_BUSY.
  */
-int tiers_checkpoint_write_again(struct tiers_checkpoint *checkpoint, uint64_t skip,
-                                 tiers_checkpoint_sink sink, void *context);
+TIERS_NODISCARD int tiers_checkpoint_write_again(struct tiers_checkpoint *checkpoint, uint64_t skip,
+                                                 tiers_checkpoint_sink sink, void *context);
 
 /* The caller's function that provides exactly `n` bytes. Returns 0, or a negative code that ends
  * the reading. May block. */
@@ -160,11 +162,11 @@ struct tiers_checkpoint_choices {
  *
  * On failure `error_text` gets the reason. Then delete the directories, or resume at the place that
  * tiers_checkpoint_installed returns. After TIERS_STALE, always delete them. */
-int tiers_checkpoint_install(const char *warm_dir, const char *cold_dir,
-                             tiers_checkpoint_source source, void *context,
-                             const struct tiers_checkpoint_choices *choices,
-                             struct tiers_position *ret_position, char *error_text,
-                             size_t error_text_size);
+TIERS_NODISCARD int tiers_checkpoint_install(const char *warm_dir, const char *cold_dir,
+                                             tiers_checkpoint_source source, void *context,
+                                             const struct tiers_checkpoint_choices *choices,
+                                             struct tiers_position *ret_position, char *error_text,
+                                             size_t error_text_size);
 /* Gets the place at which an unfinished installation can resume; all zeros if it cannot. */
 void tiers_checkpoint_installed(const char *warm_dir, struct tiers_checkpoint_place *ret_place);
 
@@ -184,11 +186,11 @@ struct tiers_checkpoint_findings {
  * Needs about 64 MiB of memory. Keys of cold values that do not fit there spill to an unnamed file
  * in `temporary_dir`. So do compressed warm values that arrive before their dictionaries.
  */
-int tiers_checkpoint_verify(tiers_checkpoint_source source, void *source_context,
-                            const char *temporary_dir,
-                            const struct tiers_checkpoint_findings *findings,
-                            struct tiers_position *ret_position, char *error_text,
-                            size_t error_text_size);
+TIERS_NODISCARD int tiers_checkpoint_verify(tiers_checkpoint_source source, void *source_context,
+                                            const char *temporary_dir,
+                                            const struct tiers_checkpoint_findings *findings,
+                                            struct tiers_position *ret_position, char *error_text,
+                                            size_t error_text_size);
 
 #ifdef __cplusplus
 }

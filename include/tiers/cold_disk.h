@@ -31,7 +31,8 @@ void tiers_cold_watch(struct tiers *tiers);
  *   TIERS_NOT_FOUND   cold_dir or one of its segments is gone
  *   TIERS_IO          the check fails, a write has just failed, or several places are unreadable
  */
-int tiers_cold_check(struct tiers *tiers, bool writes, char *error_text, size_t error_text_size);
+TIERS_NODISCARD int tiers_cold_check(struct tiers *tiers, bool writes, char *error_text,
+                                     size_t error_text_size);
 
 /* Gets the numbers of reads (by readers) and of writes that the cold disk has completed. If these
  * counters still grow, the disk is busy and not hung. */

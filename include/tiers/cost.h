@@ -18,6 +18,8 @@
 #ifndef TIERS_COST_H
 #define TIERS_COST_H
 
+#include "tiers/nodiscard.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -86,13 +88,13 @@ struct tiers_cost {
 
 /* Finds the cheapest split that meets the target latency. Returns 0, or TIERS_INVALID if a figure
  * is negative, not finite or out of order. */
-int tiers_cost(const struct tiers_cost_input *input, struct tiers_cost *ret_cost);
+TIERS_NODISCARD int tiers_cost(const struct tiers_cost_input *input, struct tiers_cost *ret_cost);
 
 /* Computes the cost and latency of a given split, for comparisons. `warm_bytes` counts values only.
  * ret_split->feasible tells whether the split meets the target. Returns the same errors as
  * tiers_cost. */
-int tiers_cost_of(const struct tiers_cost_input *input, double hot_bytes, double warm_bytes,
-                  struct tiers_cost_split *ret_split);
+TIERS_NODISCARD int tiers_cost_of(const struct tiers_cost_input *input, double hot_bytes,
+                                  double warm_bytes, struct tiers_cost_split *ret_split);
 
 struct tiers;
 
@@ -107,14 +109,14 @@ struct tiers_cost_measured {
  * the disks. Sizes on the SSD include the free space in LMDB's pages, so they are comparable with
  * the option warm_bytes. Any thread. Returns 0, or TIERS_NOT_FOUND if nothing was read yet or the
  * engine keeps no curves. */
-int tiers_cost_measure(struct tiers *tiers, struct tiers_cost_input *input,
-                       struct tiers_cost_measured *ret_measured);
+TIERS_NODISCARD int tiers_cost_measure(struct tiers *tiers, struct tiers_cost_input *input,
+                                       struct tiers_cost_measured *ret_measured);
 
 /* Replaces input->hot_curve, which tiers_cost_measure has filled in, by the curve that the engine
  * predicts for the eviction policy `policy`. Any thread may call this. Returns 0, or
  * TIERS_NOT_FOUND if the engine makes no prediction for a policy of this name. */
-int tiers_cost_measure_policy(struct tiers *tiers, const char *policy,
-                              struct tiers_cost_input *input);
+TIERS_NODISCARD int tiers_cost_measure_policy(struct tiers *tiers, const char *policy,
+                                              struct tiers_cost_input *input);
 
 /* Reads "MEMORY,SSD,HDD": three decimal numbers of 0 or more. Returns false if the text is anything
  * else. */

@@ -36,7 +36,7 @@ uint64_t tiers_defragment(struct tiers *tiers);
  *   TIERS_INVALID     there is no such ticket
  *
  * Other errors have the meaning of their message. */
-int tiers_defragment_status(struct tiers *tiers, uint64_t ticket);
+TIERS_NODISCARD int tiers_defragment_status(struct tiers *tiers, uint64_t ticket);
 
 #ifdef __cplusplus
 }

@@ -15,9 +15,10 @@ extern "C" {
 
 /* Like tiers_reader_get, or with `peeks` like tiers_reader_peek. But if the value is cold, or is
  * warm and longer than a page, the result is a description. A description counts as no access. */
-int tiers_reader_describe(struct tiers_reader *reader, enum tiers_space space, const void *key,
-                          size_t key_len, bool peeks, struct tiers_read *read,
-                          const struct tiers_record **ret_record);
+TIERS_NODISCARD int tiers_reader_describe(struct tiers_reader *reader, enum tiers_space space,
+                                          const void *key, size_t key_len, bool peeks,
+                                          struct tiers_read *read,
+                                          const struct tiers_record **ret_record);
 
 /* Like tiers_record_make, for the description of a value that has `value_len` bytes. */
 const struct tiers_record *tiers_description_make(const void *key, size_t key_len, size_t value_len,

@@ -31,8 +31,9 @@ enum tiers_finding {
 };
 
 /* Like tiers_open, but also sets *ret_finding, both on success and on failure. */
-int tiers_open_finding(const struct tiers_options *options, struct tiers **ret_tiers,
-                       enum tiers_finding *ret_finding, char *error_text, size_t error_text_size);
+TIERS_NODISCARD int tiers_open_finding(const struct tiers_options *options,
+                                       struct tiers **ret_tiers, enum tiers_finding *ret_finding,
+                                       char *error_text, size_t error_text_size);
 /* Returns the problem that an open engine has found in its index, or the reason why it has stopped.
  * Any thread may call this. A read error that has not stopped the engine is reported only to the
  * thread on which it occurred, such as the thread that applies writes. */

@@ -31,7 +31,8 @@ struct tiers_shared;
 
 /* Loads the result of tiers_samples_train, with one reference. Returns 0, TIERS_NO_MEMORY or
  * TIERS_CORRUPT. */
-int tiers_shared_load(const void *bytes, size_t n_bytes, struct tiers_shared **ret_shared);
+TIERS_NODISCARD int tiers_shared_load(const void *bytes, size_t n_bytes,
+                                      struct tiers_shared **ret_shared);
 /* These three accept NULL. The dictionary is borrowed from `shared`. */
 void tiers_shared_retain(struct tiers_shared *shared);
 void tiers_shared_release(struct tiers_shared *shared);
@@ -63,8 +64,9 @@ struct tiers_samples *tiers_samples_take(struct tiers *tiers, uint64_t *ret_purg
  *
  * The result is so long that the engine stores it outside its sorted runs. So if it is the value of
  * a system key, no copy of it outlasts the next purge once it is replaced or deleted. */
-int tiers_samples_train(struct tiers_samples *samples, const struct tiers_shared *current,
-                        void **ret_bytes, size_t *ret_n_bytes);
+TIERS_NODISCARD int tiers_samples_train(struct tiers_samples *samples,
+                                        const struct tiers_shared *current, void **ret_bytes,
+                                        size_t *ret_n_bytes);
 void tiers_samples_free(struct tiers_samples *samples);
 
 /* ---- Frames ---- */
@@ -88,7 +90,7 @@ bool tiers_frame_make(const struct tiers_shared *shared, const void *value, size
 
 /* Decompresses a frame into `ret_value`, which has room for value_len bytes, and checks the value's
  * hash. Returns 0, TIERS_NO_MEMORY or TIERS_CORRUPT. */
-int tiers_frame_open(const struct tiers_frame *frame, void *ret_value);
+TIERS_NODISCARD int tiers_frame_open(const struct tiers_frame *frame, void *ret_value);
 
 /* Describes a version of a user key whose value is this frame. The result borrows from `frame`. */
 struct tiers_packed tiers_frame_version(const struct tiers_frame *frame, const void *key,
@@ -97,19 +99,21 @@ struct tiers_packed tiers_frame_version(const struct tiers_frame *frame, const v
 
 /* Like tiers_put_claimed for a user key, and with the same effect on the state hash. The frame's
  * dictionary must be the shared one. The engine does not check the frame. */
-int tiers_put_frame(struct tiers *tiers, const void *key, size_t key_len,
-                    const struct tiers_frame *frame, uint64_t flags, uint64_t expires_ms,
-                    const struct tiers_claims *claims, uint64_t revision);
+TIERS_NODISCARD int tiers_put_frame(struct tiers *tiers, const void *key, size_t key_len,
+                                    const struct tiers_frame *frame, uint64_t flags,
+                                    uint64_t expires_ms, const struct tiers_claims *claims,
+                                    uint64_t revision);
 
 /* ---- Packed records ---- */
 
 /* Copies the value of any record to `ret_value`, which has room for value_len bytes. A frame is
  * decompressed and verified. Returns 0, TIERS_NO_MEMORY or TIERS_CORRUPT. */
-int tiers_record_copy_value(const struct tiers_record *record, void *ret_value);
+TIERS_NODISCARD int tiers_record_copy_value(const struct tiers_record *record, void *ret_value);
 
 /* Gets a record that is not packed: `record` itself, or a new one of the same version. The caller
  * releases it. Fails like tiers_record_copy_value. */
-int tiers_record_open(const struct tiers_record *record, const struct tiers_record **ret_record);
+TIERS_NODISCARD int tiers_record_open(const struct tiers_record *record,
+                                      const struct tiers_record **ret_record);
 
 /* Describes a packed record. The result borrows from it. */
 struct tiers_packed tiers_record_version(const struct tiers_record *record);

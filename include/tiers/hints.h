@@ -43,7 +43,7 @@ void tiers_hints_repeat(struct tiers *tiers);
  *   TIERS_CORRUPT   the batch is malformed; none of it is used
  *   TIERS_VERSION   the batch has an unknown format
  */
-int tiers_hints_put(struct tiers *tiers, const void *bytes, size_t n_bytes);
+TIERS_NODISCARD int tiers_hints_put(struct tiers *tiers, const void *bytes, size_t n_bytes);
 
 #ifdef __cplusplus
 }

@@ -68,14 +68,15 @@ struct tiers_kept {
 
 /* Finds the key's newest kept version with a revision below `before`. ret_kept->key points to the
  * caller's `key`. Returns 0, TIERS_NOT_FOUND, or an error from reading the index. */
-int tiers_kept_find(struct tiers *tiers, const void *key, size_t key_len, uint64_t before,
-                    struct tiers_kept *ret_kept);
+TIERS_NODISCARD int tiers_kept_find(struct tiers *tiers, const void *key, size_t key_len,
+                                    uint64_t before, struct tiers_kept *ret_kept);
 /* Calls `visit` for each flushed kept version whose key follows `after`, in key order. One snapshot
  * of the index stays open meanwhile, so `visit` should soon stop the scan by returning true.
  * Returns 0 if `visit` stopped it, TIERS_NOT_FOUND after the last version, TIERS_BUSY before
  * tiers_keep_begin or if the index has too many readers, or an error from reading the index. */
-int tiers_kept_each(struct tiers *tiers, const void *after, size_t after_len,
-                    bool (*visit)(void *context, const struct tiers_kept *kept), void *context);
+TIERS_NODISCARD int tiers_kept_each(struct tiers *tiers, const void *after, size_t after_len,
+                                    bool (*visit)(void *context, const struct tiers_kept *kept),
+                                    void *context);
 
 /* Reads versions[0], and as many of the following versions as one read of the cold disk covers.
  * Returns the number of versions passed to `take`. May block on both disks. Each version needs a

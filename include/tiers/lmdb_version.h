@@ -16,7 +16,7 @@ extern "C" {
  *
  * Each function that opens, checks, repairs or installs a state makes this check before it opens a
  * file. Call it yourself to refuse a start before your program touches its own files. */
-int tiers_lmdb_version_check(char *error_text, size_t error_text_size);
+TIERS_NODISCARD int tiers_lmdb_version_check(char *error_text, size_t error_text_size);
 
 #ifdef __cplusplus
 }

@@ -64,8 +64,8 @@ void tiers_unpacker_free(struct tiers_unpacker *unpacker);
 
 /* Decompresses the version's value into `ret_value`, which has room for value_len bytes, and checks
  * the digest. The caller may fill `version` itself. Returns 0 or TIERS_CORRUPT. */
-int tiers_unpack(struct tiers_unpacker *unpacker, const void *key, size_t key_len,
-                 const struct tiers_packed *version, void *ret_value);
+TIERS_NODISCARD int tiers_unpack(struct tiers_unpacker *unpacker, const void *key, size_t key_len,
+                                 const struct tiers_packed *version, void *ret_value);
 
 #ifdef __cplusplus
 }

@@ -22,7 +22,7 @@ struct tiers_preload;
 
 /* Creates a preload: the object that collects the announced keys and ranges, and reads them ahead.
  * Close it before the engine. Returns 0 or TIERS_NO_MEMORY. */
-int tiers_preload_open(struct tiers *tiers, struct tiers_preload **ret_preload);
+TIERS_NODISCARD int tiers_preload_open(struct tiers *tiers, struct tiers_preload **ret_preload);
 /* Cancels the preload's reads, waits for those already sent to the disk, and frees the preload.
  * Accepts NULL. */
 void tiers_preload_close(struct tiers_preload *preload);

@@ -30,13 +30,14 @@ extern "C" {
  * tiers_flush_limit, and tries again after a failure of a disk.
  *
  * Returns 0, TIERS_INVALID (serial 0, or a NULL bound with a length) or TIERS_STOPPED. */
-int tiers_purge(struct tiers *tiers, uint64_t serial, const void *from, size_t from_len,
-                const void *to, size_t to_len);
+TIERS_NODISCARD int tiers_purge(struct tiers *tiers, uint64_t serial, const void *from,
+                                size_t from_len, const void *to, size_t to_len);
 /* Like tiers_purge, for a request that was made at an earlier `revision`. The engine may be keeping
  * replaced versions for the program to read (tiers/kept.h). Such a version is not removed if it was
  * replaced after `revision`. */
-int tiers_purge_at(struct tiers *tiers, uint64_t serial, uint64_t revision, const void *from,
-                   size_t from_len, const void *to, size_t to_len);
+TIERS_NODISCARD int tiers_purge_at(struct tiers *tiers, uint64_t serial, uint64_t revision,
+                                   const void *from, size_t from_len, const void *to,
+                                   size_t to_len);
 
 /* Returns the serial number up to which all purges are durably done, or 0 if none is. Takes no
  * lock; any thread may call it.

@@ -36,14 +36,16 @@ struct tiers_row {
  * Reads no value from the cold disk; rows of system keys always have their values. `visit` must not
  * change the store. If `visit` returns a value other than 0, the scan ends and returns that value.
  */
-int tiers_scan(struct tiers *tiers, enum tiers_space space, const void *from, size_t from_len,
-               const void *to, size_t to_len,
-               int (*visit)(void *context, const struct tiers_row *row), void *context);
+TIERS_NODISCARD int tiers_scan(struct tiers *tiers, enum tiers_space space, const void *from,
+                               size_t from_len, const void *to, size_t to_len,
+                               int (*visit)(void *context, const struct tiers_row *row),
+                               void *context);
 /* Like tiers_scan, but the rows have no values. So no value is decompressed, and a damaged value
  * cannot fail the scan. */
-int tiers_scan_keys(struct tiers *tiers, enum tiers_space space, const void *from, size_t from_len,
-                    const void *to, size_t to_len,
-                    int (*visit)(void *context, const struct tiers_row *row), void *context);
+TIERS_NODISCARD int tiers_scan_keys(struct tiers *tiers, enum tiers_space space, const void *from,
+                                    size_t from_len, const void *to, size_t to_len,
+                                    int (*visit)(void *context, const struct tiers_row *row),
+                                    void *context);
 
 #define TIERS_CONTAINS_BYTES_MAX 256
 
@@ -103,11 +105,11 @@ struct tiers_range {
 /* Starts reading a page, without blocking. range->done always runs later, on the reader's thread.
  * The read does not count as an access, and moves no value between tiers: see tiers_reader_touch.
  * Returns 0, TIERS_BUSY if too many reads are in progress, TIERS_INVALID or TIERS_NO_MEMORY. */
-int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range);
+TIERS_NODISCARD int tiers_reader_range(struct tiers_reader *reader, struct tiers_range *range);
 /* Like tiers_reader_range, but never waits for the cold disk, and is not queued behind other reads
  * that wait for it. If the page needs a cold value, `done` gets TIERS_PENDING and no rows. Then
  * retry with tiers_reader_range. */
-int tiers_reader_range_warm(struct tiers_reader *reader, struct tiers_range *range);
+TIERS_NODISCARD int tiers_reader_range_warm(struct tiers_reader *reader, struct tiers_range *range);
 /* Cancels the read of a page. `done` will not run, and `range` may be freed after the call. */
 void tiers_reader_range_cancel(struct tiers_reader *reader, struct tiers_range *range);
 

@@ -39,7 +39,7 @@ struct tiers_reindexed {
  * The engine must be closed. The function is quick, so call it before each tiers_open and before
  * tiers_reindex.
  */
-int tiers_vital_restore(const char *warm_dir, size_t *ret_n_pages);
+TIERS_NODISCARD int tiers_vital_restore(const char *warm_dir, size_t *ret_n_pages);
 
 /* Reads the whole index, and reindexes it if LMDB's pages are damaged. The engine must be closed.
  *
@@ -53,13 +53,15 @@ int tiers_vital_restore(const char *warm_dir, size_t *ret_n_pages);
  * counts long user keys and long system keys together. So a lost long key whose name is unknown may
  * then be an essential system key, and the result is TIERS_CORRUPT.
  */
-int tiers_reindex(const char *warm_dir, const char *cold_dir, size_t system_key_bytes_max,
-                  struct tiers_reindexed *ret_result, char *error_text, size_t error_text_size);
+TIERS_NODISCARD int tiers_reindex(const char *warm_dir, const char *cold_dir,
+                                  size_t system_key_bytes_max, struct tiers_reindexed *ret_result,
+                                  char *error_text, size_t error_text_size);
 /* Like tiers_reindex, but returns TIERS_IO if a read error would lose a key. Use it as long as the
  * read errors may be temporary. */
-int tiers_reindex_strict(const char *warm_dir, const char *cold_dir, size_t system_key_bytes_max,
-                         struct tiers_reindexed *ret_result, char *error_text,
-                         size_t error_text_size);
+TIERS_NODISCARD int tiers_reindex_strict(const char *warm_dir, const char *cold_dir,
+                                         size_t system_key_bytes_max,
+                                         struct tiers_reindexed *ret_result, char *error_text,
+                                         size_t error_text_size);
 
 #ifdef __cplusplus
 }

@@ -65,17 +65,18 @@ void tiers_repair_attend(struct tiers *tiers, void (*found)(void *context), void
  * As its last step, an attempt should read this engine's own copy: memory may have it, or the disk
  * may be able to read it now.
  */
-int tiers_repair_take(struct tiers *tiers, struct tiers_damaged *ret_damaged);
+TIERS_NODISCARD int tiers_repair_take(struct tiers *tiers, struct tiers_damaged *ret_damaged);
 /* Like tiers_repair_take, but takes only a value that a reader waits for. */
-int tiers_repair_take_awaited(struct tiers *tiers, struct tiers_damaged *ret_damaged);
+TIERS_NODISCARD int tiers_repair_take_awaited(struct tiers *tiers,
+                                              struct tiers_damaged *ret_damaged);
 /* Returns true if a reader waits for this attempt. A reader may start waiting after the attempt has
  * begun. */
 bool tiers_repair_is_awaited(struct tiers *tiers, const struct tiers_damaged *damaged);
 /* Supplies the bytes of a damaged value, which are copied. On success it returns 0, the attempt
  * ends, and readers get the value at once. Returns TIERS_CORRUPT if the value does not match the
  * digest, or TIERS_NO_MEMORY. After either error the attempt stays open. */
-int tiers_repair_put(struct tiers *tiers, const struct tiers_damaged *damaged, const void *value,
-                     size_t value_len);
+TIERS_NODISCARD int tiers_repair_put(struct tiers *tiers, const struct tiers_damaged *damaged,
+                                     const void *value, size_t value_len);
 void tiers_repair_fail(struct tiers *tiers, const struct tiers_damaged *damaged);
 /* Ends an attempt as postponed. `awaited` names the holders of a copy who have not answered, and is
  * copied. A value that is already lost stays lost. */
@@ -122,7 +123,8 @@ void tiers_amend_begin(struct tiers *tiers);
  * Call this only between tiers_apply_begin and tiers_apply_end, on that thread, and only with
  * tiers_index_allow_overwrites. Returns the same errors as tiers_delete.
  */
-int tiers_hide(struct tiers *tiers, const void *key, size_t key_len, uint64_t revision);
+TIERS_NODISCARD int tiers_hide(struct tiers *tiers, const void *key, size_t key_len,
+                               uint64_t revision);
 
 static inline bool tiers_record_is_hidden(const struct tiers_record *record)
 {
@@ -131,9 +133,10 @@ static inline bool tiers_record_is_hidden(const struct tiers_record *record)
 
 /* Like tiers_scan_keys for user keys, but skips damaged parts of the index. May show an outdated
  * version of a key that the damage hides. */
-int tiers_scan_readable(struct tiers *tiers, const void *from, size_t from_len, const void *to,
-                        size_t to_len, int (*visit)(void *context, const struct tiers_row *row),
-                        void *context);
+TIERS_NODISCARD int tiers_scan_readable(struct tiers *tiers, const void *from, size_t from_len,
+                                        const void *to, size_t to_len,
+                                        int (*visit)(void *context, const struct tiers_row *row),
+                                        void *context);
 
 #define TIERS_HIDDEN_MAX       16
 #define TIERS_HIDDEN_KEY_BYTES 256

@@ -55,25 +55,29 @@ bool tiers_apply_former(const struct tiers *tiers, struct tiers_former *ret_form
 
 /* Reads the version of a key that is durable on disk, and ignores newer changes that are not yet
  * flushed. Otherwise works like tiers_reader_peek (tiers/tiers.h): the read counts as no access. */
-int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space space, const void *key,
-                              size_t key_len, struct tiers_read *read,
-                              const struct tiers_record **ret_record);
+TIERS_NODISCARD int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space space,
+                                              const void *key, size_t key_len,
+                                              struct tiers_read *read,
+                                              const struct tiers_record **ret_record);
 
 /* Reads a key without counting an access, like tiers_reader_peek (tiers/tiers.h), but may block on
  * the warm tier's disk. If only the cold disk has the value, it returns TIERS_PENDING and starts no
  * read. */
-int tiers_reader_peek_warm(struct tiers_reader *reader, enum tiers_space space, const void *key,
-                           size_t key_len, const struct tiers_record **ret_record);
+TIERS_NODISCARD int tiers_reader_peek_warm(struct tiers_reader *reader, enum tiers_space space,
+                                           const void *key, size_t key_len,
+                                           const struct tiers_record **ret_record);
 
 /* Gets the metadata of a key's current version, or returns TIERS_NOT_FOUND. Does not count as an
  * access. May block on the warm tier's disk, but never on the cold disk. */
-int tiers_reader_peek_meta(struct tiers_reader *reader, enum tiers_space space, const void *key,
-                           size_t key_len, struct tiers_meta *ret_meta);
+TIERS_NODISCARD int tiers_reader_peek_meta(struct tiers_reader *reader, enum tiers_space space,
+                                           const void *key, size_t key_len,
+                                           struct tiers_meta *ret_meta);
 
 /* Like tiers_reader_peek_meta, but returns TIERS_BUSY if it would most likely block on the warm
  * tier's disk. */
-int tiers_reader_peek_meta_cached(struct tiers_reader *reader, enum tiers_space space,
-                                  const void *key, size_t key_len, struct tiers_meta *ret_meta);
+TIERS_NODISCARD int tiers_reader_peek_meta_cached(struct tiers_reader *reader,
+                                                  enum tiers_space space, const void *key,
+                                                  size_t key_len, struct tiers_meta *ret_meta);
 
 #ifdef __cplusplus
 }

@@ -26,8 +26,8 @@ extern "C" {
  * Returns 0, TIERS_INVALID or TIERS_NO_MEMORY. After a failure nothing has changed, and
  * `error_text` (may be NULL) has one sentence. Any thread, but one call at a time, and not from a
  * callback of the engine. Waits for no disk. */
-int tiers_resize(struct tiers *tiers, const struct tiers_options *options, char *error_text,
-                 size_t error_text_size);
+TIERS_NODISCARD int tiers_resize(struct tiers *tiers, const struct tiers_options *options,
+                                 char *error_text, size_t error_text_size);
 
 #ifdef __cplusplus
 }

@@ -60,8 +60,9 @@ void tiers_reuse_add(struct tiers_reuse *reuse, uint64_t key_hash, uint32_t byte
 void tiers_reuse_fade(struct tiers_reuse *reuse, double kept);
 
 /* Computes the curve of a tier. Returns 0 or TIERS_NO_MEMORY. */
-int tiers_reuse_curve(struct tiers_reuse *reuse, const struct tiers_reuse_tier *tier,
-                      struct tiers_cost_curve *ret_curve);
+TIERS_NODISCARD int tiers_reuse_curve(struct tiers_reuse *reuse,
+                                      const struct tiers_reuse_tier *tier,
+                                      struct tiers_cost_curve *ret_curve);
 
 #ifdef __cplusplus
 }

@@ -72,8 +72,8 @@ struct tiers_salvage_options {
  *   TIERS_NOT_FOUND   there is nothing to salvage
  *   TIERS_CORRUPT     the index cannot be salvaged, or a vital key would be lost
  */
-int tiers_salvage(const struct tiers_salvage_options *options, char *error_text,
-                  size_t error_text_size);
+TIERS_NODISCARD int tiers_salvage(const struct tiers_salvage_options *options, char *error_text,
+                                  size_t error_text_size);
 
 #ifdef __cplusplus
 }

@@ -22,7 +22,8 @@ void tiers_apply_observe_sizes(struct tiers *tiers, tiers_resized resized, void 
 
 /* Gets the current length of a user key's value, or TIERS_ABSENT if there is no such key. Sees all
  * changes so far, and may also be called between tiers_apply_begin and tiers_apply_end. */
-int tiers_lookup_size(struct tiers *tiers, const void *key, size_t key_len, size_t *ret_value_len);
+TIERS_NODISCARD int tiers_lookup_size(struct tiers *tiers, const void *key, size_t key_len,
+                                      size_t *ret_value_len);
 
 #ifdef __cplusplus
 }

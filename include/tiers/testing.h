@@ -32,8 +32,9 @@ void tiers_io_uring_refuse(bool refuse);
 /* Opens an engine like tiers_open, for a simulation on one thread. Time comes from the callback
  * options->now_ms. The engine starts no background threads, so the same calls always leave the same
  * values in each tier. It does not sync its index: a power cut may destroy the data. */
-int tiers_simulation_open(const struct tiers_options *options, struct tiers **ret_tiers,
-                          char *error_text, size_t error_text_size);
+TIERS_NODISCARD int tiers_simulation_open(const struct tiers_options *options,
+                                          struct tiers **ret_tiers, char *error_text,
+                                          size_t error_text_size);
 
 /* Does the background work that is due by the clock. Call it before each request, but not between
  * tiers_apply_begin and tiers_apply_end. */

@@ -25,6 +25,7 @@
 #define TIERS_TIERS_H
 
 #include "tierkv/version.h"
+#include "tiers/nodiscard.h"
 
 #include <assert.h>
 #include <stdbool.h>
@@ -299,13 +300,13 @@ void tiers_options_init(struct tiers_options *options);
 /* Opens the state or creates it, and starts the background threads. On failure `error_text` gets
  * one sentence that names the cause, and the file if there is one. `error_text` may be NULL; it has
  * room for `error_text_size` bytes. */
-int tiers_open(const struct tiers_options *options, struct tiers **ret_tiers, char *error_text,
-               size_t error_text_size);
+TIERS_NODISCARD int tiers_open(const struct tiers_options *options, struct tiers **ret_tiers,
+                               char *error_text, size_t error_text_size);
 
 /* Flushes all applied changes, stops the background threads and frees the engine, whatever the
  * flush returned. Returns the result of the flush. Close all readers and checkpoints first. Records
  * that are still referenced stay valid. */
-int tiers_close(struct tiers *tiers);
+TIERS_NODISCARD int tiers_close(struct tiers *tiers);
 
 /* ---- The applier functions: changing keys, in log order ---- */
 
@@ -331,37 +332,40 @@ void tiers_revision_skip(struct tiers *tiers, uint64_t revision);
  * TIERS_INVALID: an argument is out of its range, and nothing was changed. After any other error
  * the group is incomplete: the engine accepts no more changes and never makes this group durable.
  * Close it, open it again and replay the log. */
-int tiers_put(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
-              const void *value, size_t value_len, uint64_t flags, uint64_t expires_ms,
-              uint64_t revision);
+TIERS_NODISCARD int tiers_put(struct tiers *tiers, enum tiers_space space, const void *key,
+                              size_t key_len, const void *value, size_t value_len, uint64_t flags,
+                              uint64_t expires_ms, uint64_t revision);
 
 /* Like tiers_put, but also sets the key's lease and lock. If `claims` is NULL, they are removed, as
  * tiers_put does. */
-int tiers_put_claimed(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
-                      const void *value, size_t value_len, uint64_t flags, uint64_t expires_ms,
-                      const struct tiers_claims *claims, uint64_t revision);
+TIERS_NODISCARD int tiers_put_claimed(struct tiers *tiers, enum tiers_space space, const void *key,
+                                      size_t key_len, const void *value, size_t value_len,
+                                      uint64_t flags, uint64_t expires_ms,
+                                      const struct tiers_claims *claims, uint64_t revision);
 
 /* Like tiers_put_claimed, but the caller sets all metadata, to copy a key from another store or to
  * restore an earlier version. Later puts continue from that version number. Also returns
  * TIERS_INVALID if `meta` is impossible: it has a revision later than the store's, a creation after
  * the last change, or version 0. */
-int tiers_put_meta(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
-                   const void *value, size_t value_len, const struct tiers_meta *meta,
-                   const struct tiers_claims *claims);
+TIERS_NODISCARD int tiers_put_meta(struct tiers *tiers, enum tiers_space space, const void *key,
+                                   size_t key_len, const void *value, size_t value_len,
+                                   const struct tiers_meta *meta,
+                                   const struct tiers_claims *claims);
 
 /* Deletes a key. Only inside a group; arguments and errors as for tiers_put. *ret_existed tells
  * whether the key was there. If it was not, nothing changes, and the result is 0. */
-int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
-                 uint64_t revision, bool *ret_existed);
+TIERS_NODISCARD int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key,
+                                 size_t key_len, uint64_t revision, bool *ret_existed);
 
 /* Gets the current metadata of a key, or returns TIERS_NOT_FOUND. May be called inside or outside a
  * group, and sees all changes so far. */
-int tiers_lookup_meta(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
-                      struct tiers_meta *ret_meta);
+TIERS_NODISCARD int tiers_lookup_meta(struct tiers *tiers, enum tiers_space space, const void *key,
+                                      size_t key_len, struct tiers_meta *ret_meta);
 
 /* Like tiers_lookup_meta, but also gets the key's claims; all zeros if it has none. */
-int tiers_lookup(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
-                 struct tiers_meta *ret_meta, struct tiers_claims *ret_claims);
+TIERS_NODISCARD int tiers_lookup(struct tiers *tiers, enum tiers_space space, const void *key,
+                                 size_t key_len, struct tiers_meta *ret_meta,
+                                 struct tiers_claims *ret_claims);
 
 /* Sets a callback that gets the new record of each later change of a key, inside the call that
  * makes the change. A deleted key is passed as a tombstone with the revision of the delete. NULL
@@ -415,7 +419,7 @@ uint64_t tiers_revision_deleted(const struct tiers *tiers);
 
 /* Makes all changes applied before the call durable, and waits for that. Any thread, but not inside
  * a group. */
-int tiers_flush(struct tiers *tiers);
+TIERS_NODISCARD int tiers_flush(struct tiers *tiers);
 /* Starts a flush now, without waiting for flush_interval_ms or flush_bytes, and returns at once. If
  * the last flush failed, the engine waits until it tries again. Any thread. */
 void tiers_flush_soon(struct tiers *tiers);
@@ -438,7 +442,7 @@ void tiers_flush_limit_abandon(struct tiers *tiers);
  * io_uring and an eventfd. */
 struct tiers_reader;
 
-int tiers_reader_open(struct tiers *tiers, struct tiers_reader **ret_reader);
+TIERS_NODISCARD int tiers_reader_open(struct tiers *tiers, struct tiers_reader **ret_reader);
 
 /* Cancels all reads in progress, without calling `done`. Waits for their I/O, then frees the
  * reader. */
@@ -468,14 +472,14 @@ struct tiers_read {
  * cold values of all readers take an eighth of hot_bytes, or 8 MiB if that is more; or the record
  * was moved again and again during the look-up. `done` may get this status too. Other errors have
  * the meaning of their message. */
-int tiers_reader_get(struct tiers_reader *reader, enum tiers_space space, const void *key,
-                     size_t key_len, struct tiers_read *read,
-                     const struct tiers_record **ret_record);
+TIERS_NODISCARD int tiers_reader_get(struct tiers_reader *reader, enum tiers_space space,
+                                     const void *key, size_t key_len, struct tiers_read *read,
+                                     const struct tiers_record **ret_record);
 
 /* Like tiers_reader_get, but does not count as an access, and moves no value between tiers. */
-int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
-                      size_t key_len, struct tiers_read *read,
-                      const struct tiers_record **ret_record);
+TIERS_NODISCARD int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space,
+                                      const void *key, size_t key_len, struct tiers_read *read,
+                                      const struct tiers_record **ret_record);
 
 struct tiers_access {
     const void *key;
@@ -511,8 +515,9 @@ enum tiers_tier tiers_reader_tier(const struct tiers_reader *reader);
 
 /* As tiers_reader_get, but waits for the answer and never returns TIERS_PENDING. For tests and
  * tools. */
-int tiers_reader_get_wait(struct tiers_reader *reader, enum tiers_space space, const void *key,
-                          size_t key_len, const struct tiers_record **ret_record);
+TIERS_NODISCARD int tiers_reader_get_wait(struct tiers_reader *reader, enum tiers_space space,
+                                          const void *key, size_t key_len,
+                                          const struct tiers_record **ret_record);
 
 /* Calls `visit` for every key of a space, whichever tier has its value, in no particular order. The
  * record is borrowed: retain it to keep it. If `visit` returns a value other than 0, the walk
@@ -520,8 +525,9 @@ int tiers_reader_get_wait(struct tiers_reader *reader, enum tiers_space space, c
  *
  * For start-up and tools: flushes first, reads disks and blocks. The applier must not run
  * meanwhile. */
-int tiers_each(struct tiers *tiers, enum tiers_space space,
-               int (*visit)(void *context, const struct tiers_record *record), void *context);
+TIERS_NODISCARD int tiers_each(struct tiers *tiers, enum tiers_space space,
+                               int (*visit)(void *context, const struct tiers_record *record),
+                               void *context);
 
 #ifdef __cplusplus
 }

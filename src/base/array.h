@@ -21,10 +21,11 @@
 #define array_resize(items, n) array_resize_sized(items, n, sizeof(**(items)))
 
 /* The following functions implement the macros above. */
-bool array_resize_sized(void *items, size_t n, size_t item_bytes);
-bool array_grow(void *items, size_t *capacity, size_t n, size_t item_bytes);
+[[nodiscard]] bool array_resize_sized(void *items, size_t n, size_t item_bytes);
+[[nodiscard]] bool array_grow(void *items, size_t *capacity, size_t n, size_t item_bytes);
 
-static inline bool array_reserve_sized(void *items, size_t *capacity, size_t n, size_t item_bytes)
+[[nodiscard]] static inline bool array_reserve_sized(void *items, size_t *capacity, size_t n,
+                                                     size_t item_bytes)
 {
     return n <= *capacity || array_grow(items, capacity, n, item_bytes);
 }

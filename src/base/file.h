@@ -23,24 +23,24 @@
 /* ---- Opening, renaming and removing ---- */
 
 /* openat(2) with O_CLOEXEC. */
-int file_open(int folder_fd, const char *name, int flags, mode_t mode);
+[[nodiscard]] int file_open(int folder_fd, const char *name, int flags, mode_t mode);
 /* Opens a file with O_DIRECT, for reads and writes of whole blocks. Falls back to buffered I/O if
  * the file system refuses O_DIRECT, or if the disk's sectors are larger than a block. New files get
  * mode 0600. */
-int file_open_direct(int folder_fd, const char *name, int flags, size_t block_bytes);
+[[nodiscard]] int file_open_direct(int folder_fd, const char *name, int flags, size_t block_bytes);
 /* Returns whether a file that was opened with O_DIRECT accepts I/O aligned to `block_bytes`.
  * Returns true if the kernel cannot tell. */
 bool file_direct_fits(int fd, size_t block_bytes);
 /* Closes a file. `result` is the outcome of the preceding work on the file, 0 or -1. Returns -1 if
  * that work or close(2) has failed; errno then describes the earlier failure. */
-int file_close(int fd, int result);
-int file_unlink(int folder_fd, const char *name);
-int file_rename(int folder_fd, const char *name, const char *new_name);
-int file_folder_make(int folder_fd, const char *name, mode_t mode);
-int file_folder_remove(const char *path);
+[[nodiscard]] int file_close(int fd, int result);
+[[nodiscard]] int file_unlink(int folder_fd, const char *name);
+[[nodiscard]] int file_rename(int folder_fd, const char *name, const char *new_name);
+[[nodiscard]] int file_folder_make(int folder_fd, const char *name, mode_t mode);
+[[nodiscard]] int file_folder_remove(const char *path);
 /* Returns 1 if `path` exists, and 0 if it does not. If stat(2) fails for another reason, returns -1
  * and writes the path and the cause to `error_text`. */
-int file_exists(const char *path, char *error_text, size_t error_text_size);
+[[nodiscard]] int file_exists(const char *path, char *error_text, size_t error_text_size);
 /* Whether `path` no longer names the open file: it was renamed or removed, for example by
  * logrotate. */
 bool file_was_rotated(const char *path, int fd);
@@ -51,49 +51,50 @@ int file_explain(const char *action, const char *path, char *error_text, size_t 
 /* ---- Reading, writing and resizing ---- */
 
 /* Reads up to `n_bytes`; returns less only at the end of the file. */
-ssize_t file_read(int fd, void *buffer, size_t n_bytes, uint64_t offset);
+[[nodiscard]] ssize_t file_read(int fd, void *buffer, size_t n_bytes, uint64_t offset);
 /* Reads at most `size` - 1 bytes from the start of a file, and appends a NUL. Returns the number of
  * bytes read. */
-ssize_t file_load(int folder_fd, const char *name, void *buffer, size_t size);
+[[nodiscard]] ssize_t file_load(int folder_fd, const char *name, void *buffer, size_t size);
 /* Reads an open file or pipe to its end, and appends a NUL. The caller frees *ret_bytes. Returns 0
  * or -1. Fails with EFBIG if there are more than `bytes_max` bytes, and never holds many more. */
-int file_read_whole(int fd, size_t bytes_max, char **ret_bytes, size_t *ret_n);
+[[nodiscard]] int file_read_whole(int fd, size_t bytes_max, char **ret_bytes, size_t *ret_n);
 /* Like file_read_whole(), for the file at `path`. */
-int file_load_whole(const char *path, size_t bytes_max, char **ret_bytes, size_t *ret_n);
+[[nodiscard]] int file_load_whole(const char *path, size_t bytes_max, char **ret_bytes,
+                                  size_t *ret_n);
 /* Writes all bytes. Returns 0 or -1. */
-int file_write(int fd, const void *bytes, size_t n_bytes, uint64_t offset);
-int file_truncate(int fd, uint64_t bytes);
+[[nodiscard]] int file_write(int fd, const void *bytes, size_t n_bytes, uint64_t offset);
+[[nodiscard]] int file_truncate(int fd, uint64_t bytes);
 /* Calls fallocate(2). */
-int file_allocate(int fd, int mode, uint64_t offset, uint64_t bytes);
+[[nodiscard]] int file_allocate(int fd, int mode, uint64_t offset, uint64_t bytes);
 /* Reserves disk space with posix_fallocate(3), which writes zeros if the file system cannot
  * preallocate. Returns -1 and sets errno on failure. */
-int file_reserve(int fd, uint64_t offset, uint64_t bytes);
+[[nodiscard]] int file_reserve(int fd, uint64_t offset, uint64_t bytes);
 
 /* ---- Durability ---- */
 
 /* fsync(2) of a file or a folder. */
-int file_sync(int fd);
+[[nodiscard]] int file_sync(int fd);
 /* Calls fdatasync(2). */
-int file_sync_data(int fd);
+[[nodiscard]] int file_sync_data(int fd);
 /* Opens the file or folder at `path`, calls fsync(2), and closes it. */
-int file_path_sync(const char *path);
+[[nodiscard]] int file_path_sync(const char *path);
 /* Calls fsync(2) on the folder that contains `path`. */
-int file_parent_sync(const char *path);
+[[nodiscard]] int file_parent_sync(const char *path);
 /* Starts the writeback of the file's dirty pages, after waiting for the writeback that an earlier
  * call has started. So a large file reaches the disk in steps, and its final sync does not delay
  * the syncs of other files. Returns -1 if an earlier writeback has failed; a later sync does not
  * report that failure again. */
-int file_write_back(int fd);
+[[nodiscard]] int file_write_back(int fd);
 /* Opens a folder, and creates it with mode 0700 if it is missing. Syncs the folder and its parent.
  * So all entries are then durable, including any that a killed process has left unsynced. */
-int file_folder_open(const char *path);
+[[nodiscard]] int file_folder_open(const char *path);
 /* Durably renames the temporary file `draft_path` to `path`, replacing any file there. The caller
  * must have synced the file's contents. */
-int file_publish(const char *draft_path, const char *path);
+[[nodiscard]] int file_publish(const char *draft_path, const char *path);
 /* Replaces a small file durably, through the temporary file PATH.new, which may be left behind.
  * After a crash or a failure the file has either the old or the new contents. The file gets mode
  * 0600. */
-int file_replace(const char *path, const void *bytes, size_t n_bytes);
+[[nodiscard]] int file_replace(const char *path, const void *bytes, size_t n_bytes);
 
 /* ---- The test hook for fault injection ---- */
 

@@ -135,7 +135,7 @@ static int segment_make(const struct log_disk *disk, const char *name, uint64_t 
         error = -errno;
     }
     if (error != 0) {
-        file_unlink(disk->folder, name);
+        (void)file_unlink(disk->folder, name);
     }
     return error;
 }
@@ -156,9 +156,9 @@ static bool segment_reuse(struct log_disk *disk, const char *name, uint64_t byte
             if (file_sync(disk->folder) == 0) {
                 return true;
             }
-            file_unlink(disk->folder, name);
+            (void)file_unlink(disk->folder, name);
         } else {
-            file_unlink(disk->folder, old);
+            (void)file_unlink(disk->folder, old);
         }
     }
     return false;
@@ -178,7 +178,7 @@ static void discarded_trim(struct log_disk *disk, unsigned n_max)
     while (disk->n_discarded > n_max) {
         char name[NAME_BYTES];
         segment_name(disk->discarded[--disk->n_discarded], name);
-        file_unlink(disk->folder, name);
+        (void)file_unlink(disk->folder, name);
     }
 }
 

@@ -30,37 +30,37 @@ struct log_disk;
 
 /* Opens the log's directory, and creates it durably if it is missing. `event_fd` becomes readable
  * when a write or a preparation is done. `directory` and `event_fd` are borrowed. */
-int log_disk_open(const char *directory, int event_fd, struct log_disk **ret_disk);
+[[nodiscard]] int log_disk_open(const char *directory, int event_fd, struct log_disk **ret_disk);
 /* Waits for all running operations, closes the files, and frees `disk`. */
 void log_disk_close(struct log_disk *disk);
 
 /* The numbers of all segments, ascending. The caller frees the array. */
-int log_disk_list(struct log_disk *disk, uint64_t **ret_numbers, size_t *ret_n);
-int log_disk_size(struct log_disk *disk, uint64_t segment, uint64_t *ret_bytes);
+[[nodiscard]] int log_disk_list(struct log_disk *disk, uint64_t **ret_numbers, size_t *ret_n);
+[[nodiscard]] int log_disk_size(struct log_disk *disk, uint64_t segment, uint64_t *ret_bytes);
 /* Reads up to `bytes` from the segment at `offset`. *ret_n is smaller only at the end of the file.
  */
-int log_disk_read(struct log_disk *disk, uint64_t segment, uint64_t offset, void *buffer,
-                  size_t bytes, size_t *ret_n);
+[[nodiscard]] int log_disk_read(struct log_disk *disk, uint64_t segment, uint64_t offset,
+                                void *buffer, size_t bytes, size_t *ret_n);
 
 /* Syncs the segment's file, in which a killed process may have left data that is not durable yet.
  */
-int log_disk_sync(struct log_disk *disk, uint64_t segment);
+[[nodiscard]] int log_disk_sync(struct log_disk *disk, uint64_t segment);
 /* Truncates a segment that takes no more writes to `bytes`. A crash may undo the truncation. */
-int log_disk_shrink(struct log_disk *disk, uint64_t segment, uint64_t bytes);
+[[nodiscard]] int log_disk_shrink(struct log_disk *disk, uint64_t segment, uint64_t bytes);
 
 /* Begins a write that is durable once it is done. The buffer is borrowed until then. */
-int log_disk_write(struct log_disk *disk, uint64_t segment, uint64_t offset, const void *buffer,
-                   size_t bytes);
+[[nodiscard]] int log_disk_write(struct log_disk *disk, uint64_t segment, uint64_t offset,
+                                 const void *buffer, size_t bytes);
 /* Returns the result of log_disk_write. If the write is still running, it blocks if `wait` is set,
  * and otherwise returns -EINPROGRESS. */
-int log_disk_written(struct log_disk *disk, bool wait);
+[[nodiscard]] int log_disk_written(struct log_disk *disk, bool wait);
 
 /* Begins to prepare a segment file of at least `bytes`. The prepared file never begins with a valid
  * header for this segment number. */
-int log_disk_prepare(struct log_disk *disk, uint64_t segment, uint64_t bytes);
+[[nodiscard]] int log_disk_prepare(struct log_disk *disk, uint64_t segment, uint64_t bytes);
 /* The result of the preparation, as for log_disk_written. After -ENOSPC or another failure there
  * is no such segment, and the preparation may be tried again. */
-int log_disk_prepared(struct log_disk *disk, bool wait);
+[[nodiscard]] int log_disk_prepared(struct log_disk *disk, bool wait);
 
 /* Discards a segment. Its file is deleted or reused later, and may reappear after a crash. */
 void log_disk_remove(struct log_disk *disk, uint64_t segment);
@@ -73,17 +73,17 @@ void log_disk_reuse_from(struct log_disk *disk, uint64_t segment);
  * then stores `serial`, the number of this purge. All these segments must have been discarded. */
 void log_disk_purge(struct log_disk *disk, uint64_t serial);
 /* Returns the result of log_disk_purge, or -EINPROGRESS while it runs. */
-int log_disk_purge_result(struct log_disk *disk);
+[[nodiscard]] int log_disk_purge_result(struct log_disk *disk);
 /* Returns the serial number that the last purge has stored, or 0 if it is missing or unreadable. */
 uint64_t log_disk_purged(struct log_disk *disk);
 
 /* Reads and writes one copy of the record of term and vote. The write is durable on return. */
-int log_disk_record_read(struct log_disk *disk, unsigned copy, void *ret_block);
-int log_disk_record_write(struct log_disk *disk, unsigned copy, const void *block);
+[[nodiscard]] int log_disk_record_read(struct log_disk *disk, unsigned copy, void *ret_block);
+[[nodiscard]] int log_disk_record_write(struct log_disk *disk, unsigned copy, const void *block);
 
 /* Read and write the receipt, which names the last durable entry. Its block follows the copies of
  * term and vote. The write sets the block's first `n` bytes, is asynchronous, and may be lost. */
-int log_disk_receipt_read(struct log_disk *disk, void *ret_block);
+[[nodiscard]] int log_disk_receipt_read(struct log_disk *disk, void *ret_block);
 void log_disk_receipt_write(struct log_disk *disk, const void *bytes, size_t n);
 
 #endif

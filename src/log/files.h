@@ -17,7 +17,8 @@
 
 /* Lists, in ascending order, the numbers of a folder's files whose name is 16 digits and `suffix`.
  * The caller frees the array. */
-int log_files_list(int folder, const char *suffix, uint64_t **ret_numbers, size_t *ret_n);
+[[nodiscard]] int log_files_list(int folder, const char *suffix, uint64_t **ret_numbers,
+                                 size_t *ret_n);
 
 /* Returns the index of the last entry of the log in `directory`, or 0 if it is unknown. Damaged and
  * half-written entries count if they are still recognizable. Nobody may append to the log

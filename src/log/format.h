@@ -72,8 +72,8 @@ void log_segment_header_encode(uint64_t segment, const struct log_segment_header
 /* Decodes a segment header. Its `contents` point into `bytes`. Returns 0, -ENOENT if the segment
  * was never used or its header is damaged, or -EPROTO if a later version of the program wrote it.
  */
-int log_segment_header_decode(uint64_t segment, const void *bytes, size_t available,
-                              struct log_segment_header *ret_header);
+[[nodiscard]] int log_segment_header_decode(uint64_t segment, const void *bytes, size_t available,
+                                            struct log_segment_header *ret_header);
 
 struct log_receipt {
     uint64_t segment, end;

@@ -113,8 +113,8 @@ struct log_append {
 /* Opens the log, and passes its entries to the callbacks. `options` is copied, but its strings are
  * borrowed. Returns -EBADMSG for damage, or an error of the system. On failure `error_text` names
  * the file and the cause. */
-int log_open(const struct log_options *options, struct log **ret_log, char *error_text,
-             size_t error_text_size);
+[[nodiscard]] int log_open(const struct log_options *options, struct log **ret_log,
+                           char *error_text, size_t error_text_size);
 /* Waits for the running write, cancels the remaining requests, and frees the log. */
 void log_close(struct log *log);
 
@@ -140,7 +140,7 @@ void log_reap(struct log *log, bool wait);
 
 /* Discards all entries, and durably begins an empty log with the given segment header. No request
  * may be pending. */
-int log_restart(struct log *log, const struct log_segment_header *header);
+[[nodiscard]] int log_restart(struct log *log, const struct log_segment_header *header);
 /* Marks the entries up to `settled` as settled, so that log_open need not read them. The state must
  * contain them durably. Also discards settled segments that have no entry from `first` on. */
 void log_trim(struct log *log, uint64_t settled, uint64_t first);
@@ -186,7 +186,7 @@ uint64_t log_bytes(const struct log *log);
 uint64_t log_bytes_from(const struct log *log, uint64_t index);
 /* Returns the error that prevents preparing a new segment, such as -ENOSPC, or 0. While the error
  * lasts, writes wait once the current segment is full. */
-int log_trouble(const struct log *log);
+[[nodiscard]] int log_trouble(const struct log *log);
 /* Retries a failed preparation of a segment. Also frees spare segment files if nothing was written
  * since the last call. Call it periodically. */
 void log_retry(struct log *log);
@@ -194,8 +194,8 @@ void log_retry(struct log *log);
 /* Reads entries that are durable, from `index` on: at least one, then while they fit `bytes_max`,
  * at most `n_max`. *ret_memory, from malloc, holds the payloads and belongs to the caller. -ENOENT:
  * the log does not have the entry. -EBADMSG: it is damaged. */
-int log_read(struct log *log, uint64_t index, size_t bytes_max, size_t n_max,
-             struct log_entry *ret_entries, size_t *ret_n, void **ret_memory);
+[[nodiscard]] int log_read(struct log *log, uint64_t index, size_t bytes_max, size_t n_max,
+                           struct log_entry *ret_entries, size_t *ret_n, void **ret_memory);
 
 /* The location of durable entries, for a reader on another thread (reader.h). It is valid until
  * log_trim discards the entries, or Raft replaces them. */
@@ -206,11 +206,11 @@ struct log_place {
 };
 /* Locates entry `index`, so that first <= index <= last in *ret_place. Returns -ENOENT if the log
  * does not have the entry. Other errors may be temporary. */
-int log_locate(struct log *log, uint64_t index, struct log_place *ret_place);
+[[nodiscard]] int log_locate(struct log *log, uint64_t index, struct log_place *ret_place);
 
 /* Load and store Raft's term and vote. There are two copies, so damage to one loses nothing. */
-int log_vote_load(struct log *log, uint64_t *ret_term, uint64_t *ret_vote);
-int log_vote_store(struct log *log, uint64_t term, uint64_t vote);
+[[nodiscard]] int log_vote_load(struct log *log, uint64_t *ret_term, uint64_t *ret_vote);
+[[nodiscard]] int log_vote_store(struct log *log, uint64_t term, uint64_t vote);
 /* Get and set the last entry that this log has lost through damage; zeros mean no loss.
  * log_vote_load and log_vote_store load and store this position too. */
 struct log_position log_lost(const struct log *log);

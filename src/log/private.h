@@ -134,9 +134,9 @@ struct log_segment *log_segment_add(struct log *log, uint64_t number, uint64_t f
 /* Discards the segments at the positions [from, to) of log->segments. */
 void log_segments_remove(struct log *log, size_t from, size_t to);
 /* Adds a mark for entry `index`, unless the previous mark is less than LOG_MARK_BYTES away. */
-int log_mark(struct log_segment *segment, uint64_t index, uint64_t offset);
+[[nodiscard]] int log_mark(struct log_segment *segment, uint64_t index, uint64_t offset);
 /* Adds a mark for entry `index`, however near the previous mark is. */
-int log_mark_add(struct log_segment *segment, uint64_t index, uint64_t offset);
+[[nodiscard]] int log_mark_add(struct log_segment *segment, uint64_t index, uint64_t offset);
 /* Begins to write a receipt: a record, outside the segments, which says that the entries up to
  * log->last are durable. */
 void log_receipt_give(struct log *log, uint64_t last_term);
@@ -155,13 +155,14 @@ typedef int (*log_bytes_read)(void *context, uint64_t segment, uint64_t offset, 
                               const void **ret_bytes, size_t *ret_n);
 /* Reads entries like log_read, from *place and through the callback `read`. The payloads point into
  * the callback's last buffer. *place advances to the next entry. */
-int log_place_read(log_bytes_read read, void *context, struct log_place *place, uint64_t index,
-                   size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n);
+[[nodiscard]] int log_place_read(log_bytes_read read, void *context, struct log_place *place,
+                                 uint64_t index, size_t bytes_max, size_t n_max,
+                                 struct log_entry *ret_entries, size_t *ret_n);
 
 /* Finds the segments on disk, and loads their entries for log_open. */
-int log_recover(struct log *log, char *error_text, size_t error_text_size);
+[[nodiscard]] int log_recover(struct log *log, char *error_text, size_t error_text_size);
 /* Reads log->segments[i], which log_open has skipped, and builds its marks. Returns -EBADMSG if the
  * segment is damaged, or is an obsolete file that reappeared after a crash. */
-int log_segment_read(struct log *log, size_t i);
+[[nodiscard]] int log_segment_read(struct log *log, size_t i);
 
 #endif

@@ -9,17 +9,18 @@ struct log_reader;
 
 /* Creates a reader for the log in `directory`, which must exist. Returns 0 or a negative errno
  * number. */
-int log_reader_open(const char *directory, struct log_reader **ret_reader);
+[[nodiscard]] int log_reader_open(const char *directory, struct log_reader **ret_reader);
 /* Closes and frees the reader, which may be NULL. */
 void log_reader_close(struct log_reader *reader);
 
 /* Reads entries like log_read. `index` must be between place->first and place->last. *place
  * advances, so that the next call needs no search. The payloads are valid until the next call.
  * Returns -EBADMSG if the entry is damaged or no longer exists. */
-int log_reader_read(struct log_reader *reader, struct log_place *place, uint64_t index,
-                    size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n);
+[[nodiscard]] int log_reader_read(struct log_reader *reader, struct log_place *place,
+                                  uint64_t index, size_t bytes_max, size_t n_max,
+                                  struct log_entry *ret_entries, size_t *ret_n);
 /* Verifies the header of a segment. Returns -EBADMSG if it is damaged, and -ENOENT if the file is
  * missing. */
-int log_reader_header_check(struct log_reader *reader, uint64_t segment);
+[[nodiscard]] int log_reader_header_check(struct log_reader *reader, uint64_t segment);
 
 #endif

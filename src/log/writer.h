@@ -16,10 +16,10 @@ void log_writer_free(struct log_writer *writer);
 
 /* Begins a write. `fd` must be open with O_DSYNC. The file and the buffer are borrowed until the
  * write is done. Returns 0 or a negative errno number. */
-int log_writer_begin(struct log_writer *writer, int fd, uint64_t offset, const void *buffer,
-                     size_t bytes);
+[[nodiscard]] int log_writer_begin(struct log_writer *writer, int fd, uint64_t offset,
+                                   const void *buffer, size_t bytes);
 /* Returns the write's result: 0 or a negative errno number. If the write is still running, it
  * blocks if `wait` is set, and otherwise returns -EINPROGRESS. */
-int log_writer_result(struct log_writer *writer, bool wait);
+[[nodiscard]] int log_writer_result(struct log_writer *writer, bool wait);
 
 #endif

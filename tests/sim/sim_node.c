@@ -398,7 +398,7 @@ static bool serving_open(struct sim_node *node, bool bootstrap, char *error, siz
     if (replica_open(node, bootstrap, error, error_size) != 0) {
         node->replica = NULL;
         node->io = NULL;
-        tiers_close(node->tiers);
+        (void)tiers_close(node->tiers); /* The start has failed already */
         node->tiers = NULL;
         return false;
     }
@@ -495,7 +495,7 @@ static void serving_close(struct sim_node *node)
     if (node->crashing) {
         atomic_store(&node->tiers->stopped, TIERS_STOPPED); /* So that closing does not flush */
     }
-    tiers_close(node->tiers);
+    (void)tiers_close(node->tiers); /* Fails after a crash, or a fault of the disk */
     node->tiers = NULL;
 }
 

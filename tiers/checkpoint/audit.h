@@ -33,8 +33,9 @@ void checkpoint_audit_begin(struct checkpoint_audit *audit, uint64_t segment);
 
 /* Describes the item's value as a struct tiers_damaged, and passes that to `report`. Returns the
  * callback's result, or 0 if `report` is NULL. */
-int checkpoint_report(int (*report)(void *context, const struct tiers_damaged *damaged),
-                      void *context, enum tiers_space space, const void *key, size_t key_len,
-                      const struct warm_item *item);
+[[nodiscard]] int checkpoint_report(int (*report)(void *context,
+                                                  const struct tiers_damaged *damaged),
+                                    void *context, enum tiers_space space, const void *key,
+                                    size_t key_len, const struct warm_item *item);
 
 #endif

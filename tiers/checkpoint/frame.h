@@ -54,8 +54,9 @@ struct checkpoint_writer {
     void *context;
     uint32_t number;
 };
-int checkpoint_frame_write(struct checkpoint_writer *writer, enum checkpoint_frame_type type,
-                           const void *payload, size_t n);
+[[nodiscard]] int checkpoint_frame_write(struct checkpoint_writer *writer,
+                                         enum checkpoint_frame_type type, const void *payload,
+                                         size_t n);
 
 /* Reads frames into its own buffer. Set `source` and `context`, and the rest to zero. */
 struct checkpoint_reader {
@@ -70,7 +71,7 @@ struct checkpoint_reader {
 };
 /* Reads and checks the next frame, and sets `type`, `payload` and `n`. Returns 0, the error of the
  * source, TIERS_CORRUPT or TIERS_NO_MEMORY. */
-int checkpoint_frame_read(struct checkpoint_reader *reader);
+[[nodiscard]] int checkpoint_frame_read(struct checkpoint_reader *reader);
 void checkpoint_reader_free(struct checkpoint_reader *reader);
 
 #endif

@@ -83,7 +83,7 @@ struct tiers_checkpoint {
 
 /* Returns `error`, the result of reading the index. If it is TIERS_CORRUPT, first tells the engine
  * that its index is damaged. */
-int checkpoint_index_result(struct tiers_checkpoint *checkpoint, int error);
+[[nodiscard]] int checkpoint_index_result(struct tiers_checkpoint *checkpoint, int error);
 
 /* Like tiers_checkpoint_is_in_the_way, but first gives up `places` if the disk needs their room.
  * Only for the thread that writes. */
@@ -91,11 +91,11 @@ bool checkpoint_lacks_room(struct tiers_checkpoint *checkpoint);
 
 /* Records which segments and values are known to be damaged, and which packs to be tight. Call it
  * before the snapshot is taken. Returns 0, TIERS_BUSY or TIERS_NO_MEMORY. */
-int checkpoint_repairs_open(struct tiers *tiers, struct checkpoint_repairs *repairs);
+[[nodiscard]] int checkpoint_repairs_open(struct tiers *tiers, struct checkpoint_repairs *repairs);
 void checkpoint_repairs_close(struct checkpoint_repairs *repairs);
 /* Reports the values of the snapshot that are known to be lost. Returns TIERS_CORRUPT if there are
  * any. */
-int checkpoint_losses_refuse(struct tiers_checkpoint *checkpoint);
+[[nodiscard]] int checkpoint_losses_refuse(struct tiers_checkpoint *checkpoint);
 bool checkpoint_leaves_out(const struct tiers_checkpoint *checkpoint, uint64_t segment);
 /* Whether the stream sends this cold item as a marker or with its value inside the row, because the
  * value or its segment is damaged. */
@@ -103,16 +103,17 @@ bool checkpoint_replaces(const struct tiers_checkpoint *checkpoint, const struct
 /* Requests a repair of the row's value, waits for it, and returns the good record. The caller
  * releases the record. Returns TIERS_CORRUPT if the value is lost, and TIERS_BUSY if the key has
  * another version by now or the repair takes too long. */
-int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space space,
-                        const struct warm_copy_row *row, const struct tiers_record **ret_record);
+[[nodiscard]] int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space space,
+                                      const struct warm_copy_row *row,
+                                      const struct tiers_record **ret_record);
 /* Checks the value of the next row, which must be an item. If the value is damaged, changes the row
  * to a good copy or a marker, valid until the next call. Returns TIERS_BUSY if neither can be sent
  * now. The row of a tight pack's member also gets its value. */
-int checkpoint_row_repair(struct tiers_checkpoint *checkpoint, enum tiers_space space,
-                          struct warm_copy_row *row);
+[[nodiscard]] int checkpoint_row_repair(struct tiers_checkpoint *checkpoint, enum tiers_space space,
+                                        struct warm_copy_row *row);
 
 /* Checks the cold segments, and writes them to the stream. Returns TIERS_BUSY after damage that it
  * could not replace, or if it has found a tight pack. */
-int checkpoint_segments_write(struct tiers_checkpoint *checkpoint);
+[[nodiscard]] int checkpoint_segments_write(struct tiers_checkpoint *checkpoint);
 
 #endif

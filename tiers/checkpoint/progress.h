@@ -22,8 +22,9 @@ struct checkpoint_progress {
 };
 
 /* These two write and remove the file durably. They return 0, or -1 with errno. */
-int checkpoint_progress_store(const char *warm_dir, const struct checkpoint_progress *progress);
-int checkpoint_progress_remove(const char *warm_dir);
+[[nodiscard]] int checkpoint_progress_store(const char *warm_dir,
+                                            const struct checkpoint_progress *progress);
+[[nodiscard]] int checkpoint_progress_remove(const char *warm_dir);
 /* Reads the file. Returns false if it is absent, unreadable or damaged. */
 bool checkpoint_progress_load(const char *warm_dir, struct checkpoint_progress *ret_progress);
 

@@ -74,20 +74,21 @@ struct checkpoint_receiver {
 
 /* Reads the stream to its end, and frees the receiver's buffers. Returns the same codes as
  * tiers_checkpoint_install. */
-int checkpoint_receive(struct checkpoint_receiver *receiver);
+[[nodiscard]] int checkpoint_receive(struct checkpoint_receiver *receiver);
 
 /* Two functions for the keeper. The first checks an inline value, and reports it if it is lost or
  * damaged. The second reports a value as damaged. Both return 0 if the reading may go on. */
-int checkpoint_inline_check(struct checkpoint_receiver *receiver, enum tiers_space space,
-                            const struct warm_copy_row *row);
-int checkpoint_damage_note(struct checkpoint_receiver *receiver, enum tiers_space space,
-                           const void *key, size_t key_len, const struct warm_item *item);
+[[nodiscard]] int checkpoint_inline_check(struct checkpoint_receiver *receiver,
+                                          enum tiers_space space, const struct warm_copy_row *row);
+[[nodiscard]] int checkpoint_damage_note(struct checkpoint_receiver *receiver,
+                                         enum tiers_space space, const void *key, size_t key_len,
+                                         const struct warm_item *item);
 /* Checks the next bytes of a segment. The `resume` callback uses it for bytes that are stored
  * already. */
-int checkpoint_segment_check(struct checkpoint_receiver *receiver, uint64_t id, uint64_t offset,
-                             const void *bytes, size_t n);
+[[nodiscard]] int checkpoint_segment_check(struct checkpoint_receiver *receiver, uint64_t id,
+                                           uint64_t offset, const void *bytes, size_t n);
 /* Sets the error text, and returns `error`. */
-int checkpoint_fail(const struct checkpoint_receiver *receiver, int error, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+[[nodiscard]] int checkpoint_fail(const struct checkpoint_receiver *receiver, int error,
+                                  const char *format, ...) __attribute__((format(printf, 3, 4)));
 
 #endif

@@ -29,11 +29,11 @@ struct checkpoint_remake {
 
 /* Lists the segment's live records from `offset` on, by reading the whole index. `offset` must be
  * 0, or the start of a record or of padding. */
-int checkpoint_remake_begin(struct checkpoint_remake *remake, uint64_t offset);
+[[nodiscard]] int checkpoint_remake_begin(struct checkpoint_remake *remake, uint64_t offset);
 /* Puts the next piece of the segment into `remake->bytes`: the header, a record, a pack or padding. Returns
  * TIERS_BUSY if a value has no good copy now, or does not fit its old size. */
-int checkpoint_remake_next(struct checkpoint_remake *remake, const struct cold_stream *stream,
-                           size_t *ret_n);
+[[nodiscard]] int checkpoint_remake_next(struct checkpoint_remake *remake,
+                                         const struct cold_stream *stream, size_t *ret_n);
 void checkpoint_remake_end(struct checkpoint_remake *remake);
 
 #endif

@@ -24,14 +24,14 @@ struct row_sorter;
 struct row_sorter *row_sorter_new(const char *folder, size_t memory_bytes);
 void row_sorter_free(struct row_sorter *sorter);
 
-int row_sorter_add(struct row_sorter *sorter, const struct row_sorter_entry *head, const void *key,
-                   const void *row);
+[[nodiscard]] int row_sorter_add(struct row_sorter *sorter, const struct row_sorter_entry *head,
+                                 const void *key, const void *row);
 /* Sorts the entries for reading. No entry may be added afterwards. */
-int row_sorter_sort(struct row_sorter *sorter);
+[[nodiscard]] int row_sorter_sort(struct row_sorter *sorter);
 /* Returns the lowest remaining entry, or NULL. The entry is valid until row_sorter_drop
  * removes it. */
 const struct row_sorter_entry *row_sorter_first(const struct row_sorter *sorter);
-int row_sorter_drop(struct row_sorter *sorter);
+[[nodiscard]] int row_sorter_drop(struct row_sorter *sorter);
 /* The size of all entries that were added, in memory and in the file. */
 uint64_t row_sorter_bytes(const struct row_sorter *sorter);
 

@@ -22,12 +22,13 @@ struct checkpoint_tight {
 void checkpoint_tight_free(struct checkpoint_tight *tight);
 
 /* Returns 0 or TIERS_NO_MEMORY. */
-int checkpoint_tight_add(struct checkpoint_tight *tight, const struct cold_location *place);
+[[nodiscard]] int checkpoint_tight_add(struct checkpoint_tight *tight,
+                                       const struct cold_location *place);
 bool checkpoint_tight_has(const struct checkpoint_tight *tight, const struct cold_location *place);
 
 /* Forgets the packs of deleted segments, and copies the others to an empty list. Returns 0 or
  * TIERS_NO_MEMORY. */
-int checkpoint_tight_copy(struct checkpoint_tight *tight, struct cold *cold,
-                          struct checkpoint_tight *ret_copy);
+[[nodiscard]] int checkpoint_tight_copy(struct checkpoint_tight *tight, struct cold *cold,
+                                        struct checkpoint_tight *ret_copy);
 
 #endif

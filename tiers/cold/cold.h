@@ -84,8 +84,9 @@ struct cold_known {
  *
  * Errors: TIERS_CORRUPT, TIERS_INVALID, TIERS_VERSION, TIERS_ACCESS, TIERS_NO_SPACE, TIERS_IO,
  * TIERS_NO_MEMORY. */
-int cold_open(const struct cold_options *options, const struct cold_known *known, size_t n_known,
-              uint64_t next_id, struct cold **ret_cold, char *error_text, size_t error_text_size);
+[[nodiscard]] int cold_open(const struct cold_options *options, const struct cold_known *known,
+                            size_t n_known, uint64_t next_id, struct cold **ret_cold,
+                            char *error_text, size_t error_text_size);
 /* Closes the cold tier, and drops all records since the last cold_sync. Close all readers first. */
 void cold_close(struct cold *cold);
 /* Changes the limit cold_options.read_bytes; `bytes` must be above 0. Any thread may call this. */
@@ -104,9 +105,9 @@ void cold_read_bytes_set(struct cold *cold, uint64_t bytes);
  * - TIERS_STOPPED: io_uring has failed, or an fsync has failed on a disk that is not watched (see
  *   cold_sync). This is final.
  */
-int cold_append(struct cold *cold, enum tiers_space space, const void *key, size_t key_len,
-                const struct tiers_meta *meta, const void *value, size_t value_len,
-                struct cold_location *ret_location);
+[[nodiscard]] int cold_append(struct cold *cold, enum tiers_space space, const void *key,
+                              size_t key_len, const struct tiers_meta *meta, const void *value,
+                              size_t value_len, struct cold_location *ret_location);
 
 /* A value that is compressed already. */
 struct cold_frame {
@@ -117,9 +118,11 @@ struct cold_frame {
 
 /* Like cold_append, but stores `frame` instead of compressing the value again, if the frame's
  * dictionary matches the segment's. */
-int cold_append_frame(struct cold *cold, enum tiers_space space, const void *key, size_t key_len,
-                      const struct tiers_meta *meta, const void *value, size_t value_len,
-                      const struct cold_frame *frame, struct cold_location *ret_location);
+[[nodiscard]] int cold_append_frame(struct cold *cold, enum tiers_space space, const void *key,
+                                    size_t key_len, const struct tiers_meta *meta,
+                                    const void *value, size_t value_len,
+                                    const struct cold_frame *frame,
+                                    struct cold_location *ret_location);
 
 /* Like cold_append_frame, but a small record becomes a member of a pack. Ignores item->location.
  * From the first call on, the cold tier writes segments of the newest format.
@@ -128,8 +131,8 @@ int cold_append_frame(struct cold *cold, enum tiers_space space, const void *key
  * and must stay valid until cold_sync, cold_abandon or cold_packing_cancel.
  */
 struct cold_item;
-int cold_append_packing(struct cold *cold, const struct cold_item *item,
-                        struct cold_location *ret_location);
+[[nodiscard]] int cold_append_packing(struct cold *cold, const struct cold_item *item,
+                                      struct cold_location *ret_location);
 /* Drops the members whose locations are not set yet. */
 void cold_packing_cancel(struct cold *cold);
 
@@ -156,14 +159,14 @@ void cold_flush(struct cold *cold);
  * fsync counts as a failed write. Other errors are those of cold_append.
  */
 #define COLD_TOUCHED_MAX 64
-int cold_sync(struct cold *cold, struct cold_known *touched, size_t *n);
+[[nodiscard]] int cold_sync(struct cold *cold, struct cold_known *touched, size_t *n);
 
 /* Returns true if there are enough samples of small values to train a zstd dictionary. */
 bool cold_dictionary_due(const struct cold *cold);
 /* Trains a dictionary from the sampled values, which takes a fraction of a second. On success, new
  * segments use it, and *ret_saved_percent is the share of bytes that it saves on such values.
  * Returns TIERS_NOT_FOUND if it would save too little, or TIERS_NO_MEMORY. */
-int cold_dictionary_train(struct cold *cold, unsigned *ret_saved_percent);
+[[nodiscard]] int cold_dictionary_train(struct cold *cold, unsigned *ret_saved_percent);
 /* cold_dictionary_use sets the dictionary for new segments, and takes a reference to it. If the
  * active segment has no dictionary, the next append begins a new segment. */
 struct cold_dictionary;
@@ -178,7 +181,7 @@ void cold_dictionary_drop(struct cold *cold);
 void cold_samples_forget(struct cold *cold);
 /* Gets the checksum of a segment's dictionary. Returns TIERS_NOT_FOUND if the segment has none.
  * Other errors are as for cold_scan_next. */
-int cold_segment_dictionary(struct cold *cold, uint64_t id, uint64_t *ret_checksum);
+[[nodiscard]] int cold_segment_dictionary(struct cold *cold, uint64_t id, uint64_t *ret_checksum);
 
 /* Returns true if the segment's header is intact, and older than packs. Reads the disk. */
 bool cold_segment_predates_packs(struct cold *cold, uint64_t id);
@@ -236,7 +239,7 @@ void cold_segment_shorten(struct cold *cold, uint64_t id, uint64_t bytes);
 /* Cleans up after earlier failures, as cold_open does: deletes unknown segment files, and truncates
  * known ones to their durable size. Call it only while cold_dropped_bytes is 0. Returns the same
  * errors as cold_open. */
-int cold_tidy(struct cold *cold);
+[[nodiscard]] int cold_tidy(struct cold *cold);
 
 /* Returns one sentence with the file and the cause of the last failure in one of the mover's
  * functions, or "" if none has failed. The text is valid until the next failure. */
@@ -261,7 +264,7 @@ struct cold_item {
  * gone. Other errors: TIERS_NO_MEMORY, TIERS_ACCESS, TIERS_IO, TIERS_STOPPED.
  */
 struct cold_scan;
-int cold_scan_open(struct cold *cold, uint64_t id, struct cold_scan **ret_scan);
+[[nodiscard]] int cold_scan_open(struct cold *cold, uint64_t id, struct cold_scan **ret_scan);
 void cold_scan_close(struct cold_scan *scan); /* NULL is ignored */
 /* Makes a scan that has not begun also return the blank members of packs (cold/pack.h), with empty
  * values. */
@@ -276,12 +279,12 @@ void cold_scan_show_blanks(struct cold_scan *scan);
  * - TIERS_STALE: the segment was deleted.
  * - TIERS_VERSION, TIERS_IO, TIERS_NO_MEMORY, TIERS_STOPPED: the scan cannot continue.
  */
-int cold_scan_next(struct cold_scan *scan, struct cold_item *ret_item);
+[[nodiscard]] int cold_scan_next(struct cold_scan *scan, struct cold_item *ret_item);
 /* cold_scan_next in two steps. cold_scan_peek finds the next record and returns the fields of its
  * header, without the value (NULL). Nothing has verified them; even the end of the record may be
  * wrong. cold_scan_read verifies that record and reads it. A member is read by the first step. */
-int cold_scan_peek(struct cold_scan *scan, struct cold_item *ret_item);
-int cold_scan_read(struct cold_scan *scan, struct cold_item *ret_item);
+[[nodiscard]] int cold_scan_peek(struct cold_scan *scan, struct cold_item *ret_item);
+[[nodiscard]] int cold_scan_read(struct cold_scan *scan, struct cold_item *ret_item);
 /* Puts the last record back, so that the next cold_scan_next or cold_scan_peek returns it again. */
 void cold_scan_return(struct cold_scan *scan);
 /* Bytes that the scan has read from the disk. */
@@ -298,7 +301,7 @@ enum cold_sight cold_scan_sight(const struct cold_scan *scan);
 /* Opens a segment's file for reading through the page cache. The caller owns *ret_fd. Any thread
  * may call this. Errors: TIERS_STALE (no such segment), TIERS_NO_MEMORY (out of descriptors),
  * TIERS_ACCESS, TIERS_IO. */
-int cold_segment_open(const struct cold *cold, uint64_t id, int *ret_fd);
+[[nodiscard]] int cold_segment_open(const struct cold *cold, uint64_t id, int *ret_fd);
 
 /* Returns true if a reader can read the segment without first opening its file or loading its
  * compression dictionary, both of which may block. This is only tracked if the program monitors the
@@ -308,7 +311,7 @@ bool cold_segment_is_prepared(struct cold *cold, uint64_t id);
  * May block on the disk; any thread may call this. Returns TIERS_IO if the program has declared the
  * disk as failing (tiers_cold_suspend), and another thread already waits for the disk here. Other
  * failures show when the segment is read. */
-int cold_segment_prepare(struct cold *cold, uint64_t id);
+[[nodiscard]] int cold_segment_prepare(struct cold *cold, uint64_t id);
 
 /* Returns the total size of the records appended since cold_open, including those that cold_abandon
  * has dropped. */
@@ -337,7 +340,8 @@ typedef void (*cold_read_done)(void *owner, int status, const struct cold_item *
 /* Opens a reader, which signals completed reads on the borrowed `event_fd`. Pass -1 if the caller
  * only uses cold_reader_wait. The reader never reads from the descriptor: the caller drains it
  * before cold_reader_reap. */
-int cold_reader_open(struct cold *cold, int event_fd, struct cold_reader **ret_reader);
+[[nodiscard]] int cold_reader_open(struct cold *cold, int event_fd,
+                                   struct cold_reader **ret_reader);
 /* Waits for the reads under way, and frees the reader. Calls `done` with TIERS_STOPPED for each
  * unfinished request, whether queued or under way. */
 void cold_reader_close(struct cold_reader *reader);
@@ -353,9 +357,10 @@ void cold_reader_close(struct cold_reader *reader);
  * - TIERS_STOPPED: the reader is being closed.
  * - TIERS_NO_MEMORY (memory or descriptors), TIERS_ACCESS, TIERS_IO.
  */
-int cold_reader_submit(struct cold_reader *reader, const struct cold_location *location,
-                       enum tiers_space space, const void *key, size_t key_len,
-                       uint64_t mod_revision, cold_read_done done, void *owner);
+[[nodiscard]] int cold_reader_submit(struct cold_reader *reader,
+                                     const struct cold_location *location, enum tiers_space space,
+                                     const void *key, size_t key_len, uint64_t mod_revision,
+                                     cold_read_done done, void *owner);
 /* Makes cold_reader_submit only queue its requests, so that requests for neighbouring records can
  * merge into one read. The caller must end this with cold_reader_flush. */
 void cold_reader_hold(struct cold_reader *reader);

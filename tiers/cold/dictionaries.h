@@ -33,9 +33,9 @@ void cold_dictionaries_put(struct cold_dictionaries *set, struct cold_dictionary
  * differs, or if the header or the dictionary is damaged. Other errors: TIERS_VERSION, TIERS_IO,
  * TIERS_NO_MEMORY.
  */
-int cold_dictionaries_get(struct cold_dictionaries *set, struct cold_files *files,
-                          const struct cold_file *file, uint32_t id,
-                          struct cold_dictionary **ret_dictionary);
+[[nodiscard]] int cold_dictionaries_get(struct cold_dictionaries *set, struct cold_files *files,
+                                        const struct cold_file *file, uint32_t id,
+                                        struct cold_dictionary **ret_dictionary);
 
 /* Returns true if the dictionary with this id is in the cache. */
 bool cold_dictionaries_has(struct cold_dictionaries *set, uint32_t id);

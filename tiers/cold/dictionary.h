@@ -49,7 +49,8 @@ uint32_t cold_dictionary_id(uint64_t checksum);
 
 /* Makes a dictionary from a copy of `bytes`. The caller owns the only reference. Returns 0 or
  * TIERS_NO_MEMORY. */
-int cold_dictionary_new(const void *bytes, size_t n_bytes, struct cold_dictionary **ret_dictionary);
+[[nodiscard]] int cold_dictionary_new(const void *bytes, size_t n_bytes,
+                                      struct cold_dictionary **ret_dictionary);
 void cold_dictionary_retain(struct cold_dictionary *dictionary);
 void cold_dictionary_release(struct cold_dictionary *dictionary); /* NULL is ignored */
 
@@ -88,7 +89,9 @@ bool cold_samples_ready(const struct cold_samples *samples);
  * would save less, or TIERS_NO_MEMORY.
  */
 #define COLD_DICTIONARY_SAVES_PERCENT 10
-int cold_samples_train(struct cold_samples *samples, const struct cold_dictionary *current,
-                       struct cold_dictionary **ret_dictionary, unsigned *ret_saved_percent);
+[[nodiscard]] int cold_samples_train(struct cold_samples *samples,
+                                     const struct cold_dictionary *current,
+                                     struct cold_dictionary **ret_dictionary,
+                                     unsigned *ret_saved_percent);
 
 #endif

@@ -63,16 +63,16 @@ struct cold_files {
 /* Opens the registry, and creates the directory if it is absent. Checks the known segments, and
  * truncates them to their recorded sizes. Deletes unknown segment files. `known` and the errors are
  * as for cold_open. */
-int cold_files_open(struct cold_files *files, const struct cold_options *options,
-                    const struct cold_known *known, size_t n_known, char *error_text,
-                    size_t error_text_size);
+[[nodiscard]] int cold_files_open(struct cold_files *files, const struct cold_options *options,
+                                  const struct cold_known *known, size_t n_known, char *error_text,
+                                  size_t error_text_size);
 /* Truncates the known segments to their durable sizes, and deletes unknown segment files. Skips
  * `active`, which may be NULL. Only the mover may call this. */
-int cold_files_tidy(struct cold_files *files, const struct cold_file *active, char *error_text,
-                    size_t error_text_size);
+[[nodiscard]] int cold_files_tidy(struct cold_files *files, const struct cold_file *active,
+                                  char *error_text, size_t error_text_size);
 /* Adds an existing segment to the registry during cold_files_open. Its id must be above all others.
  */
-int cold_files_add(struct cold_files *files, uint64_t id, uint64_t bytes);
+[[nodiscard]] int cold_files_add(struct cold_files *files, uint64_t id, uint64_t bytes);
 bool cold_files_has(const struct cold_files *files, uint64_t id);
 /* Closes all files, and frees the registry. Every acquired file must have been released. */
 void cold_files_close(struct cold_files *files);
@@ -80,8 +80,8 @@ void cold_files_close(struct cold_files *files);
 /* Creates an empty segment file, and opens it for writing. Its id must be above all others. The
  * caller owns *ret_fd. The directory entry is not yet durable. Only the mover may call this.
  * Errors: TIERS_ACCESS, TIERS_NO_SPACE, TIERS_NO_MEMORY, TIERS_IO. */
-int cold_files_create(struct cold_files *files, uint64_t id, struct cold_file **ret_file,
-                      int *ret_fd);
+[[nodiscard]] int cold_files_create(struct cold_files *files, uint64_t id,
+                                    struct cold_file **ret_file, int *ret_fd);
 /* Records that the segment is durable up to `bytes`, so that readers may read that far. Only the
  * mover may call this. */
 void cold_files_publish(struct cold_files *files, struct cold_file *file, uint64_t bytes);
@@ -111,8 +111,8 @@ void cold_files_cut(struct cold_files *files, const struct cold_file *file);
 /* Gets a segment's file and its durable size. file->fd is open for reading until
  * cold_files_release. Any thread may call this. Errors include TIERS_STALE (no such segment),
  * TIERS_NO_MEMORY (out of descriptors) and TIERS_CORRUPT (the file is missing). */
-int cold_files_acquire(struct cold_files *files, uint64_t id, struct cold_file **ret_file,
-                       uint64_t *ret_bytes);
+[[nodiscard]] int cold_files_acquire(struct cold_files *files, uint64_t id,
+                                     struct cold_file **ret_file, uint64_t *ret_bytes);
 void cold_files_release(struct cold_files *files, struct cold_file *file);
 
 /* Returns true if the segment's file is open and the id of its dictionary is known, or if there is
@@ -127,7 +127,7 @@ void cold_files_dictionary_note(struct cold_files *files, struct cold_file *file
 void cold_files_refuse_direct(struct cold_files *files, int fd);
 /* Reads whole blocks of an acquired file, and waits for them. Returns TIERS_CORRUPT if the file is
  * too short. Any thread may call this. */
-int cold_files_read(struct cold_files *files, const struct cold_file *file, void *bytes,
-                    size_t n_bytes, uint64_t offset);
+[[nodiscard]] int cold_files_read(struct cold_files *files, const struct cold_file *file,
+                                  void *bytes, size_t n_bytes, uint64_t offset);
 
 #endif

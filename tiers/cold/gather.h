@@ -39,7 +39,8 @@ bool cold_gather_add(struct cold_gather *gather, const struct cold_location *loc
  * After any other error, the unread records of segment *ret_segment are skipped, and the caller may
  * continue. TIERS_STALE means that the segment was deleted or truncated.
  */
-int cold_gather_read(struct cold_gather *gather, uint64_t *bytes, uint64_t *ret_segment);
+[[nodiscard]] int cold_gather_read(struct cold_gather *gather, uint64_t *bytes,
+                                   uint64_t *ret_segment);
 
 /* Verifies and decodes the current record, and also sets its compressed `frame`. The pointers in
  * *ret_item are valid until the next record is decoded, here or by a scan. Returns TIERS_NOT_FOUND
@@ -48,7 +49,7 @@ int cold_gather_read(struct cold_gather *gather, uint64_t *bytes, uint64_t *ret_
  * Other errors concern only this record, and ret_item->location is still set. TIERS_STALE means
  * that its segment was deleted, or that cold_gather_read has skipped the record after an error.
  */
-int cold_gather_get(struct cold_gather *gather, struct cold_item *ret_item);
+[[nodiscard]] int cold_gather_get(struct cold_gather *gather, struct cold_item *ret_item);
 void cold_gather_advance(struct cold_gather *gather);
 
 #endif

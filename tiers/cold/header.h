@@ -44,7 +44,8 @@ struct cold_header {
 void cold_header_write(uint64_t id, const struct cold_header *header, unsigned char *block);
 /* Verifies and decodes the header block of segment `id`. Returns 0, TIERS_CORRUPT, or TIERS_VERSION
  * if the header is intact but has an unknown format version. */
-int cold_header_read(uint64_t id, const unsigned char *block, struct cold_header *ret_header);
+[[nodiscard]] int cold_header_read(uint64_t id, const unsigned char *block,
+                                   struct cold_header *ret_header);
 uint32_t cold_header_version(const unsigned char *block);
 
 static inline uint64_t cold_align_down(uint64_t offset)

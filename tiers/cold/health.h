@@ -51,7 +51,7 @@ void cold_health_written(struct cold_health *health, int error);
 /* Checks that the directory is still there and that the disk works. If `writes` is true, also
  * writes a probe file. Returns 0, TIERS_NOT_FOUND (files are gone) or TIERS_IO. With
  * cold_options.accepts_damage, a missing segment is no failure, and *ret_missing gets its id. */
-int cold_health_check(struct cold *cold, bool writes, uint64_t *ret_missing, char *error_text,
-                      size_t error_text_size);
+[[nodiscard]] int cold_health_check(struct cold *cold, bool writes, uint64_t *ret_missing,
+                                    char *error_text, size_t error_text_size);
 
 #endif

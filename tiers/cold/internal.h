@@ -128,14 +128,14 @@ struct cold {
 
 /* Makes sure that there is an active segment with room, and that it is in `touched`, the list of
  * segments for the next sync. Returns TIERS_BUSY if that list is full. */
-int cold_active_prepare(struct cold *cold);
+[[nodiscard]] int cold_active_prepare(struct cold *cold);
 /* Appends the waiting members as a pack, if there are any, and sets their locations. Returns 0 or
  * cold->failure. */
-int cold_pack_append(struct cold *cold);
+[[nodiscard]] int cold_pack_append(struct cold *cold);
 
 /* ---- cold/write.c: the buffers between appends and the file ---- */
 
-int cold_write_open(struct cold *cold, char *error_text, size_t error_text_size);
+[[nodiscard]] int cold_write_open(struct cold *cold, char *error_text, size_t error_text_size);
 void cold_write_close(struct cold *cold);
 /* Puts the header of a new active segment into the first buffer. No write may be under way. */
 void cold_write_begin(struct cold *cold);
@@ -145,13 +145,13 @@ uint64_t cold_write_end(const struct cold *cold);
 unsigned char *cold_write_room(struct cold *cold, size_t n_bytes);
 /* Commits `n_bytes` that the caller has written at the address from cold_write_room. This function
  * and the next three return 0 or cold->failure. */
-int cold_write_take(struct cold *cold, size_t n_bytes);
+[[nodiscard]] int cold_write_take(struct cold *cold, size_t n_bytes);
 /* Copies any number of bytes into the buffers. */
-int cold_write_put(struct cold *cold, const unsigned char *bytes, size_t n_bytes);
+[[nodiscard]] int cold_write_put(struct cold *cold, const unsigned char *bytes, size_t n_bytes);
 /* Starts to write the filling buffer, padded to whole blocks. */
-int cold_write_flush(struct cold *cold);
+[[nodiscard]] int cold_write_flush(struct cold *cold);
 /* Submits the deferred writes, and waits until all writes have ended. */
-int cold_write_drain(struct cold *cold);
+[[nodiscard]] int cold_write_drain(struct cold *cold);
 /* Frees the memory of the extra buffers, if no bytes are buffered. */
 void cold_write_rest(struct cold *cold);
 

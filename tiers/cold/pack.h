@@ -72,12 +72,13 @@ bool cold_pack_add(struct cold_pack *pack, const struct cold_item *item);
 
 /* Encodes the added members, of which there must be one. *ret_bytes is a multiple of
  * COLD_RECORD_ALIGN. Returns 0 or TIERS_NO_MEMORY. */
-int cold_pack_encode(struct cold_pack *pack, const struct cold_dictionary *dictionary,
-                     unsigned char *bytes, size_t *ret_bytes);
+[[nodiscard]] int cold_pack_encode(struct cold_pack *pack, const struct cold_dictionary *dictionary,
+                                   unsigned char *bytes, size_t *ret_bytes);
 /* Encodes the added members, which were some of those of the pack at `place`, to stand in for that
  * pack. Returns TIERS_BUSY if they do not fit its size. */
-int cold_pack_encode_for(struct cold_pack *pack, const struct cold_dictionary *dictionary,
-                         const struct cold_location *place, unsigned char *bytes);
+[[nodiscard]] int cold_pack_encode_for(struct cold_pack *pack,
+                                       const struct cold_dictionary *dictionary,
+                                       const struct cold_location *place, unsigned char *bytes);
 
 /* ---- Decoding. A header is the first COLD_RECORD_HEADER_BYTES of a record or a pack ---- */
 
@@ -85,21 +86,21 @@ int cold_pack_encode_for(struct cold_pack *pack, const struct cold_dictionary *d
 bool cold_pack_begins(const unsigned char *header);
 /* These three are for a pack what the functions of the same names in cold/record.h are for a
  * record. Those call them, and so accept both. */
-int cold_pack_size(const unsigned char *header, size_t *ret_bytes);
+[[nodiscard]] int cold_pack_size(const unsigned char *header, size_t *ret_bytes);
 uint32_t cold_pack_dictionary(const unsigned char *header);
 bool cold_pack_is_intact(const unsigned char *bytes, size_t n_bytes);
 
 /* Verifies and decodes a pack of exactly `n_bytes`; the bytes may be anything. Decompresses nothing
  * if `pack` has decoded the same pack last. Returns 0, TIERS_CORRUPT or TIERS_NO_MEMORY. */
-int cold_pack_decode(struct cold_pack *pack, const unsigned char *bytes, size_t n_bytes,
-                     const struct cold_dictionary *dictionary);
+[[nodiscard]] int cold_pack_decode(struct cold_pack *pack, const unsigned char *bytes,
+                                   size_t n_bytes, const struct cold_dictionary *dictionary);
 
 /* Marks a member of a decoded pack for cold_pack_blank. */
 void cold_pack_mark(struct cold_pack *pack, size_t i);
 /* Makes the marked members blank in `bytes`, from which `pack` was decoded, and clears `pack`.
  * Returns TIERS_BUSY if the other values do not fit, or TIERS_NO_MEMORY. `bytes` is then unchanged.
  */
-int cold_pack_blank(struct cold_pack *pack, const struct cold_dictionary *dictionary,
-                    unsigned char *bytes);
+[[nodiscard]] int cold_pack_blank(struct cold_pack *pack, const struct cold_dictionary *dictionary,
+                                  unsigned char *bytes);
 
 #endif

@@ -63,7 +63,7 @@ static inline int cold_location_compare(const struct cold_location *a,
 }
 
 /* Initialises a queue for `capacity` requests. Returns 0 or TIERS_NO_MEMORY. */
-int cold_read_queue_open(struct cold_read_queue *queue, size_t capacity);
+[[nodiscard]] int cold_read_queue_open(struct cold_read_queue *queue, size_t capacity);
 void cold_read_queue_close(struct cold_read_queue *queue);
 
 /* Adds a request to the next sweep. The queue must hold fewer than `capacity` requests. */

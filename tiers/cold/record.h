@@ -67,7 +67,7 @@ void cold_record_blank(unsigned char *bytes, size_t n_bytes);
 /* Gets a record's size from its header, the first COLD_RECORD_HEADER_BYTES of `bytes`. The size is
  * plausible, but not verified by the checksum: it is a multiple of COLD_RECORD_ALIGN, and at most
  * COLD_RECORD_BYTES_MAX. Returns 0 or TIERS_CORRUPT. */
-int cold_record_size(const unsigned char *bytes, size_t *ret_bytes);
+[[nodiscard]] int cold_record_size(const unsigned char *bytes, size_t *ret_bytes);
 
 /* The id of the dictionary that this record needs; 0: none, or the header is damaged. `bytes` has
  * COLD_RECORD_HEADER_BYTES; nothing else is verified. */
@@ -90,10 +90,12 @@ bool cold_record_is_intact(const unsigned char *bytes, size_t n_bytes);
  * `ret_item` points into `bytes` or into the codec, and is valid until either changes.
  * ret_item->location is not changed. Returns 0, TIERS_CORRUPT or TIERS_NO_MEMORY.
  */
-int cold_record_decode(struct cold_codec *codec, const unsigned char *bytes, size_t n_bytes,
-                       const struct cold_dictionary *dictionary, struct cold_item *ret_item);
+[[nodiscard]] int cold_record_decode(struct cold_codec *codec, const unsigned char *bytes,
+                                     size_t n_bytes, const struct cold_dictionary *dictionary,
+                                     struct cold_item *ret_item);
 /* Like cold_record_decode, but skips the checksum. The record must be known to be intact. */
-int cold_record_read(struct cold_codec *codec, const unsigned char *bytes,
-                     const struct cold_dictionary *dictionary, struct cold_item *ret_item);
+[[nodiscard]] int cold_record_read(struct cold_codec *codec, const unsigned char *bytes,
+                                   const struct cold_dictionary *dictionary,
+                                   struct cold_item *ret_item);
 
 #endif

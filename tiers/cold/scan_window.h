@@ -38,16 +38,17 @@ struct scan_window {
 };
 
 /* Opens the segment. After a failure there is nothing to close. */
-int scan_window_open(struct scan_window *window, struct cold *cold, uint64_t id);
+[[nodiscard]] int scan_window_open(struct scan_window *window, struct cold *cold, uint64_t id);
 /* Closes the window. Returns false if io_uring has failed. The kernel may then still use `window`,
  * so the caller must not free it. */
 bool scan_window_close(struct scan_window *window);
 
 /* Makes the window hold `need` bytes from file offset `position` on, and sets *ret_bytes to their
  * address. Returns 0 or a TIERS_ error code. */
-int scan_window_hold(struct scan_window *window, uint64_t position, size_t need,
-                     const unsigned char **ret_bytes);
+[[nodiscard]] int scan_window_hold(struct scan_window *window, uint64_t position, size_t need,
+                                   const unsigned char **ret_bytes);
 /* Reports damage at this offset of the segment. Returns TIERS_CORRUPT. */
-int scan_window_corrupt(const struct scan_window *window, uint64_t offset, const char *what);
+[[nodiscard]] int scan_window_corrupt(const struct scan_window *window, uint64_t offset,
+                                      const char *what);
 
 #endif

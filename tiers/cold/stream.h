@@ -45,11 +45,12 @@ void cold_stream_free(struct cold_stream *stream);
  *
  * Returns 0, the error of `visit`, TIERS_VERSION or TIERS_NO_MEMORY.
  */
-int cold_stream_take(struct cold_stream *stream, const unsigned char *bytes, size_t n, bool is_end);
+[[nodiscard]] int cold_stream_take(struct cold_stream *stream, const unsigned char *bytes, size_t n,
+                                   bool is_end);
 
 /* Decodes the current record's value. Call it only inside `visit`; the value is valid until `visit`
  * returns. Returns 0, TIERS_CORRUPT or TIERS_NO_MEMORY. */
-int cold_stream_value(struct cold_stream *stream, const void **ret_value);
+[[nodiscard]] int cold_stream_value(struct cold_stream *stream, const void **ret_value);
 
 /* Marks the current record for cold_stream_blank. Call it only inside `visit`. */
 void cold_stream_mark(struct cold_stream *stream);
@@ -57,6 +58,6 @@ void cold_stream_mark(struct cold_stream *stream);
 void cold_stream_mark_all(struct cold_stream *stream);
 /* Removes the marked values from the current record or pack, which keeps its size. `bytes` is its
  * writable address. Call it only inside `marked`. Returns 0 or an error of cold_pack_blank. */
-int cold_stream_blank(struct cold_stream *stream, unsigned char *bytes);
+[[nodiscard]] int cold_stream_blank(struct cold_stream *stream, unsigned char *bytes);
 
 #endif

@@ -18,8 +18,8 @@
 
 /* Locks the cold directory until *ret_lock_fd is closed. Returns 0, TIERS_LOCKED, or an error of
  * the file system. */
-int cold_owner_lock(const char *cold_dir, int *ret_lock_fd, char *error_text,
-                    size_t error_text_size);
+[[nodiscard]] int cold_owner_lock(const char *cold_dir, int *ret_lock_fd, char *error_text,
+                                  size_t error_text_size);
 /* Checks that the cold directory belongs to the index `warm`, and changes nothing. `segments` is
  * the result of warm_segments.
  *
@@ -27,9 +27,10 @@ int cold_owner_lock(const char *cold_dir, int *ret_lock_fd, char *error_text,
  * directory belongs to another store, or is newer than the index. May also return an error from
  * reading either tier.
  */
-int cold_owner_check(struct warm *warm, const char *warm_dir, const struct cold_options *cold,
-                     const struct warm_segment *segments, size_t n, bool *ret_is_mismatch,
-                     char *error_text, size_t error_text_size);
+[[nodiscard]] int cold_owner_check(struct warm *warm, const char *warm_dir,
+                                   const struct cold_options *cold,
+                                   const struct warm_segment *segments, size_t n,
+                                   bool *ret_is_mismatch, char *error_text, size_t error_text_size);
 /* Whether both directories have a ".store" file, and their numbers differ. */
 bool cold_owner_marks_differ(const char *warm_dir, const char *cold_dir);
 /* Writes the same number into the ".store" files of both directories, unless they already match. A

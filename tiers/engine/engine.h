@@ -248,12 +248,12 @@ struct tiers {
 /* Opens the engine like tiers_open. Tests may pass false for `mover_thread`: then no background
  * thread starts, the test calls mover_step to do the background work, and tiers_flush works on the
  * caller's thread. */
-int engine_open(const struct tiers_options *options, bool mover_thread, struct tiers **ret_tiers,
-                char *error_text, size_t error_text_size);
+[[nodiscard]] int engine_open(const struct tiers_options *options, bool mover_thread,
+                              struct tiers **ret_tiers, char *error_text, size_t error_text_size);
 
 /* Checks the options, and fills in defaults. Returns 0 or TIERS_INVALID. Defined in open.c. */
-int engine_options_complete(struct tiers_options *options, char *error_text,
-                            size_t error_text_size);
+[[nodiscard]] int engine_options_complete(struct tiers_options *options, char *error_text,
+                                          size_t error_text_size);
 /* Applies the budgets in `options`, and all sizes derived from them. The options must have passed
  * engine_options_complete. Only the hot tier's limit is left to hot_resize. Defined in open.c. */
 void engine_budgets_set(struct tiers *tiers, const struct tiers_options *options);
@@ -300,7 +300,7 @@ void engine_durable(struct tiers *tiers, const struct tiers_position *position);
 
 /* Closes the generation that is taking writes, so that it can be flushed. A generation with records
  * is closed only if it is old enough, or if `force` is set. Runs on the mover's thread. */
-int engine_freeze(struct tiers *tiers, bool force);
+[[nodiscard]] int engine_freeze(struct tiers *tiers, bool force);
 
 /* Tells the profiler of an access to a key. `charge` is the memory size of the key's record. Any
  * thread may call this. */
@@ -401,10 +401,11 @@ void engine_preloaded_written(struct tiers *tiers, uint64_t hash,
 bool engine_ready(struct tiers *tiers);
 
 /* Opens a reader that counts no accesses and moves no values. Defined in reader.c. */
-int engine_reader_open_quiet(struct tiers *tiers, struct tiers_reader **ret_reader);
+[[nodiscard]] int engine_reader_open_quiet(struct tiers *tiers, struct tiers_reader **ret_reader);
 /* Opens a reader whose reads move values between tiers, but neither count as hits nor are reported
  * to other nodes (tiers/hints.h). Defined in reader.c. */
-int engine_reader_open_unlisted(struct tiers *tiers, struct tiers_reader **ret_reader);
+[[nodiscard]] int engine_reader_open_unlisted(struct tiers *tiers,
+                                              struct tiers_reader **ret_reader);
 
 /* Wakes the readers that await repairs. Any thread may call this. Defined in reader.c. */
 void engine_readers_repair_tell(struct tiers *tiers);

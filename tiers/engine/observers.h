@@ -53,8 +53,8 @@ static inline bool observers_want_packed(const struct observers *observers)
 
 /* Call this before the record `by` replaces the version `current` of a user key. Fails like
  * tiers_record_open. */
-int observers_tell_replaced(struct tiers *tiers, const struct tiers_record *by,
-                            const struct engine_current *current);
+[[nodiscard]] int observers_tell_replaced(struct tiers *tiers, const struct tiers_record *by,
+                                          const struct engine_current *current);
 /* Call this after `record` has become the current version of its key. `old` was before it. */
 void observers_tell_changed(struct tiers *tiers, const struct tiers_record *record,
                             const struct engine_current *old);

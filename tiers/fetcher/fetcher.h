@@ -20,9 +20,10 @@ struct fetcher;
 
 /* Creates the fetcher without starting its thread. Copies `warm_dir`. Returns 0, TIERS_NO_MEMORY,
  * or an error of warm_read_open. */
-int fetcher_open(struct tiers *tiers, const char *warm_dir, struct fetcher **ret_fetcher);
+[[nodiscard]] int fetcher_open(struct tiers *tiers, const char *warm_dir,
+                               struct fetcher **ret_fetcher);
 /* Starts the thread, and lets readers read ahead (read_ahead.h). */
-int fetcher_start(struct fetcher *fetcher);
+[[nodiscard]] int fetcher_start(struct fetcher *fetcher);
 /* Stops the thread if it runs, and saves the heat and the list of keys in use. Call it before the
  * mover closes. */
 void fetcher_stop(struct fetcher *fetcher);

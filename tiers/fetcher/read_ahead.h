@@ -26,7 +26,7 @@ struct read_ahead_wish {
 };
 
 /* Returns 0, or an error of reader_pool_open. */
-int read_ahead_open(struct tiers *tiers, struct read_ahead **ret_ahead);
+[[nodiscard]] int read_ahead_open(struct tiers *tiers, struct read_ahead **ret_ahead);
 /* Frees `ahead`, which may be NULL. Close all readers first. */
 void read_ahead_close(struct read_ahead *ahead);
 

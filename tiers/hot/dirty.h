@@ -41,14 +41,14 @@ struct dirty_generation {
     const struct tiers_record **kept;
 };
 
-int dirty_open(struct dirty **ret_dirty);
+[[nodiscard]] int dirty_open(struct dirty **ret_dirty);
 void dirty_close(struct dirty *dirty);
 
 /* Adds a record to the active generation, and takes its own reference. `now_ms` is used only if
  * that generation is empty. Returns 0, or TIERS_NO_MEMORY with no record changed. Applier thread
  * only. */
-int dirty_add(struct dirty *dirty, uint64_t hash, const struct tiers_record *record,
-              uint64_t now_ms);
+[[nodiscard]] int dirty_add(struct dirty *dirty, uint64_t hash, const struct tiers_record *record,
+                            uint64_t now_ms);
 
 /* Prefetches the memory that dirty_add will read first for this hash. Applier thread only. */
 void dirty_prefetch(const struct dirty *dirty, uint64_t hash);
@@ -60,7 +60,7 @@ void dirty_prefetch(const struct dirty *dirty, uint64_t hash);
  * Returns 0, or TIERS_NO_MEMORY with nothing changed. Called by the applier, or by the mover while
  * it has locked the applier out.
  */
-int dirty_freeze(struct dirty *dirty, const struct tiers_position *position);
+[[nodiscard]] int dirty_freeze(struct dirty *dirty, const struct tiers_position *position);
 
 /* Return the active generation's size, its number of keys, and the time of its first record. All
  * are 0 if there is no active generation. Applier thread only. */
@@ -100,8 +100,8 @@ bool dirty_held_back(struct dirty *dirty);
  * - dirty_release drops one reference.
  */
 size_t dirty_frozen(struct dirty *dirty, size_t n_max, struct dirty_generation *generations[]);
-int dirty_active(struct dirty *dirty, struct dirty_generation **ret_generation,
-                 struct dirty_order **ret_order);
+[[nodiscard]] int dirty_active(struct dirty *dirty, struct dirty_generation **ret_generation,
+                               struct dirty_order **ret_order);
 void dirty_release(struct dirty_generation *generation);
 
 /* Compares the record's space and key with the given ones. The result is negative, 0 or positive,

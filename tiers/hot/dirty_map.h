@@ -34,7 +34,7 @@ struct dirty_map {
 void dirty_map_free(struct dirty_map *map);
 
 /* Makes room for one more entry. Returns 0, or TIERS_NO_MEMORY with nothing changed. */
-int dirty_map_reserve(struct dirty_map *map);
+[[nodiscard]] int dirty_map_reserve(struct dirty_map *map);
 
 /* Adds a record number under the hash of its key. The number must be below UINT32_MAX, and not in
  * the map yet. Call dirty_map_reserve first. */

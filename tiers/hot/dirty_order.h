@@ -61,8 +61,8 @@ static inline bool dirty_order_replaces(struct dirty_order *order, size_t number
 
 /* Adds a run with the records that were added or replaced since the last call. `records` has all
  * `n` records of the generation. Returns 0 or TIERS_NO_MEMORY. Needs exclusive access. */
-int dirty_order_update(struct dirty_order *order, const struct tiers_record *const *records,
-                       size_t n);
+[[nodiscard]] int dirty_order_update(struct dirty_order *order,
+                                     const struct tiers_record *const *records, size_t n);
 /* Drops all runs, for example when the generation is frozen. Needs exclusive access. */
 void dirty_order_clear(struct dirty_order *order);
 

@@ -14,7 +14,7 @@ struct dirty_view;
 
 /* Opens a view of the present dirty records. The caller must lock the applier out during this call.
  * Returns 0 or TIERS_NO_MEMORY. */
-int dirty_view_open(struct dirty *dirty, struct dirty_view **ret_view);
+[[nodiscard]] int dirty_view_open(struct dirty *dirty, struct dirty_view **ret_view);
 void dirty_view_close(struct dirty_view *view);
 
 /* Positions the view at the first key of `space` that is not below `key`. If `key_len` is 0, that

@@ -34,7 +34,8 @@ struct hot_policy {
 };
 
 /* Initialises `policy` with a new instance of `type`. Returns 0 or TIERS_NO_MEMORY. */
-int hot_policy_open(struct hot_policy *policy, const struct policy_type *type, uint64_t capacity);
+[[nodiscard]] int hot_policy_open(struct hot_policy *policy, const struct policy_type *type,
+                                  uint64_t capacity);
 /* Frees the policy's instances. Does not touch the entries that are still in them. */
 void hot_policy_close(struct hot_policy *policy);
 
@@ -53,7 +54,8 @@ void hot_policy_resize(struct hot_policy *policy, uint64_t capacity);
 
 /* Begins a switch; hot_policy_move then hands the entries over. No other switch may be in progress.
  * Returns 0, or TIERS_NO_MEMORY with nothing changed. */
-int hot_policy_begin(struct hot_policy *policy, const struct policy_type *type, uint64_t capacity);
+[[nodiscard]] int hot_policy_begin(struct hot_policy *policy, const struct policy_type *type,
+                                   uint64_t capacity);
 /* Undoes hot_policy_begin: the old instance is in use again. hot_policy_move then hands it the
  * entries that have entered since. */
 void hot_policy_revert(struct hot_policy *policy);

@@ -36,7 +36,7 @@ struct hot_table {
 };
 
 /* Initialises an empty table. Returns 0 or TIERS_NO_MEMORY. */
-int hot_table_open(struct hot_table *table);
+[[nodiscard]] int hot_table_open(struct hot_table *table);
 
 /* Calls `free_entry` for every entry, then frees the buckets. */
 void hot_table_close(struct hot_table *table, void (*free_entry)(struct hot_entry *entry));

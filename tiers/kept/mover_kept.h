@@ -24,8 +24,8 @@ struct mover_kept {
 /* Stores the versions that the log entries up to `index` have replaced. Call it in the flush's
  * transaction, after the records. Sets *ret_n_lost to the number of versions that it had to give
  * up. Errors are as for warm_put. */
-int mover_kept_flush(struct tiers *tiers, struct warm_write *write, uint64_t index,
-                     uint64_t *ret_n_lost);
+[[nodiscard]] int mover_kept_flush(struct tiers *tiers, struct warm_write *write, uint64_t index,
+                                   uint64_t *ret_n_lost);
 /* Frees the in-memory list of the versions that mover_kept_flush has handled, and adds `n_lost` to
  * the count of lost versions. Call it after the flush has committed. */
 void mover_kept_flushed(struct tiers *tiers, uint64_t index, uint64_t n_lost);

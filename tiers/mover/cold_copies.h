@@ -76,7 +76,7 @@ bool mover_copies_take(struct mover *mover, const struct cold_copies *copies,
                        const struct cold_copies_texts *texts);
 /* Ends a transaction that moves pointers. If `error` is 0, adds the new sizes of the segments that
  * grew, and commits. Otherwise aborts. Returns 0 or the error. */
-int mover_copies_commit(struct mover *mover, struct warm_write *write, int error);
+[[nodiscard]] int mover_copies_commit(struct mover *mover, struct warm_write *write, int error);
 /* Records the result of moving a batch's pointers. If `error` is not 0, reports it with the message
  * `what`, and returns false. */
 bool mover_copies_pointed(struct mover *mover, int error, const char *what);
@@ -90,6 +90,6 @@ void mover_index_failed(struct mover *mover, int error, const char *what);
 
 /* Checks whether any item of the index points to this cold record. Returns 0 if so, TIERS_NOT_FOUND
  * if the record is dead, or the error of the lookup. */
-int cold_copies_owner_find(struct warm_read *read, const struct cold_item *record);
+[[nodiscard]] int cold_copies_owner_find(struct warm_read *read, const struct cold_item *record);
 
 #endif

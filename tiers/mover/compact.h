@@ -82,7 +82,7 @@ void mover_compact_want(struct mover *mover, uint64_t id);
  * which at least a tenth is dead, or which is older than packs. `status` returns TIERS_PENDING until that work has finished or
  * was given up, and then 0 or the error. */
 void mover_compact_thorough_begin(struct mover *mover);
-int mover_compact_thorough_status(const struct mover *mover);
+[[nodiscard]] int mover_compact_thorough_status(const struct mover *mover);
 void mover_compact_thorough_end(struct mover *mover);
 
 /* Merging in key order on request (compact_order.c). After `ask`, mover_compact_step merges all
@@ -90,7 +90,7 @@ void mover_compact_thorough_end(struct mover *mover);
  * afterwards 0 or the error. Call `end` at last; calling it early cancels the merge without losing
  * data. */
 void mover_order_ask(struct mover *mover);
-int mover_order_status(const struct mover *mover);
+[[nodiscard]] int mover_order_status(const struct mover *mover);
 void mover_order_end(struct mover *mover);
 /* Ends the merge, and stores `error` for mover_order_status. TIERS_NO_SPACE is not stored. */
 void mover_order_fail(struct mover *mover, int error);
@@ -105,8 +105,8 @@ bool mover_order_has(const struct mover *mover, uint64_t id);
 /* These functions free disk space (compact_drop.c), and return 0 or an error of the index.
  * mover_segment_drop deletes a segment, but sets *ret_dropped to false if it has live records.
  * mover_tail_drop cuts off the records from `offset` on, which must all be dead. */
-int mover_segment_drop(struct mover *mover, uint64_t id, bool *ret_dropped);
-int mover_tail_drop(struct mover *mover, uint64_t id, uint64_t offset);
+[[nodiscard]] int mover_segment_drop(struct mover *mover, uint64_t id, bool *ret_dropped);
+[[nodiscard]] int mover_tail_drop(struct mover *mover, uint64_t id, uint64_t offset);
 
 /* Returns the index of the segment to compact next, or `n` for none (compact_choice.c). If the
  * segment that takes new records needs compaction, seals it first, which closes it for appends. */

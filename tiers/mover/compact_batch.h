@@ -74,7 +74,7 @@ void compact_batch_gather(struct compact_batch *batch, struct cold_gather *gathe
 /* compact_batch_take charges a prepared batch to the rate limits. compact_batch_point then updates
  * the index items that still point to the old records. Both return 0, or an error that they have
  * already reported. Mover thread only. */
-int compact_batch_take(const struct compact_batch *batch);
-int compact_batch_point(const struct compact_batch *batch);
+[[nodiscard]] int compact_batch_take(const struct compact_batch *batch);
+[[nodiscard]] int compact_batch_point(const struct compact_batch *batch);
 
 #endif

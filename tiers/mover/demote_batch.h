@@ -92,7 +92,7 @@ void demote_batch_prepare(struct demote_batch *batch, struct demote_batch *ahead
 void demote_batch_drop(struct demote_batch *batch);
 
 /* Turns the chosen values into pointers, unless they have changed since. Mover thread. */
-int demote_batch_point(const struct demote_batch *batch);
+[[nodiscard]] int demote_batch_point(const struct demote_batch *batch);
 
 /* demote_hand_return moves the hand back to the start of `batch`, and demote_hand_restart to the
  * first key. Mover thread only, while no batch is being prepared. */

@@ -259,7 +259,8 @@ bool mover_flush_due(struct mover *mover)
         return false;
     }
     /* Close the generation that takes new writes, so that it can be flushed. That happens if it is
-     * old enough, or if it has no records and only the applied log index has advanced. */
-    engine_freeze(tiers, urgent);
+     * old enough, or if it has no records and only the applied log index has advanced. After a
+     * failure the generation stays open, and the next step tries again. */
+    (void)engine_freeze(tiers, urgent);
     return dirty_oldest(tiers->dirty) != NULL;
 }

@@ -16,6 +16,6 @@ void mover_flush_open(struct mover *mover);
 bool mover_flush_due(struct mover *mover);
 /* Flushes the oldest generation, or with `force` all changes applied so far. Ignores the pause
  * after a failure. Returns 0 or the error. */
-int mover_flush_run(struct mover *mover, bool force);
+[[nodiscard]] int mover_flush_run(struct mover *mover, bool force);
 
 #endif

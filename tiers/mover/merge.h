@@ -75,6 +75,6 @@ bool mover_merge_span(struct mover *mover, struct warm_span *span, bool *ret_is_
 void mover_merge_all(struct mover *mover);
 /* Returns the state of mover_merge_all: TIERS_PENDING while it runs, then 0 or the error that has
  * ended it. */
-int mover_merge_all_status(const struct mover *mover);
+[[nodiscard]] int mover_merge_all_status(const struct mover *mover);
 
 #endif

@@ -93,7 +93,7 @@ enum { PURGE_GOES_ON = 1, PURGE_RESTS };
 
 /* The step functions of PURGE_SEAL and PURGE_COLD, in purge_cold.c. They return only errors of the
  * warm tier. A failure of the cold disk sets purge_cold.has_kept instead. */
-int mover_purge_seal(struct mover *mover);
-int mover_purge_cold(struct mover *mover);
+[[nodiscard]] int mover_purge_seal(struct mover *mover);
+[[nodiscard]] int mover_purge_cold(struct mover *mover);
 
 #endif

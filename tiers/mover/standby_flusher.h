@@ -28,7 +28,7 @@ void mover_cold_leave(struct mover *mover);
 
 /* Wrappers that call the matching function of cold.h or producer.h between mover_cold_enter and
  * mover_cold_leave. */
-int mover_scan_open(struct mover *mover, uint64_t id, struct cold_scan **ret_scan);
+[[nodiscard]] int mover_scan_open(struct mover *mover, uint64_t id, struct cold_scan **ret_scan);
 void mover_scan_close(struct mover *mover, struct cold_scan *scan);
 bool mover_producer_await(struct mover *mover, struct producer *producer, unsigned n);
 unsigned mover_producer_stop(struct mover *mover, struct producer *producer);

@@ -7,7 +7,7 @@
 #define COST_GB_BYTES 1e9 /* Prices are for a GB */
 
 /* Like tiers_cost, among the splits with at most `hot_bytes_max` of memory. That may be infinite. */
-int cost_cheapest(const struct tiers_cost_input *input, double hot_bytes_max,
-                  struct tiers_cost *ret_cost);
+[[nodiscard]] int cost_cheapest(const struct tiers_cost_input *input, double hot_bytes_max,
+                                struct tiers_cost *ret_cost);
 
 #endif

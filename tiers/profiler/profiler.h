@@ -28,9 +28,9 @@ struct profiler_options {
     bool automatic;
     bool curve;
 };
-int profiler_open(struct tiers *tiers, const struct profiler_options *options,
-                  struct profiler **ret_profiler);
-int profiler_start(struct profiler *profiler);
+[[nodiscard]] int profiler_open(struct tiers *tiers, const struct profiler_options *options,
+                                struct profiler **ret_profiler);
+[[nodiscard]] int profiler_start(struct profiler *profiler);
 /* Stops the thread if it runs, and frees everything. The mover must have stopped before. */
 void profiler_close(struct profiler *profiler);
 

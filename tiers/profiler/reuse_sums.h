@@ -41,7 +41,8 @@ size_t reuse_sums_age_class(double age);
 void reuse_sums_fade(struct reuse_sums *sums, double kept);
 
 /* Like tiers_reuse_curve. */
-int reuse_sums_curve(const struct reuse_sums *sums, const struct tiers_reuse_tier *tier,
-                     struct tiers_cost_curve *ret_curve);
+[[nodiscard]] int reuse_sums_curve(const struct reuse_sums *sums,
+                                   const struct tiers_reuse_tier *tier,
+                                   struct tiers_cost_curve *ret_curve);
 
 #endif

@@ -10,7 +10,8 @@
  *
  * The work grows with `n`, and with the logarithm of the range's size. Returns the errors of
  * rows_next. */
-int last_keys_seek(struct rows *rows, size_t n, unsigned char room[TIERS_LONG_KEY_BYTES_MAX],
-                   const struct row **row);
+[[nodiscard]] int last_keys_seek(struct rows *rows, size_t n,
+                                 unsigned char room[TIERS_LONG_KEY_BYTES_MAX],
+                                 const struct row **row);
 
 #endif

@@ -79,21 +79,22 @@ size_t page_clear(struct page *page);
 /* Fills an empty page from the state after the last completely applied log entry. Stops early if
  * *cancelled becomes true. Begins and ends `snapshot` itself. Returns 0, TIERS_PENDING (see
  * `reads_cold`), TIERS_BUSY, TIERS_STOPPED, TIERS_CORRUPT, TIERS_IO or TIERS_NO_MEMORY. */
-int page_fill(struct warm_read *snapshot, const struct page_query *query,
-              const atomic_bool *cancelled, struct page *page);
+[[nodiscard]] int page_fill(struct warm_read *snapshot, const struct page_query *query,
+                            const atomic_bool *cancelled, struct page *page);
 
 /* Looks up the locations of the page's cold values again, after compaction has moved some. A value
  * that is now in the warm tier is copied at once. Returns TIERS_STALE if a key has changed, so that
  * the page must be filled again. */
-int page_cold_find(struct warm_read *snapshot, const struct page_query *query, struct page *page);
+[[nodiscard]] int page_cold_find(struct warm_read *snapshot, const struct page_query *query,
+                                 struct page *page);
 
 /* Reports a row's damaged value for repair. Returns 0 if the row has received a good copy, or if
  * the page now waits for the repair. Otherwise returns TIERS_CORRUPT or TIERS_BUSY. Any thread. */
-int page_value_repair(struct page *page, const struct page_query *query,
-                      const struct page_cold *cold);
+[[nodiscard]] int page_value_repair(struct page *page, const struct page_query *query,
+                                    const struct page_cold *cold);
 /* Stores `value` in its row if it matches cold->digest, the expected hash of key, value and
  * metadata. Otherwise calls page_value_repair. */
-int page_value_put(struct page *page, const struct page_query *query, const struct page_cold *cold,
-                   const void *value, size_t value_len);
+[[nodiscard]] int page_value_put(struct page *page, const struct page_query *query,
+                                 const struct page_cold *cold, const void *value, size_t value_len);
 
 #endif

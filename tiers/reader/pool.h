@@ -59,7 +59,8 @@ struct reader_job *reader_inbox_take(struct reader_inbox *inbox);
 /* Like reader_inbox_take, but waits for at least one job. A submitted job must be outstanding. */
 struct reader_job *reader_inbox_wait(struct reader_inbox *inbox);
 
-int reader_pool_open(struct warm *warm, unsigned threads_max, struct reader_pool **ret_pool);
+[[nodiscard]] int reader_pool_open(struct warm *warm, unsigned threads_max,
+                                   struct reader_pool **ret_pool);
 /* Stops the threads, waits for them to end, and frees the pool. Close all inboxes first. */
 void reader_pool_close(struct reader_pool *pool);
 

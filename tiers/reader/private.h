@@ -166,17 +166,17 @@ static inline bool reader_is_damage(const struct tiers_reader *reader, int statu
  *                   READER_STAGE_REPAIR: a good copy of the value of *ret_item
  *
  * With `may_wait` the look-up waits for the disk itself, and READER_STAGE_WARM does not occur. */
-int reader_lookup(struct tiers_reader *reader, struct reader_query *query, bool may_wait,
-                  const struct tiers_record **ret_record, struct warm_item *ret_item,
-                  enum reader_stage *ret_stage);
+[[nodiscard]] int reader_lookup(struct tiers_reader *reader, struct reader_query *query,
+                                bool may_wait, const struct tiers_record **ret_record,
+                                struct warm_item *ret_item, enum reader_stage *ret_stage);
 
 /* Adds the hits that are buffered in reader->heat_hits to the access statistics. */
 void reader_heat_tell(struct tiers_reader *reader);
 
 /* As tiers_reader_get, but a look-up may wait for a disk. */
-int reader_get_waiting(struct tiers_reader *reader, enum tiers_space space, const void *key,
-                       size_t key_len, struct tiers_read *read,
-                       const struct tiers_record **ret_record);
+[[nodiscard]] int reader_get_waiting(struct tiers_reader *reader, enum tiers_space space,
+                                     const void *key, size_t key_len, struct tiers_read *read,
+                                     const struct tiers_record **ret_record);
 
 /* Looks the key up in a snapshot of the warm tier, without counting an access. Any thread.
  *
@@ -184,8 +184,9 @@ int reader_get_waiting(struct tiers_reader *reader, enum tiers_space space, cons
  *   TIERS_PENDING   the value is cold, and *ret_item has its location
  *   TIERS_CORRUPT   the value of *ret_item is damaged, or the index if *ret_item is all zeros
  */
-int reader_warm_get(struct warm_read *snapshot, const struct reader_query *query, bool prefetch,
-                    struct tiers_record **ret_record, struct warm_item *ret_item);
+[[nodiscard]] int reader_warm_get(struct warm_read *snapshot, const struct reader_query *query,
+                                  bool prefetch, struct tiers_record **ret_record,
+                                  struct warm_item *ret_item);
 
 /* Whether a look-up of the key in the reader's open snapshot will most likely not wait for the SSD.
  */
@@ -194,8 +195,9 @@ bool reader_warm_at_hand(struct tiers_reader *reader, const struct reader_query 
 /* Reports the damage that a look-up has found. Returns 0 if a repaired copy is available in
  * *ret_record. Returns TIERS_PENDING if the caller should wait with damage_await; this happens only
  * with query->awaits_repair. Otherwise returns TIERS_BUSY or TIERS_CORRUPT. */
-int reader_damage_meet(struct tiers_reader *reader, const struct reader_query *query,
-                       const struct warm_item *item, const struct tiers_record **ret_record);
+[[nodiscard]] int reader_damage_meet(struct tiers_reader *reader, const struct reader_query *query,
+                                     const struct warm_item *item,
+                                     const struct tiers_record **ret_record);
 
 /* Does the bookkeeping after a look-up in the warm tier: counts the hit or miss, and offers the
  * record to the hot tier. */
@@ -212,20 +214,23 @@ void reader_cold_answered(struct tiers_reader *reader, const struct reader_query
 /* Makes the record of a value from the warm or cold tier. Compares the record's digest (the hash of
  * key, value and metadata) with the digest that the index has kept since the write. A difference
  * means damage: TIERS_CORRUPT. Any thread. */
-int reader_record_make(const struct reader_query *query, const struct warm_item *item,
-                       const void *value, size_t value_len, struct tiers_record **ret_record);
+[[nodiscard]] int reader_record_make(const struct reader_query *query, const struct warm_item *item,
+                                     const void *value, size_t value_len,
+                                     struct tiers_record **ret_record);
 
 /* ---- Reads that wait for a disk (reader/operation.c) ---- */
 
-int reader_operations_make(struct tiers_reader *reader);
+[[nodiscard]] int reader_operations_make(struct tiers_reader *reader);
 /* Waits for all operations in progress, without answering them. */
 void reader_operations_close(struct tiers_reader *reader);
 
 /* Continues after reader_lookup has returned TIERS_PENDING: takes a free operation and starts it.
  * Results as for tiers_reader_get. */
-int reader_operation_begin(struct tiers_reader *reader, const struct reader_query *query,
-                           enum reader_stage stage, const struct warm_item *item, bool may_wait,
-                           struct tiers_read *read, const struct tiers_record **ret_record);
+[[nodiscard]] int reader_operation_begin(struct tiers_reader *reader,
+                                         const struct reader_query *query, enum reader_stage stage,
+                                         const struct warm_item *item, bool may_wait,
+                                         struct tiers_read *read,
+                                         const struct tiers_record **ret_record);
 
 /* Answers completed operations. Starts the next step of those that need one. */
 void reader_operations_complete(struct tiers_reader *reader);

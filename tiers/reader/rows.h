@@ -43,15 +43,16 @@ struct rows {
  * The snapshot must have every change that the view lacks, and no change that is newer than the
  * view. Returns the errors of warm_next, except TIERS_NOT_FOUND.
  */
-int rows_begin(struct rows *rows, struct tiers_key from);
+[[nodiscard]] int rows_begin(struct rows *rows, struct tiers_key from);
 /* Returns the next key in *ret_row, or TIERS_NOT_FOUND if there are no more keys below `to`. */
-int rows_next(struct rows *rows, const struct row **ret_row);
+[[nodiscard]] int rows_next(struct rows *rows, const struct row **ret_row);
 /* Calls rows_begin and rows_next, to get the first key from `from` on. `start`, the result of
  * vacancies_pass (reader/vacancies.h), may move the beginning past a range that is known to have
  * only deleted keys. If many deleted keys precede the first row, remembers their range, so that
  * later iterations can skip it. Set `is_applier` if the caller already holds tiers->apply_mutex. */
-int rows_begin_first(struct rows *rows, struct tiers *tiers, bool is_applier, struct tiers_key from,
-                     const struct vacancy_start *start, const struct row **ret_row);
+[[nodiscard]] int rows_begin_first(struct rows *rows, struct tiers *tiers, bool is_applier,
+                                   struct tiers_key from, const struct vacancy_start *start,
+                                   const struct row **ret_row);
 /* Converts a row to the public struct tiers_row, without copying key or value. ret_row->value is
  * NULL if the value is cold or compressed. */
 void rows_describe(const struct row *row, struct tiers_row *ret_row);

@@ -31,10 +31,11 @@ struct tiers_record *record_new(enum tiers_space space, const void *key, size_t 
 
 /* Like record_new, for a value whose digest is known. Returns 0, TIERS_NO_MEMORY, or TIERS_CORRUPT
  * if the value does not fit the digest. */
-int record_checked_new(enum tiers_space space, const void *key, size_t key_len, const void *value,
-                       size_t value_len, const struct tiers_meta *meta,
-                       const struct tiers_claims *claims, uint64_t digest,
-                       struct tiers_record **ret_record);
+[[nodiscard]] int record_checked_new(enum tiers_space space, const void *key, size_t key_len,
+                                     const void *value, size_t value_len,
+                                     const struct tiers_meta *meta,
+                                     const struct tiers_claims *claims, uint64_t digest,
+                                     struct tiers_record **ret_record);
 
 /* Like record_new for a user key, but with the split digest. */
 struct tiers_record *record_split_new(const void *key, size_t key_len, const void *value,

@@ -12,11 +12,11 @@ struct recover_draft {
 
 /* Creates an empty subfolder of `directory`, and sets `draft->path` to it. Call recover_draft_end
  * after a failure, too. */
-int recover_draft_begin(struct recover_draft *draft, const char *directory);
+[[nodiscard]] int recover_draft_begin(struct recover_draft *draft, const char *directory);
 /* Durably replaces the old index by the new one, unless `error` is set, and then removes the
  * subfolder. The new index must be synced and closed. With `keeps_old`, the old index stays as
  * data.mdb.damaged. Returns `error` if that is set, or else the result of the replacement. */
-int recover_draft_end(struct recover_draft *draft, int error, bool keeps_old);
+[[nodiscard]] int recover_draft_end(struct recover_draft *draft, int error, bool keeps_old);
 /* Removes data.mdb.damaged, the old index that an earlier draft has kept. */
 void recover_draft_remove_damaged(const struct recover_draft *draft);
 

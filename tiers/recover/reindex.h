@@ -64,25 +64,28 @@ static inline void reindex_name_copy(struct warm_name *name, const MDB_val *byte
 }
 
 /* Makes sure that a write transaction is open. Commits the current one first if it is full. */
-int reindex_begin(struct reindex *reindex);
-int reindex_commit(struct reindex *reindex);
+[[nodiscard]] int reindex_begin(struct reindex *reindex);
+[[nodiscard]] int reindex_commit(struct reindex *reindex);
 /* Adds a row to the new index. `part` is the row's share of the index's checksum (`sum` in struct
  * warm_totals). Neither `key` nor `row` may point into the new index. */
-int reindex_put(struct reindex *reindex, enum warm_tree tree, const MDB_val *key,
-                const MDB_val *row, uint64_t part);
+[[nodiscard]] int reindex_put(struct reindex *reindex, enum warm_tree tree, const MDB_val *key,
+                              const MDB_val *row, uint64_t part);
 /* Adds a stopgap for the keys between two names of a run, within the key space of `after`. No block
  * of the run may contain any of these keys. */
-int reindex_cover_gap(struct reindex *reindex, const struct warm_name *after,
-                      const struct warm_name *before);
+[[nodiscard]] int reindex_cover_gap(struct reindex *reindex, const struct warm_name *after,
+                                    const struct warm_name *before);
 /* Changes `name` to the highest possible name below it. */
 void reindex_previous_name(struct warm_name *name);
 
 /* Initializes an empty list, and notes the roots of the trie. With `is_old_format`, the trie has
  * the long keys of an earlier format, which get the names that they would have in the base. */
-int reindex_spans_begin(struct reindex_spans *spans, struct reindex *reindex, bool is_old_format);
-int reindex_spans_add(struct reindex_spans *spans, const MDB_val *low, const MDB_val *high);
+[[nodiscard]] int reindex_spans_begin(struct reindex_spans *spans, struct reindex *reindex,
+                                      bool is_old_format);
+[[nodiscard]] int reindex_spans_add(struct reindex_spans *spans, const MDB_val *low,
+                                    const MDB_val *high);
 /* Remembers a link of the old trie. Returns TIERS_NOT_FOUND if the link fails its check. */
-int reindex_spans_link_note(struct reindex_spans *spans, const MDB_val *key, const MDB_val *row);
+[[nodiscard]] int reindex_spans_link_note(struct reindex_spans *spans, const MDB_val *key,
+                                          const MDB_val *row);
 /* Advances `*node` to the next node to which a remembered link leads. The roots come first, with
  * the parent 0. Returns false at the end. */
 bool reindex_spans_node_next(struct reindex_spans *spans, uint64_t *node, uint64_t *ret_parent);
@@ -92,22 +95,22 @@ bool reindex_spans_node_next(struct reindex_spans *spans, uint64_t *node, uint64
 bool reindex_spans_resolve_name(struct reindex_spans *spans, MDB_val *key, struct warm_name *room);
 /* These two add spans for the trie rows between the LMDB keys `low` and `high`. The first covers
  * one node, and the second all known nodes in that range. */
-int reindex_spans_node_add(struct reindex_spans *spans, uint64_t node, const MDB_val *low,
-                           const MDB_val *high);
-int reindex_spans_nodes_add(struct reindex_spans *spans, const MDB_val *low, const MDB_val *high,
-                            bool with_roots);
+[[nodiscard]] int reindex_spans_node_add(struct reindex_spans *spans, uint64_t node,
+                                         const MDB_val *low, const MDB_val *high);
+[[nodiscard]] int reindex_spans_nodes_add(struct reindex_spans *spans, const MDB_val *low,
+                                          const MDB_val *high, bool with_roots);
 /* Forgets the remembered links, and keeps the spans. Call it before the first large value is
  * copied, because the links occupy the tree "values". */
-int reindex_spans_links_drop(struct reindex_spans *spans);
+[[nodiscard]] int reindex_spans_links_drop(struct reindex_spans *spans);
 
 /* Fills the tree "blocks", and commits. Returns TIERS_CORRUPT if nothing tells which keys a missing
  * block had, or if they may be system keys. */
-int reindex_runs(struct reindex *reindex);
+[[nodiscard]] int reindex_runs(struct reindex *reindex);
 /* Turns the rows of an earlier format into blocks, and commits. Call it after reindex_runs.
  * Returns TIERS_CORRUPT if lost rows cannot be covered by stopgaps, or may be system keys. */
-int reindex_rows(struct reindex *reindex);
+[[nodiscard]] int reindex_rows(struct reindex *reindex);
 /* Copies the intact long keys, as the first step of reindex_rows. `*ret_spans` covers the lost
  * keys; the caller frees its `all`, also after a failure. */
-int reindex_long_rows(struct reindex *reindex, struct reindex_spans *ret_spans);
+[[nodiscard]] int reindex_long_rows(struct reindex *reindex, struct reindex_spans *ret_spans);
 
 #endif

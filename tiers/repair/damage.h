@@ -26,8 +26,9 @@ void damage_note(struct tiers *tiers, enum tiers_space space, const void *key, s
                  const struct warm_item *item);
 /* Calls damage_note and damage_await in one step, for a reader that has met a damaged value.
  * Returns the results of damage_await, or TIERS_BUSY if the list has no room now. */
-int damage_meet(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
-                const struct warm_item *item, const struct tiers_record **ret_record);
+[[nodiscard]] int damage_meet(struct tiers *tiers, enum tiers_space space, const void *key,
+                              size_t key_len, const struct warm_item *item,
+                              const struct tiers_record **ret_record);
 /* Gets the state of a listed value's repair. `digest`, the hash of key, value and metadata,
  * identifies the value. Does not block.
  *
@@ -36,7 +37,8 @@ int damage_meet(struct tiers *tiers, enum tiers_space space, const void *key, si
  *   TIERS_STALE     the value was rewritten or replaced: look the key up again
  *   TIERS_CORRUPT   the value is lost, or its repair is postponed
  */
-int damage_await(struct tiers *tiers, uint64_t digest, const struct tiers_record **ret_record);
+[[nodiscard]] int damage_await(struct tiers *tiers, uint64_t digest,
+                               const struct tiers_record **ret_record);
 /* Returns true if the value is lost, and false if a good copy may still arrive. After TIERS_CORRUPT
  * from damage_await, this tells a lost value from a postponed repair. */
 bool damage_is_lost(struct damage *damage, uint64_t digest);

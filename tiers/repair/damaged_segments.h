@@ -91,7 +91,7 @@ void damaged_segments_search_end(struct mover *mover);
 size_t damaged_segments_count(struct mover *mover);
 /* Lists the ids of the kept segments, in no particular order. Returns TIERS_BUSY if compaction has
  * not yet tried some damaged segment, and otherwise 0. Any thread may call it. */
-int damaged_segments_kept(struct mover *mover, uint64_t ret_segments[DAMAGED_SEGMENTS_MAX],
-                          size_t *ret_n);
+[[nodiscard]] int damaged_segments_kept(struct mover *mover,
+                                        uint64_t ret_segments[DAMAGED_SEGMENTS_MAX], size_t *ret_n);
 
 #endif

@@ -75,8 +75,8 @@ unsigned uring_threads_count(struct uring_threads *threads);
  * readable with each completion; it is borrowed, and may be -1. `threads` work for the ring if the
  * system refuses io_uring. On failure returns a TIERS_ code, and `error_text` gets one sentence
  * with the cause. */
-int uring_open(struct uring_threads *threads, unsigned depth, int event_fd, struct uring **ret_ring,
-               char *error_text, size_t error_text_size);
+[[nodiscard]] int uring_open(struct uring_threads *threads, unsigned depth, int event_fd,
+                             struct uring **ret_ring, char *error_text, size_t error_text_size);
 
 /* Frees the ring. Returns false if operations were still in progress, which happens only after
  * uring_wait has failed. The kernel may then still use their buffers: do not free them. */
@@ -109,16 +109,16 @@ unsigned uring_reap(struct uring *ring);
 /* Waits until an operation has completed, then does the same as uring_reap. Returns 0 if none is in
  * progress. Returns -errno if the kernel refuses to work on the ring, which can then no longer be
  * used. */
-int uring_wait(struct uring *ring);
+[[nodiscard]] int uring_wait(struct uring *ring);
 
 /* Submits `op` and waits until it has completed. Does not call its `done`; other operations
  * complete meanwhile. Returns the result. If the ring itself has failed, op->under_way is still
  * true. */
-int uring_run(struct uring *ring, struct uring_op *op);
+[[nodiscard]] int uring_run(struct uring *ring, struct uring_op *op);
 
 /* The TIERS_ code for an errno value, positive or negative; 0 for 0. A lack of descriptors counts
  * as TIERS_NO_MEMORY. */
-int uring_status(int error);
+[[nodiscard]] int uring_status(int error);
 
 /* A hook for tests. It sees each operation of every ring before it starts, on the thread that
  * submits it. */

@@ -49,12 +49,12 @@ struct uring {
 
 /* Opens a ring that uses io_uring, and checks that it works. Returns 0, or -errno with the cause in
  * `error_text`. */
-int uring_kernel_open(const struct uring *common, struct uring **ret_ring, char *error_text,
-                      size_t error_text_size);
+[[nodiscard]] int uring_kernel_open(const struct uring *common, struct uring **ret_ring,
+                                    char *error_text, size_t error_text_size);
 /* Opens a ring that uses threads. `reason` tells why io_uring cannot be used. Returns 0 or -ENOMEM.
  */
-int uring_threads_open(struct uring_threads *threads, const struct uring *common,
-                       const char *reason, struct uring **ret_ring);
+[[nodiscard]] int uring_threads_open(struct uring_threads *threads, const struct uring *common,
+                                     const char *reason, struct uring **ret_ring);
 
 /* ---- The worker threads that replace io_uring (uring_threads.c) ---- */
 

@@ -24,22 +24,22 @@ struct warm_appender {
 void warm_appender_begin(struct warm_appender *appender, struct warm_run *run);
 /* Adds an entry to the current block, and first writes that block if it is full. The item must fit
  * into a block. */
-int warm_append(struct warm_write *write, struct warm_appender *appender,
-                const struct warm_entry *entry);
+[[nodiscard]] int warm_append(struct warm_write *write, struct warm_appender *appender,
+                              const struct warm_entry *entry);
 /* Writes the current block, unless it is empty. The caller may append further entries afterwards.
  */
-int warm_append_end(struct warm_write *write, struct warm_appender *appender);
+[[nodiscard]] int warm_append_end(struct warm_write *write, struct warm_appender *appender);
 
 /* Reserves a row in the tree "values" for an item that does not go into a block. On entry,
  * `entry->item` has only a size. The caller encodes the item at *ret_item. Afterwards `entry->item`
  * is the key of the new row, which is stored in `room`. */
-int warm_append_value(struct warm_write *write, struct warm_entry *entry, unsigned char room[8],
-                      void **ret_item);
+[[nodiscard]] int warm_append_value(struct warm_write *write, struct warm_entry *entry,
+                                    unsigned char room[8], void **ret_item);
 
 /* Deletes a row, and subtracts `part`, its share, from the sum. Returns TIERS_CORRUPT if the row is
  * missing. */
-int warm_row_delete(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
-                    uint64_t part);
+[[nodiscard]] int warm_row_delete(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
+                                  uint64_t part);
 /* Adds `part`, the share of the row `key`, to the sum. The scrubber recomputes the sum in the
  * background. If it has already passed that row, the commit corrects the scrubber's sum too. */
 void warm_sum_add(struct warm_write *write, enum warm_tree tree, const MDB_val *key, uint64_t part);

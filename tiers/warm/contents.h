@@ -11,7 +11,7 @@
 /* Opens or creates the trees in warm->env, and loads the contents into `warm`, in one write
  * transaction. Returns 0, TIERS_VERSION for an unknown format, TIERS_CORRUPT or another TIERS_*
  * error, with a message in `error_text`. */
-int warm_contents_load(struct warm *warm, const char *directory, char *error_text,
-                       size_t error_text_size);
+[[nodiscard]] int warm_contents_load(struct warm *warm, const char *directory, char *error_text,
+                                     size_t error_text_size);
 
 #endif

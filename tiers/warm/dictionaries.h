@@ -42,20 +42,21 @@ void warm_dictionaries_free(struct warm_dictionaries *set);
 
 /* Adds a dictionary to a set that has room, and takes a reference to it. Returns 0 or
  * TIERS_NO_MEMORY. */
-int warm_dictionaries_add(struct warm_dictionaries *set, struct cold_dictionary *dictionary);
+[[nodiscard]] int warm_dictionaries_add(struct warm_dictionaries *set,
+                                        struct cold_dictionary *dictionary);
 
 /* Returns the number of the dictionary with this checksum, or 0 if the set lacks it. */
 unsigned warm_dictionaries_find(const struct warm_dictionaries *set, uint64_t checksum);
 
 /* Fills an empty set from its row. Returns 0, TIERS_CORRUPT or TIERS_NO_MEMORY. */
-int warm_dictionaries_load(struct warm_dictionaries *set, const MDB_val *row);
+[[nodiscard]] int warm_dictionaries_load(struct warm_dictionaries *set, const MDB_val *row);
 /* Whether the row passes its checksum. */
 bool warm_dictionaries_intact(const MDB_val *row);
 /* Gets the row, or its duplicate if the row is damaged and has one. Returns an error of LMDB. */
-int warm_dictionaries_get(MDB_txn *txn, MDB_dbi meta, MDB_val *ret_row);
+[[nodiscard]] int warm_dictionaries_get(MDB_txn *txn, MDB_dbi meta, MDB_val *ret_row);
 bool warm_dictionaries_have_duplicate(MDB_txn *txn, MDB_dbi meta);
 /* Writes the row, and writes or deletes its duplicate. Returns an error of LMDB. */
-int warm_dictionaries_put(const struct warm_dictionaries *set, bool with_duplicate, MDB_txn *txn,
-                          MDB_dbi meta);
+[[nodiscard]] int warm_dictionaries_put(const struct warm_dictionaries *set, bool with_duplicate,
+                                        MDB_txn *txn, MDB_dbi meta);
 
 #endif

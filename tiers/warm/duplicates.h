@@ -41,22 +41,22 @@ bool warm_duplicate_exists(struct warm_view *view, const MDB_val *name);
 
 /* Adds the duplicates that this block and its rows in "values" should have. `name` must not point
  * into LMDB's map. */
-int warm_duplicates_add(struct warm_write *write, const MDB_val *name);
+[[nodiscard]] int warm_duplicates_add(struct warm_write *write, const MDB_val *name);
 /* Deletes a block and its duplicate. Returns TIERS_CORRUPT if one of them fails its checksum,
  * because LMDB may then be unable to free its page. */
-int warm_duplicates_delete(struct warm_write *write, const MDB_val *name);
+[[nodiscard]] int warm_duplicates_delete(struct warm_write *write, const MDB_val *name);
 /* Deletes a row of the tree "values" and its duplicate. A copy that fails its checksum stays in the
  * tree, unused. */
-int warm_duplicates_delete_value(struct warm_write *write, uint64_t id);
+[[nodiscard]] int warm_duplicates_delete_value(struct warm_write *write, uint64_t id);
 
 /* Records that some duplicates may be missing, by deleting the row "twins". *ret_were_all tells
  * whether that row existed; the pointer may be NULL. */
-int warm_duplicates_mark_incomplete(struct warm_write *write, bool *ret_were_all);
+[[nodiscard]] int warm_duplicates_mark_incomplete(struct warm_write *write, bool *ret_were_all);
 
 /* Whether warm_duplicates_step still has work. Call it on the writing thread. */
 bool warm_duplicates_due(const struct warm *warm);
 /* Adds duplicates for rows that were written before the index was alone. Each call does the next
  * part of this work, in one transaction of about `bytes`. */
-int warm_duplicates_step(struct warm *warm, uint64_t bytes);
+[[nodiscard]] int warm_duplicates_step(struct warm *warm, uint64_t bytes);
 
 #endif

@@ -17,7 +17,7 @@
 #include "warm/table.h"
 
 /* Writes the row "filters". Call it before a commit. Returns an error of LMDB. */
-int warm_filter_files_row_put(const struct warm_view *view);
+[[nodiscard]] int warm_filter_files_row_put(const struct warm_view *view);
 /* Writes the files of new runs, and removes those of runs that are gone. Call it after a commit;
  * `before` is the previous list of runs. */
 void warm_filter_files_save(const struct warm *warm, const struct warm_runs *before);

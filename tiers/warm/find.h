@@ -26,23 +26,26 @@ struct warm_finger {
 
 /* Finds the first block of a run whose name is at least *name, or above *name if `strictly_after`
  * is set. Sets *name to the block's name. Does not read the block. */
-int warm_find_block(struct warm_view *view, bool strictly_after, MDB_val *name, MDB_val *ret_data);
+[[nodiscard]] int warm_find_block(struct warm_view *view, bool strictly_after, MDB_val *name,
+                                  MDB_val *ret_data);
 /* Finds the key of `name` in the given block. Sets *ret_is_in_gap if the key lies outside the
  * block's range. The block then does not prove that its run lacks the key (warm/lmdb/gaps.h). */
-int warm_find_in_block(const struct warm_name *name, const MDB_val *block_name, const MDB_val *data,
-                       struct warm_entry *ret_entry, bool *ret_is_in_gap);
+[[nodiscard]] int warm_find_in_block(const struct warm_name *name, const MDB_val *block_name,
+                                     const MDB_val *data, struct warm_entry *ret_entry,
+                                     bool *ret_is_in_gap);
 /* Returns the page of the first block that a look-up of the key would read, or NULL. Overwrites the
  * run id in `name`. */
 void *warm_find_page(struct warm_view *view, struct warm_name *name);
 /* Finds the newest entry of a key, which may be a deletion. Overwrites the run id in `name`. */
-int warm_find_entry(struct warm_view *view, struct warm_name *name, struct warm_entry *ret_entry);
+[[nodiscard]] int warm_find_entry(struct warm_view *view, struct warm_name *name,
+                                  struct warm_entry *ret_entry);
 /* Decodes the item of an entry, which must be the newest of its key. Returns TIERS_NOT_FOUND for a
  * deletion. */
-int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
-                   struct warm_item *ret_item);
+[[nodiscard]] int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
+                                 struct warm_item *ret_item);
 
 /* Splits a row of the tree "values" into its key and its encoded item. */
-int warm_value_row_decode(const MDB_val *row, struct warm_entry *ret_entry);
+[[nodiscard]] int warm_value_row_decode(const MDB_val *row, struct warm_entry *ret_entry);
 /* Whether the item in a row of the tree "values" passes its checksum. */
 bool warm_value_row_is_sound(const MDB_val *row);
 

@@ -78,25 +78,27 @@ static inline bool warm_long_is_link(size_t row_key_len)
 void warm_long_row_first(enum tiers_space space, const MDB_val *key, struct warm_long_row *ret_row);
 /* Follows the link `row`, and replaces it with the next row on the path. Returns MDB_NOTFOUND if
  * the link does not exist. */
-int warm_long_row_next(const struct warm_long_keys *keys, const MDB_val *key,
-                       struct warm_long_row *row);
+[[nodiscard]] int warm_long_row_next(const struct warm_long_keys *keys, const MDB_val *key,
+                                     struct warm_long_row *row);
 /* Follows all links on the path to a key, and builds the row of its leaf. After a failure, *ret_row
  * is the link that failed. */
-int warm_long_row_last(const struct warm_long_keys *keys, const MDB_val *key,
-                       struct warm_long_row *ret_row);
+[[nodiscard]] int warm_long_row_last(const struct warm_long_keys *keys, const MDB_val *key,
+                                     struct warm_long_row *ret_row);
 
 /* Gets the encoded item of a key. */
-int warm_long_get(const struct warm_long_keys *keys, const MDB_val *key, MDB_val *ret_item);
+[[nodiscard]] int warm_long_get(const struct warm_long_keys *keys, const MDB_val *key,
+                                MDB_val *ret_item);
 /* Finds the first long key that is at least `from`, or above `from` if `strictly_after` is set.
  * `from` may be short or empty. */
-int warm_long_seek(const struct warm_long_keys *keys, const MDB_val *from, bool strictly_after,
-                   MDB_val *ret_key, MDB_val *ret_item);
+[[nodiscard]] int warm_long_seek(const struct warm_long_keys *keys, const MDB_val *from,
+                                 bool strictly_after, MDB_val *ret_key, MDB_val *ret_item);
 /* Whether the tree has long keys, of any space. */
 bool warm_long_any(MDB_txn *txn, MDB_dbi tree);
 /* Reserves room for the key's item, like mdb_put with MDB_RESERVE. The caller sets the size of
  * `item`, and receives the address to fill. */
-int warm_long_reserve(const struct warm_long_keys *keys, const MDB_val *key, MDB_val *item);
-int warm_long_delete(const struct warm_long_keys *keys, const MDB_val *key);
+[[nodiscard]] int warm_long_reserve(const struct warm_long_keys *keys, const MDB_val *key,
+                                    MDB_val *item);
+[[nodiscard]] int warm_long_delete(const struct warm_long_keys *keys, const MDB_val *key);
 
 struct warm_long_leaf {
     enum tiers_space space;
@@ -104,6 +106,7 @@ struct warm_long_leaf {
 };
 /* Checks and decodes a leaf row, but does not check its item. Returns MDB_NOTFOUND for an intact
  * link. */
-int warm_long_decode(const MDB_val *row_key, const MDB_val *data, struct warm_long_leaf *ret_leaf);
+[[nodiscard]] int warm_long_decode(const MDB_val *row_key, const MDB_val *data,
+                                   struct warm_long_leaf *ret_leaf);
 
 #endif

@@ -20,7 +20,7 @@
 /* Whether warm_minor_step has work. A *minor* merge joins the newest runs once four of them have
  * about the same size, and the index has more than `runs_max` runs. */
 bool warm_minor_due(const struct warm *warm, size_t runs_max);
-int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes);
+[[nodiscard]] int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes);
 
 /* *Freezes* the run in which a minor merge or warm_filters_step has just met damage, and all older
  * runs: minor merges and the computing of filters skip them from now on. Returns false if too many
@@ -30,17 +30,17 @@ bool warm_runs_freeze(struct warm *warm);
 /* Does one step of the *major* merge, which moves the entries of all runs, and the rows of an
  * earlier format, into the base. Successive steps cycle through the keys, and skip ranges that only
  * the base has. Sets *ret_is_last when a round over all keys has ended. */
-int warm_major_step(struct warm *warm, uint64_t bytes, bool *ret_is_last);
+[[nodiscard]] int warm_major_step(struct warm *warm, uint64_t bytes, bool *ret_is_last);
 /* Works like warm_major_step, but a step that begins before this user key stops just after it at
  * the latest. `key_len` 0 sets no such limit. */
-int warm_major_step_to(struct warm *warm, const void *key, size_t key_len, uint64_t bytes,
-                       bool *ret_is_last);
+[[nodiscard]] int warm_major_step_to(struct warm *warm, const void *key, size_t key_len,
+                                     uint64_t bytes, bool *ret_is_last);
 
 /* Whether the base may still have item blocks. Merges convert only the blocks that they change. */
 bool warm_convert_due(const struct warm *warm);
 /* Converts the next item blocks of the base. Call it only while the other runs have none, as after
  * a round of the major merge that has begun since warm_open. The last step stores that fact. */
-int warm_convert_step(struct warm *warm, uint64_t bytes);
+[[nodiscard]] int warm_convert_step(struct warm *warm, uint64_t bytes);
 
 struct record_range;
 /* Allocates a *span*: a range of user keys that warm_span_step is to merge into the base. The
@@ -50,12 +50,13 @@ struct warm_span *warm_span_new(const struct record_range *range);
  * (tiers/kept.h). */
 struct warm_span *warm_span_new_kept(void);
 /* Merges the first part of the span into the base, and shrinks the span by that part. */
-int warm_span_step(struct warm *warm, struct warm_span *span, uint64_t bytes, bool *ret_is_done);
+[[nodiscard]] int warm_span_step(struct warm *warm, struct warm_span *span, uint64_t bytes,
+                                 bool *ret_is_done);
 
 /* Whether a reader has reported a range with many tombstones, the entries of deleted keys. */
 bool warm_tombstones_due(struct warm *warm);
 /* Does one step of a major merge over the reported range, which removes its tombstones. */
-int warm_tombstones_step(struct warm *warm, uint64_t bytes);
+[[nodiscard]] int warm_tombstones_step(struct warm *warm, uint64_t bytes);
 struct warm_name;
 struct MDB_val;
 /* Reports a range in which a reader had to skip many tombstones. The report is ignored while
@@ -72,6 +73,6 @@ uint64_t warm_lists_take(struct warm *warm);
  * (warm/filter_file.h). So after opening, look-ups must read every run whose filter is still
  * missing. */
 bool warm_filters_due(const struct warm *warm);
-int warm_filters_step(struct warm *warm, uint64_t bytes);
+[[nodiscard]] int warm_filters_step(struct warm *warm, uint64_t bytes);
 
 #endif

@@ -23,9 +23,9 @@ struct warm_range {
     bool is_done; /* Result: nothing is left in the range */
 };
 
-int warm_merge_range(struct warm_write *write, struct warm_range *range);
+[[nodiscard]] int warm_merge_range(struct warm_write *write, struct warm_range *range);
 /* Rewrites the target's item blocks as column blocks, without taking entries from other runs. Here
  * `progress` is the last key of the block that was handled last. */
-int warm_merge_range_convert(struct warm_write *write, struct warm_range *range);
+[[nodiscard]] int warm_merge_range_convert(struct warm_write *write, struct warm_range *range);
 
 #endif

@@ -20,7 +20,7 @@ struct warm_moves;
 
 /* Notes that the transaction moves the key, which is above all keys that it has moved so far.
  * Returns 0 or TIERS_NO_MEMORY. */
-int warm_moves_note(struct warm_write *write, const MDB_val *key);
+[[nodiscard]] int warm_moves_note(struct warm_write *write, const MDB_val *key);
 /* Completes the notes of a transaction. Call it after warm_run_end, and before the commit. */
 void warm_moves_end(struct warm_write *write);
 /* Whether it is certain that no commit after the transaction `since` has moved the key. `since` has

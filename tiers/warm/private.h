@@ -184,42 +184,42 @@ static inline bool warm_is_alone(const struct warm *warm)
 
 /* Opens an index like warm_open, but read-only. Checks the structure of the whole file, but no
  * block and no item. */
-int warm_open_damaged(const char *directory, struct warm **ret_warm, char *error_text,
-                      size_t error_text_size);
+[[nodiscard]] int warm_open_damaged(const char *directory, struct warm **ret_warm, char *error_text,
+                                    size_t error_text_size);
 
 /* Checks a whole index, which must be closed. Returns 0 if it has no damage, or only damaged blocks
  * and items, with which the engine can go on serving. */
-int warm_structure_check(const char *directory);
+[[nodiscard]] int warm_structure_check(const char *directory);
 /* Works like warm_structure_check. Also tells whether blocks or items are damaged, and describes
  * the damage in `error_text`. */
-int warm_index_check(const char *directory, bool *ret_has_damaged_blocks, char *error_text,
-                     size_t error_text_size);
+[[nodiscard]] int warm_index_check(const char *directory, bool *ret_has_damaged_blocks,
+                                   char *error_text, size_t error_text_size);
 /* Opens a file for reads that bypass the page cache, if the file system supports them. Tests that
  * by a read into `page`, which must be aligned. Returns what file_open returns. */
-int warm_uncached_open(const char *path, void *page, size_t page_bytes);
+[[nodiscard]] int warm_uncached_open(const char *path, void *page, size_t page_bytes);
 /* Locks the directory against other processes. The caller closes *ret_fd, which is set after some
  * failures, too. */
-int warm_directory_lock(const char *directory, int *ret_fd, char *error_text,
-                        size_t error_text_size);
+[[nodiscard]] int warm_directory_lock(const char *directory, int *ret_fd, char *error_text,
+                                      size_t error_text_size);
 
 /* Translates a result of LMDB (0, an MDB_ code or an errno value) into 0 or a TIERS_ code. For
  * TIERS_CORRUPT, notes the caller as the place that has found the damage (base/damage_site.h). */
 #define warm_error(lmdb_error) warm_error_at(lmdb_error, __FILE__, __LINE__)
-int warm_error_at(int lmdb_error, const char *file, int line);
+[[nodiscard]] int warm_error_at(int lmdb_error, const char *file, int line);
 
 /* Writes the row that names the format. Returns an error of LMDB. */
-int warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format);
+[[nodiscard]] int warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format);
 /* Reads the format. Returns TIERS_CORRUPT if its row is missing or damaged, and TIERS_VERSION if
  * the format is unknown. */
-int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format);
+[[nodiscard]] int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format);
 
 /* Write and look for the empty row which says that no item block is left. The first returns an error
  * of LMDB. A lost row only costs another search for such blocks. */
-int warm_converted_put(const struct warm *warm, MDB_txn *txn);
+[[nodiscard]] int warm_converted_put(const struct warm *warm, MDB_txn *txn);
 bool warm_converted_get(const struct warm *warm, MDB_txn *txn);
 
 /* Opens the trees "blocks" and "values". Returns an error of LMDB. */
-int warm_run_trees_open(struct warm *warm, MDB_txn *txn, unsigned flags);
+[[nodiscard]] int warm_run_trees_open(struct warm *warm, MDB_txn *txn, unsigned flags);
 
 /* Returns the snapshot's LMDB transaction, cursors and list of runs, as a struct warm_view. Call it
  * between warm_read_begin and warm_read_end. */
@@ -235,11 +235,12 @@ void warm_unmap(struct warm_view *view, const void *value, size_t value_len);
  * its pages anew, and no durable page refers to the old ones. */
 #define warm_write_error(write, lmdb_error)                                                        \
     warm_write_error_at(write, lmdb_error, __FILE__, __LINE__)
-int warm_write_error_at(const struct warm_write *write, int lmdb_error, const char *file, int line);
+[[nodiscard]] int warm_write_error_at(const struct warm_write *write, int lmdb_error,
+                                      const char *file, int line);
 /* Begins a write transaction like warm_write_begin, for a caller that puts and deletes no items. */
-int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write);
+[[nodiscard]] int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write);
 /* Completes the new run, and adds it to the list. Call it before the commit. */
-int warm_run_end(struct warm_write *write);
+[[nodiscard]] int warm_run_end(struct warm_write *write);
 /* Updates two totals when an entry becomes (`sign` 1) or ceases to be (-1) the newest of its key:
  * the estimated size of all newest entries, and the bytes of values that could move to the cold
  * tier. */
@@ -250,21 +251,21 @@ void warm_live_count(struct warm_write *write, const struct warm_entry *entry,
 void warm_kept_count(struct warm_write *write, size_t key_len, const struct warm_item *item,
                      int sign);
 /* Writes the row with the totals of kept versions. Returns an error of LMDB. */
-int warm_kept_put(const struct warm_kept *kept, MDB_txn *txn, MDB_dbi meta);
+[[nodiscard]] int warm_kept_put(const struct warm_kept *kept, MDB_txn *txn, MDB_dbi meta);
 /* Loads the totals of kept versions. Returns TIERS_CORRUPT if their row is damaged, or is missing
  * in a format that has it. */
-int warm_kept_load(struct warm *warm, MDB_txn *txn);
+[[nodiscard]] int warm_kept_load(struct warm *warm, MDB_txn *txn);
 
 /* Counts a cold record as live in its segment, because an item now points to it. If the segment has
  * no row yet, one is made; the caller may set the segment's size later in the transaction. */
-int warm_segment_live_add(struct warm_write *write, const struct warm_item *item);
+[[nodiscard]] int warm_segment_live_add(struct warm_write *write, const struct warm_item *item);
 /* Subtracts a live record, because the item that pointed to it is gone. If the segment's row did
  * not count the record, this call or the commit fails with TIERS_CORRUPT. */
-int warm_segment_live_remove(struct warm_write *write, const struct warm_item *item);
+[[nodiscard]] int warm_segment_live_remove(struct warm_write *write, const struct warm_item *item);
 /* Writes the buffered `changes` into the rows of their segments. Call it before the commit. */
-int warm_segment_changes_put(struct warm_write *write);
+[[nodiscard]] int warm_segment_changes_put(struct warm_write *write);
 
 /* Sets the fields of `usage` that are computed from LMDB's trees and from the list of runs. */
-int warm_usage_measure(const struct warm_view *view, struct warm_usage *usage);
+[[nodiscard]] int warm_usage_measure(const struct warm_view *view, struct warm_usage *usage);
 
 #endif

@@ -19,15 +19,15 @@
 /* Returns the serial number of the last finished purge. A missing or damaged row gives 0, so that
  * the purges are repeated. */
 uint64_t warm_purged_get(struct warm *warm);
-int warm_purged_put(struct warm *warm, uint64_t serial);
+[[nodiscard]] int warm_purged_put(struct warm *warm, uint64_t serial);
 
 /* Stores the sample keys of a dictionary that was just trained. If 64 such rows exist, deletes one
  * of them first. */
-int warm_sample_keys_put(struct warm *warm, const struct cold_dictionary *dictionary);
+[[nodiscard]] int warm_sample_keys_put(struct warm *warm, const struct cold_dictionary *dictionary);
 /* Deletes the rows of sample keys that contain one of `keys`, or are damaged. */
-int warm_sample_keys_forget(struct warm *warm, const struct record_ranges *keys);
+[[nodiscard]] int warm_sample_keys_forget(struct warm *warm, const struct record_ranges *keys);
 /* Returns 0 if the dictionary has a row of sample keys, and TIERS_NOT_FOUND if not. */
-int warm_sample_keys_find(struct warm *warm, uint64_t checksum);
+[[nodiscard]] int warm_sample_keys_find(struct warm *warm, uint64_t checksum);
 
 /* Whether the dictionary with this checksum may have been trained on one of `keys`. Any thread may
  * call it, within a snapshot. */

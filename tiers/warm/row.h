@@ -56,19 +56,20 @@ uint64_t warm_segment_id(const MDB_val *key);
 /* The following functions encode and decode one kind of row each. They take the row's key for the
  * checksum, unless that key is a constant. Decoders return 0 or TIERS_CORRUPT. */
 void warm_numbers_encode(const MDB_val *key, const uint64_t *numbers, size_t n, unsigned char *out);
-int warm_numbers_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_numbers, size_t n);
+[[nodiscard]] int warm_numbers_decode(const MDB_val *key, const MDB_val *data,
+                                      uint64_t *ret_numbers, size_t n);
 void warm_segment_row_encode(const struct warm_segment_row *row,
                              const unsigned char key[WARM_SEGMENT_KEY_BYTES],
                              unsigned char ret_bytes[WARM_SEGMENT_ROW_BYTES]);
-int warm_segment_row_decode(const MDB_val *key, const MDB_val *data,
-                            struct warm_segment_row *ret_row);
+[[nodiscard]] int warm_segment_row_decode(const MDB_val *key, const MDB_val *data,
+                                          struct warm_segment_row *ret_row);
 void warm_number_encode(const MDB_val *key, uint64_t number,
                         unsigned char ret_bytes[WARM_NUMBER_ROW_BYTES]);
-int warm_number_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_number);
+[[nodiscard]] int warm_number_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_number);
 void warm_position_encode(const struct tiers_position *position,
                           unsigned char ret_bytes[WARM_POSITION_ROW_BYTES]);
-int warm_position_decode(const MDB_val *data, struct tiers_position *ret_position);
+[[nodiscard]] int warm_position_decode(const MDB_val *data, struct tiers_position *ret_position);
 void warm_next_segment_encode(uint64_t id, unsigned char ret_bytes[WARM_NEXT_SEGMENT_ROW_BYTES]);
-int warm_next_segment_decode(const MDB_val *data, uint64_t *ret_id);
+[[nodiscard]] int warm_next_segment_decode(const MDB_val *data, uint64_t *ret_id);
 
 #endif

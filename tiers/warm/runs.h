@@ -95,8 +95,8 @@ void warm_runs_tidy(struct warm_runs *runs);
 uint64_t warm_runs_select(const struct warm_runs *runs, const MDB_val *key);
 
 /* Fills an empty list from its row, with empty filters. 0, TIERS_CORRUPT, TIERS_NO_MEMORY. */
-int warm_runs_load(struct warm_runs *runs, MDB_txn *txn, MDB_dbi meta);
+[[nodiscard]] int warm_runs_load(struct warm_runs *runs, MDB_txn *txn, MDB_dbi meta);
 /* Writes the list into its row. Returns an error of LMDB. */
-int warm_runs_put(const struct warm_runs *runs, MDB_txn *txn, MDB_dbi meta);
+[[nodiscard]] int warm_runs_put(const struct warm_runs *runs, MDB_txn *txn, MDB_dbi meta);
 
 #endif

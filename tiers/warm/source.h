@@ -34,12 +34,13 @@ void warm_source_begin(struct warm_source *source, uint8_t run);
  * moves to the start of the first block that ends at or after `key`, so the entry may be below
  * `key`. A source of rows has no blocks: without `strictly_after`, it moves to the first row at or
  * after `key`. */
-int warm_source_enter(struct warm_source *source, struct warm_view *view, const MDB_val *key,
-                      bool strictly_after);
+[[nodiscard]] int warm_source_enter(struct warm_source *source, struct warm_view *view,
+                                    const MDB_val *key, bool strictly_after);
 /* Moves to the first entry at or above `key`, which must not point into the source. */
-int warm_source_seek(struct warm_source *source, struct warm_view *view, const MDB_val *key);
+[[nodiscard]] int warm_source_seek(struct warm_source *source, struct warm_view *view,
+                                   const MDB_val *key);
 
-static inline int warm_source_next(struct warm_source *source, struct warm_view *view)
+[[nodiscard]] static inline int warm_source_next(struct warm_source *source, struct warm_view *view)
 {
     if (warm_block_is_at_end(&source->block)) {
         return warm_source_enter(source, view, &source->entry.key, true);

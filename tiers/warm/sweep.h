@@ -22,7 +22,7 @@ void warm_samples_begin_anew(struct warm *warm, bool begins_anew);
 bool warm_dictionary_is_wanted(const struct warm *warm, const struct cold_dictionary *dictionary);
 /* Adds a dictionary, and takes a reference to it. The next transaction stores and uses it. Returns
  * 0 or TIERS_NO_MEMORY. */
-int warm_dictionary_add(struct warm *warm, struct cold_dictionary *dictionary);
+[[nodiscard]] int warm_dictionary_add(struct warm *warm, struct cold_dictionary *dictionary);
 /* Returns the newest dictionary, or NULL. The pointer is borrowed, and valid until the next is
  * added. */
 struct cold_dictionary *warm_dictionary_newest(const struct warm *warm);
@@ -34,15 +34,15 @@ void warm_samples_forget(struct warm *warm);
  * function starts to *retire* all dictionaries: new values are compressed without a dictionary, and
  * a pass is scheduled to rewrite the values that use one. A restart forgets this state. The errors
  * are those of warm_read_begin. */
-int warm_dictionaries_retire_if_needed(struct warm *warm);
+[[nodiscard]] int warm_dictionaries_retire_if_needed(struct warm *warm);
 bool warm_dictionaries_are_retiring(const struct warm *warm);
 /* Removes all dictionaries. Call it only when no run of any snapshot needs them. The next pass
  * gathers samples for a new dictionary. The errors are those of warm_write_commit; retry after an
  * error. */
-int warm_dictionaries_drop(struct warm *warm);
+[[nodiscard]] int warm_dictionaries_drop(struct warm *warm);
 
 bool warm_sweep_due(const struct warm *warm);
 /* Sweeps about 2 MiB of values in one transaction. The errors are those of warm_write_commit. */
-int warm_sweep_step(struct warm *warm);
+[[nodiscard]] int warm_sweep_step(struct warm *warm);
 
 #endif

@@ -36,6 +36,7 @@ void warm_sweep_state_count(struct warm_sweep_state *sweep_state, enum tiers_spa
 void warm_sweep_state_load(struct warm_sweep_state *sweep_state, MDB_txn *txn, MDB_dbi meta,
                            bool has_user_keys);
 /* Stores the row "sums" in a write transaction. Returns an error of LMDB. */
-int warm_sweep_state_put(const struct warm_sweep_state *sweep_state, MDB_txn *txn, MDB_dbi meta);
+[[nodiscard]] int warm_sweep_state_put(const struct warm_sweep_state *sweep_state, MDB_txn *txn,
+                                       MDB_dbi meta);
 
 #endif

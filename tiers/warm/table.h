@@ -55,19 +55,20 @@ struct warm_view {
 
 struct warm_long_keys warm_table_long_keys(const struct warm_view *view, enum warm_tree tree);
 
-int warm_table_get(struct warm_view *view, enum warm_tree tree, const MDB_val *key,
-                   MDB_val *ret_data);
+[[nodiscard]] int warm_table_get(struct warm_view *view, enum warm_tree tree, const MDB_val *key,
+                                 MDB_val *ret_data);
 /* Finds the first row at or after *key, or strictly after it if `strictly_after` is set. *key may
  * be empty, and is replaced by the row's key. */
-int warm_table_seek(struct warm_view *view, enum warm_tree tree, bool strictly_after, MDB_val *key,
-                    MDB_val *ret_data);
+[[nodiscard]] int warm_table_seek(struct warm_view *view, enum warm_tree tree, bool strictly_after,
+                                  MDB_val *key, MDB_val *ret_data);
 /* Moves to the row after the one that the last call has found. Leaves out long keys. */
-int warm_table_step(struct warm_view *view, enum warm_tree tree, MDB_val *ret_key,
-                    MDB_val *ret_data);
+[[nodiscard]] int warm_table_step(struct warm_view *view, enum warm_tree tree, MDB_val *ret_key,
+                                  MDB_val *ret_data);
 /* Reserves a row, like mdb_put with MDB_RESERVE. The caller sets the size of `data`, and receives
  * the address to fill. */
-int warm_table_reserve(struct warm_view *view, enum warm_tree tree, const MDB_val *key,
-                       MDB_val *data);
-int warm_table_delete(struct warm_view *view, enum warm_tree tree, const MDB_val *key);
+[[nodiscard]] int warm_table_reserve(struct warm_view *view, enum warm_tree tree,
+                                     const MDB_val *key, MDB_val *data);
+[[nodiscard]] int warm_table_delete(struct warm_view *view, enum warm_tree tree,
+                                    const MDB_val *key);
 
 #endif

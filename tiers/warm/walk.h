@@ -30,8 +30,9 @@ void warm_walk_free(struct warm_walk *walk);
 
 /* Finds the entry of the first key after `after`, which may be empty. The entry is valid until
  * the next call. walk->name gets a copy of its key. The call is fast if `after` is the key that was returned last. */
-int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_space space,
-                   const MDB_val *after, const struct warm_entry **ret_entry);
+[[nodiscard]] int warm_walk_next(struct warm_walk *walk, struct warm_view *view,
+                                 enum tiers_space space, const MDB_val *after,
+                                 const struct warm_entry **ret_entry);
 /* Skips the damaged block after TIERS_CORRUPT, by setting walk->name to the block's last key.
  * Returns false if no block was the cause. */
 bool warm_walk_skip_damage(struct warm_walk *walk);

@@ -127,16 +127,16 @@ struct warm_segment {
  * After TIERS_CORRUPT, error_text describes the damage. TIERS_LOCKED means that another process, or
  * another `struct warm` of this process, has the index open.
  */
-int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
-              struct warm **ret_warm, char *error_text, size_t error_text_size);
+[[nodiscard]] int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
+                            struct warm **ret_warm, char *error_text, size_t error_text_size);
 /* Appends the source location at which this thread has last found damage (base/damage_site.h) to
  * `error_text`, which may be NULL. Returns that location, and clears the thread's record of it.
  * Call it after TIERS_CORRUPT from warm_open. */
 struct damage_site warm_damage_site_append(char *error_text, size_t error_text_size);
 /* Opens an index for which warm_open has returned TIERS_CORRUPT. Succeeds if only blocks or items
  * are damaged, and LMDB's trees are sound. */
-int warm_open_tolerant(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
-                       struct warm **ret_warm);
+[[nodiscard]] int warm_open_tolerant(const char *directory, uint64_t map_bytes,
+                                     uint64_t check_bytes_max, struct warm **ret_warm);
 void warm_close(struct warm *warm);
 /* Whether the hashes of all items added up to their stored sum (the state hash) when the index was
  * opened. If not, keys are lost. Also true if they were not compared: the file was too large, is
@@ -183,26 +183,27 @@ void warm_sync_skip(struct warm *warm);
 /* Returns an id above those of all segments so far. Any thread may call it. */
 uint64_t warm_segment_next_id(struct warm *warm);
 
-int warm_read_open(struct warm *warm, struct warm_read **ret_read);
+[[nodiscard]] int warm_read_open(struct warm *warm, struct warm_read **ret_read);
 void warm_read_close(struct warm_read *read);
 /* warm_read_begin takes the newest snapshot, and warm_read_end releases it. A snapshot pins pages:
  * end it soon. */
-int warm_read_begin(struct warm_read *read);
+[[nodiscard]] int warm_read_begin(struct warm_read *read);
 void warm_read_end(struct warm_read *read);
 /* Begins a new snapshot, unless the open one already includes every finished commit. */
-int warm_read_refresh(struct warm_read *read);
+[[nodiscard]] int warm_read_refresh(struct warm_read *read);
 /* Ends the snapshot, if one is open. */
 void warm_read_rest(struct warm_read *read);
 /* Looks up the item of a key in the open snapshot. Returns 0, TIERS_NOT_FOUND, TIERS_CORRUPT or
  * TIERS_IO. The call is faster if the key is near the previous key. */
-int warm_get(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
-             struct warm_item *ret_item);
+[[nodiscard]] int warm_get(struct warm_read *read, enum tiers_space space, const void *key,
+                           size_t key_len, struct warm_item *ret_item);
 /* Whether the open snapshot has a kept version in the cold tier. */
 bool warm_read_has_kept(const struct warm_read *read);
 /* Works like warm_get. If the result is 0 or TIERS_NOT_FOUND, also sets *ret_former, the summary of
  * the item that a later flush of the key needs. */
-int warm_get_former(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
-                    struct warm_item *ret_item, struct record_former *ret_former);
+[[nodiscard]] int warm_get_former(struct warm_read *read, enum tiers_space space, const void *key,
+                                  size_t key_len, struct warm_item *ret_item,
+                                  struct record_former *ret_former);
 /* Returns the page that a look-up of the key would most likely wait for, or NULL. Needs an open
  * snapshot. */
 void *warm_page_missing(struct warm_read *read, enum tiers_space space, const void *key,
@@ -251,14 +252,17 @@ void warm_value_prefetch(const struct warm_item *item);
  * Both need an open snapshot, and do not check the digest. They return 0, TIERS_NO_MEMORY, or
  * TIERS_CORRUPT if the frame cannot be decoded.
  */
-int warm_value_copy(struct warm_read *read, const struct warm_item *item, void *ret_bytes);
-int warm_value(struct warm_read *read, const struct warm_item *item, const void **ret_value);
+[[nodiscard]] int warm_value_copy(struct warm_read *read, const struct warm_item *item,
+                                  void *ret_bytes);
+[[nodiscard]] int warm_value(struct warm_read *read, const struct warm_item *item,
+                             const void **ret_value);
 /* Copies an inline item that has a frame, without decompressing it. Needs an open snapshot. The
  * caller releases the result (tiers/packed.h), which is NULL after damage or without memory. */
 const struct tiers_packed *warm_packed(struct warm_read *read, const struct warm_item *item);
 /* Works like warm_value, but also returns TIERS_CORRUPT if the value does not match its digest. */
-int warm_value_checked(struct warm_read *read, enum tiers_space space, const void *key,
-                       size_t key_len, const struct warm_item *item, const void **ret_value);
+[[nodiscard]] int warm_value_checked(struct warm_read *read, enum tiers_space space,
+                                     const void *key, size_t key_len, const struct warm_item *item,
+                                     const void **ret_value);
 struct warm_frame_room;
 /* Returns the item's whole frame, as a cold record stores it, or none if the value is plain. The frame must have been decoded
  * successfully. The result may point into `room` (warm/block/frame.h). Any thread may call it. */
@@ -271,8 +275,9 @@ uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct w
 /* Gets the first item after the key `after`, or the very first item for NULL. *ret_key is valid
  * until the next call. The call is fast if `after` is the key that was returned last. The errors
  * are those of warm_get, and TIERS_NO_MEMORY. */
-int warm_next(struct warm_read *read, enum tiers_space space, const void *after, size_t after_len,
-              const void **ret_key, size_t *ret_key_len, struct warm_item *ret_item);
+[[nodiscard]] int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
+                            size_t after_len, const void **ret_key, size_t *ret_key_len,
+                            struct warm_item *ret_item);
 
 /* Lets the next call of warm_next return the key `after` itself, if it exists. */
 void warm_next_include(struct warm_read *read);
@@ -292,9 +297,9 @@ size_t warm_next_skipped(const struct warm_read *read);
  * outdated items. */
 void warm_read_skip_damage(struct warm_read *read);
 /* Works like warm_next, but skips the keys that a damaged block or item makes unreadable. */
-int warm_next_readable(struct warm_read *read, enum tiers_space space, const void *after,
-                       size_t after_len, const void **ret_key, size_t *ret_key_len,
-                       struct warm_item *ret_item);
+[[nodiscard]] int warm_next_readable(struct warm_read *read, enum tiers_space space,
+                                     const void *after, size_t after_len, const void **ret_key,
+                                     size_t *ret_key_len, struct warm_item *ret_item);
 
 /* Begins the write transaction, on the mover thread. After any call in it has failed, abort it.
  *
@@ -302,24 +307,25 @@ int warm_next_readable(struct warm_read *read, enum tiers_space space, const voi
  * They also update the live bytes of segments. A value to put may point into LMDB's map only if an
  * open snapshot protects it.
  */
-int warm_write_begin(struct warm *warm, struct warm_write **ret_write);
+[[nodiscard]] int warm_write_begin(struct warm *warm, struct warm_write **ret_write);
 /* Looks up a key that this transaction has not changed. */
-int warm_write_get(struct warm_write *write, enum tiers_space space, const void *key,
-                   size_t key_len, struct warm_item *ret_item);
-int warm_put(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len,
-             const struct warm_item *item);
+[[nodiscard]] int warm_write_get(struct warm_write *write, enum tiers_space space, const void *key,
+                                 size_t key_len, struct warm_item *ret_item);
+[[nodiscard]] int warm_put(struct warm_write *write, enum tiers_space space, const void *key,
+                           size_t key_len, const struct warm_item *item);
 /* Puts an inline item with the content of the record, which is no tombstone. May compress a user's
  * value: see warm/sweep.h. */
-int warm_put_record(struct warm_write *write, const struct tiers_record *record);
+[[nodiscard]] int warm_put_record(struct warm_write *write, const struct tiers_record *record);
 /* Writes a changed record from memory to the index: puts it, or deletes its key if it is a
  * tombstone. Stores the sizes of the new item in the record (struct record_note). The record may
  * carry a summary of the key's old item (struct record_former). That summary must come from a
  * snapshot that included the previous such write of the key. */
-int warm_flush_record(struct warm_write *write, const struct tiers_record *record);
+[[nodiscard]] int warm_flush_record(struct warm_write *write, const struct tiers_record *record);
 /* Starts to read the page that warm_flush_record will look at. */
 void warm_flush_fetch(struct warm_write *write, const struct tiers_record *record);
 /* Deletes a key. An absent key is no error. */
-int warm_delete(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len);
+[[nodiscard]] int warm_delete(struct warm_write *write, enum tiers_space space, const void *key,
+                              size_t key_len);
 /* Returns the totals of kept versions, including the changes of this transaction. */
 const struct warm_kept *warm_kept_changed(const struct warm_write *write);
 /* Records that a kept version is given up. `until` is the revision that replaced it. A put that
@@ -327,19 +333,22 @@ const struct warm_kept *warm_kept_changed(const struct warm_write *write);
 void warm_kept_lose(struct warm_write *write, uint64_t until);
 /* Gets a segment's sizes, including the changes of this transaction. Returns 0 or TIERS_NOT_FOUND.
  */
-int warm_segment_get(struct warm_write *write, uint64_t id, struct warm_segment *ret_segment);
+[[nodiscard]] int warm_segment_get(struct warm_write *write, uint64_t id,
+                                   struct warm_segment *ret_segment);
 /* Adds segment `id`, or changes its size. */
-int warm_segment_put(struct warm_write *write, uint64_t id, uint64_t bytes);
+[[nodiscard]] int warm_segment_put(struct warm_write *write, uint64_t id, uint64_t bytes);
 /* Removes a segment. Returns TIERS_CORRUPT if it still has live records. */
-int warm_segment_delete(struct warm_write *write, uint64_t id);
-int warm_set_position(struct warm_write *write, const struct tiers_position *position);
+[[nodiscard]] int warm_segment_delete(struct warm_write *write, uint64_t id);
+[[nodiscard]] int warm_set_position(struct warm_write *write,
+                                    const struct tiers_position *position);
 /* Commits, and ends the transaction even on failure. After 0 the changes are durable. After
  * TIERS_NO_SPACE the old state is intact, and the caller may retry the same changes. After TIERS_IO
  * the engine must stop. */
-int warm_write_commit(struct warm_write *write);
+[[nodiscard]] int warm_write_commit(struct warm_write *write);
 void warm_write_abort(struct warm_write *write);
 
 /* Lists all segments in id order. The caller frees *ret_segments. */
-int warm_segments(struct warm *warm, struct warm_segment **ret_segments, size_t *ret_n);
+[[nodiscard]] int warm_segments(struct warm *warm, struct warm_segment **ret_segments,
+                                size_t *ret_n);
 
 #endif

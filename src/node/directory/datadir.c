@@ -747,7 +747,7 @@ static void marks_remove(const struct datadir_opening *opening, const char *dire
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         char *path = path_make(opening, "%s/%s", directory, names[i]);
         if (path != NULL) {
-            file_unlink(AT_FDCWD, path);
+            (void)file_unlink(AT_FDCWD, path);
         }
         free(path);
     }

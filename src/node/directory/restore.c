@@ -124,9 +124,9 @@ static int restore_mark_write(const char *data_dir, const struct restore_mark *m
 static void restore_mark_remove(const char *data_dir)
 {
     char path[PATH_BYTES];
-    file_unlink(AT_FDCWD, path_make(data_dir, "", path));
+    (void)file_unlink(AT_FDCWD, path_make(data_dir, "", path));
     /* Also remove the temporary file that file_replace may have left. */
-    file_unlink(AT_FDCWD, path_make(data_dir, ".new", path));
+    (void)file_unlink(AT_FDCWD, path_make(data_dir, ".new", path));
 }
 
 /* ---- The state and the error reporting of a running restore ---- */
@@ -486,10 +486,10 @@ static int directory_restore(struct restore *restore)
     datadir_discard(&datadir);
     restore_mark_remove(restore->data_dir);
     if (cold != NULL && makes_cold_dir) {
-        file_folder_remove(cold);
+        (void)file_folder_remove(cold);
     }
     if (makes_data_dir) {
-        file_folder_remove(restore->data_dir);
+        (void)file_folder_remove(restore->data_dir);
     }
     free(cold);
     return -1;

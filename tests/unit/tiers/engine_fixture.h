@@ -132,7 +132,7 @@ static inline void fixture_reopen(struct fixture *f, bool mover_thread)
 static inline void fixture_free(struct fixture *f)
 {
     if (f->tiers != NULL) {
-        tiers_close(f->tiers);
+        (void)tiers_close(f->tiers); /* Fails if the test has stopped the engine */
     }
     if (f->model != NULL) {
         model_free(f->model);

@@ -36,7 +36,8 @@ struct warm_block {
 bool warm_block_passes_check(const MDB_val *name, const MDB_val *data);
 /* Verifies the checksum of the directory, and positions *ret_block at the first entry. Returns 0 or
  * TIERS_CORRUPT, after which *ret_block is at its end. */
-int warm_block_open(const MDB_val *name, const MDB_val *data, struct warm_block *ret_block);
+[[nodiscard]] int warm_block_open(const MDB_val *name, const MDB_val *data,
+                                  struct warm_block *ret_block);
 
 /* Recognizes a block of unknown name and size at the start of `data`. Sets the size of `data`, and
  * `name`, so that the block passes its checksum. Tries the run id in `name` first. Returns the
@@ -64,22 +65,23 @@ static inline const unsigned char *warm_block_body_next(const struct warm_block 
 
 /* Reads the next entry. The block must not be at its end. `name` must hold the key of the previous
  * entry, and receives the new key. Returns 0 or TIERS_CORRUPT. */
-int warm_block_next(struct warm_block *block, struct warm_name *name, struct warm_entry *ret_entry);
+[[nodiscard]] int warm_block_next(struct warm_block *block, struct warm_name *name,
+                                  struct warm_entry *ret_entry);
 /* Reads the first entry above `key`, and sets `name` as warm_block_next does. The block must be at
  * its first entry. Returns TIERS_NOT_FOUND if no entry is above the key. */
-int warm_block_seek(struct warm_block *block, const MDB_val *key, struct warm_name *name,
-                    struct warm_entry *ret_entry);
+[[nodiscard]] int warm_block_seek(struct warm_block *block, const MDB_val *key,
+                                  struct warm_name *name, struct warm_entry *ret_entry);
 /* Reads forward to the first entry at or above `key`, as warm_block_next would. The key in `name`
  * must be below `key`, and the block's last key must not. Returns 0 or TIERS_CORRUPT. */
-int warm_block_skip(struct warm_block *block, const MDB_val *key, struct warm_name *name,
-                    struct warm_entry *ret_entry);
+[[nodiscard]] int warm_block_skip(struct warm_block *block, const MDB_val *key,
+                                  struct warm_name *name, struct warm_entry *ret_entry);
 /* Whether `key` is at least the block's first key, and below its last key, which is part of `name`.
  * The block must be at its first entry. */
 bool warm_block_spans(const struct warm_block *block, const MDB_val *name, const MDB_val *key);
 /* Finds the entry of `key`. The block must be at its first entry. Returns 0, TIERS_NOT_FOUND or
  * TIERS_CORRUPT. */
-int warm_block_find(const struct warm_block *block, const MDB_val *key,
-                    struct warm_entry *ret_entry);
+[[nodiscard]] int warm_block_find(const struct warm_block *block, const MDB_val *key,
+                                  struct warm_entry *ret_entry);
 /* Reads forward to the entry of `key`. `last` is the key that was read last, or empty if the block
  * is at its first entry. Returns false, and leaves the block as it is, if its rest lacks the key. */
 bool warm_block_advance(struct warm_block *block, const MDB_val *last, const MDB_val *key,

@@ -70,12 +70,12 @@ void warm_decoder_free(struct warm_decoder *decoder);
 
 /* Decompresses the item's frame into `ret_bytes`, which has room for value_len bytes. Returns 0,
  * TIERS_NO_MEMORY or TIERS_CORRUPT. */
-int warm_decode_to(struct warm_decoder *decoder, const struct warm_dictionaries *set,
-                   const struct warm_item *item, void *ret_bytes);
+[[nodiscard]] int warm_decode_to(struct warm_decoder *decoder, const struct warm_dictionaries *set,
+                                 const struct warm_item *item, void *ret_bytes);
 /* Sets *ret_value to the plain value of an item that is not cold, and decompresses it if needed.
  * The value is valid until the next call. Fails like warm_decode_to. */
-int warm_decode(struct warm_decoder *decoder, const struct warm_dictionaries *set,
-                const struct warm_item *item, const void **ret_value);
+[[nodiscard]] int warm_decode(struct warm_decoder *decoder, const struct warm_dictionaries *set,
+                              const struct warm_item *item, const void **ret_value);
 /* Copies an item with a frame into a packed version, which the caller releases. Returns NULL if
  * memory runs out, or if the item is damaged and names no dictionary of the set. */
 const struct tiers_packed *warm_frame_copy(const struct warm_dictionaries *set,

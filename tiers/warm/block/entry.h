@@ -87,7 +87,7 @@ static inline void warm_entry_set(struct warm_entry *entry, MDB_val key, MDB_val
 }
 
 /* Gets the item of an entry that is neither deleted nor elsewhere. Returns 0 or TIERS_CORRUPT. */
-int warm_entry_item(const struct warm_entry *entry, struct warm_item *ret_item);
+[[nodiscard]] int warm_entry_item(const struct warm_entry *entry, struct warm_item *ret_item);
 /* Computes the digest that a plain item should have under the entry's key. */
 uint64_t warm_entry_digest(const struct warm_entry *entry, const struct warm_item *item);
 

@@ -44,7 +44,8 @@ void warm_item_encode(const struct warm_item *item, const MDB_val *key, void *re
 
 /* Decodes an item, and verifies its checksum. Its value or frame points into `data`. Returns 0 or
  * TIERS_CORRUPT. */
-int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *ret_item);
+[[nodiscard]] int warm_item_decode(const MDB_val *key, const MDB_val *data,
+                                   struct warm_item *ret_item);
 
 /* Returns the size of the inline item at the start of `bytes`, computed from its own fields and its
  * frame. Does not verify the checksum. Returns 0 if the size cannot be determined. */

@@ -28,7 +28,7 @@
  * file cannot be opened, is no LMDB file, or has another version. LMDB then creates or refuses the
  * file.
  */
-int warm_check(const char *path, uint64_t bytes_max, bool is_lenient, bool *ret_is_whole,
-               char *error_text, size_t error_text_size);
+[[nodiscard]] int warm_check(const char *path, uint64_t bytes_max, bool is_lenient,
+                             bool *ret_is_whole, char *error_text, size_t error_text_size);
 
 #endif

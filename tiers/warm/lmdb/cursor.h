@@ -10,9 +10,10 @@
 
 /* Installs the assertion callback that warm_cursor_get needs. Call it once for each environment.
  * Returns an error of LMDB. */
-int warm_cursors_guard(MDB_env *env);
+[[nodiscard]] int warm_cursors_guard(MDB_env *env);
 /* Works like mdb_cursor_get, but returns MDB_CORRUPTED if an assertion of LMDB fails. The cursor
  * has then lost its position. */
-int warm_cursor_get(MDB_cursor *cursor, MDB_val *key, MDB_val *data, MDB_cursor_op move);
+[[nodiscard]] int warm_cursor_get(MDB_cursor *cursor, MDB_val *key, MDB_val *data,
+                                  MDB_cursor_op move);
 
 #endif

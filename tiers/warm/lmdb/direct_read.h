@@ -10,7 +10,7 @@ struct warm_direct_pages;
 
 /* Returns the O_DIRECT descriptor that all threads share, and opens it at the first call. Returns
  * -1 if the file system has no direct reads. */
-int direct_descriptor(struct warm *warm);
+[[nodiscard]] int direct_descriptor(struct warm *warm);
 /* Frees the copies and the AIO context. This blocks in the kernel for some tens of milliseconds.
  * NULL is ignored. */
 void direct_pages_free(struct warm_direct_pages *direct);

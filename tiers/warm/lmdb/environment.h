@@ -10,15 +10,17 @@
 
 /* Allocates the disk blocks of lock.mdb. LMDB would map its reader table from a sparse file, and on
  * a full disk touching that table would crash the process. */
-int warm_environment_allocate_readers(const char *directory, char *error_text,
-                                      size_t error_text_size);
+[[nodiscard]] int warm_environment_allocate_readers(const char *directory, char *error_text,
+                                                    size_t error_text_size);
 /* Creates LMDB's file if it is missing, maps it, clears stale readers, and extends a truncated
  * file. */
-int warm_environment_open(struct warm *warm, const char *directory, uint64_t map_bytes,
-                          char *error_text, size_t error_text_size);
+[[nodiscard]] int warm_environment_open(struct warm *warm, const char *directory,
+                                        uint64_t map_bytes, char *error_text,
+                                        size_t error_text_size);
 /* Syncs the directory, to make the file names durable: LMDB syncs only the files. This is done each
  * time the index is opened, since the process that created the files may have crashed before this
  * point. */
-int warm_environment_sync_names(const char *directory, char *error_text, size_t error_text_size);
+[[nodiscard]] int warm_environment_sync_names(const char *directory, char *error_text,
+                                              size_t error_text_size);
 
 #endif

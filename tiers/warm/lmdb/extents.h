@@ -29,6 +29,6 @@ struct warm_rewrite warm_extents_rewrite_begin(struct warm *warm);
 /* Writes the next few megabytes again. Call it on the mover, between two write transactions. Returns
  * 0 if more remains, and TIERS_NOT_FOUND at the end. Fails with TIERS_NO_MEMORY or TIERS_NO_SPACE,
  * or with TIERS_IO if a write or a sync has failed. */
-int warm_extents_rewrite_step(struct warm *warm, struct warm_rewrite *rewrite);
+[[nodiscard]] int warm_extents_rewrite_step(struct warm *warm, struct warm_rewrite *rewrite);
 
 #endif

@@ -30,15 +30,15 @@ bool warm_gap_name_is_sound(const MDB_val *name, const MDB_val *data);
 
 /* Finds the two rows around `from` that warm_gap_check would read. The errors and the use of the
  * cursor are those of warm_gap_check. */
-int warm_gap_find(struct warm_view *view, const MDB_val *from, bool strictly_after,
-                  struct warm_gap *gap);
+[[nodiscard]] int warm_gap_find(struct warm_view *view, const MDB_val *from, bool strictly_after,
+                                struct warm_gap *gap);
 
 /* Checks the gap from the name `from` up to the next block. `found` is the name of that block,
  * which has passed its checksum; it is empty if the run seemed to end. Call it after a seek in the
  * tree "blocks"; it moves that tree's cursor. Returns 0, TIERS_CORRUPT, TIERS_IO or
  * TIERS_NO_MEMORY. */
-int warm_gap_check(struct warm_view *view, const MDB_val *from, bool strictly_after,
-                   const MDB_val *found);
+[[nodiscard]] int warm_gap_check(struct warm_view *view, const MDB_val *from, bool strictly_after,
+                                 const MDB_val *found);
 /* Whether this thread's last check of pages failed to read them. With this, a caller can
  * distinguish that TIERS_IO from a failed write. */
 bool warm_gap_read_failed(void);

@@ -8,7 +8,7 @@
 /* Returns TIERS_VERSION if both meta pages of the file name the same unknown format, and sets
  * `error_text`, which may be NULL. Returns 0 for any other file, even a damaged or unreadable one.
  * `name` is only for the text. */
-int warm_lmdb_version_check_file(int fd, const char *name, char *error_text,
-                                 size_t error_text_size);
+[[nodiscard]] int warm_lmdb_version_check_file(int fd, const char *name, char *error_text,
+                                               size_t error_text_size);
 
 #endif

@@ -12,7 +12,7 @@
 
 /* Gives a file that LMDB has just created, and in which nothing was committed, pages of
  * `page_bytes`. Does not sync. Returns 0 or an errno value. */
-int warm_page_size_set(int fd, uint32_t page_bytes);
+[[nodiscard]] int warm_page_size_set(int fd, uint32_t page_bytes);
 
 /* Returns the page size of a file of which one meta page may be damaged. Earlier releases took the
  * machine's. If neither meta page tells, returns WARM_PAGE_SIZE_BYTES. */

@@ -38,28 +38,31 @@ struct warm_node {
 /* Writes an error text about the damaged page, and notes the caller as the check that has found it
  * (base/damage_site.h). Returns TIERS_CORRUPT. */
 #define warm_pages_damaged(...) warm_pages_damaged_at(__FILE__, __LINE__, __VA_ARGS__)
-int warm_pages_damaged_at(const char *file, int line, struct warm_pages *pages, uint64_t page,
-                          const char *format, ...) __attribute__((format(printf, 5, 6)));
+[[nodiscard]] int warm_pages_damaged_at(const char *file, int line, struct warm_pages *pages,
+                                        uint64_t page, const char *format, ...)
+    __attribute__((format(printf, 5, 6)));
 
 /* Reads `n` bytes of the file. Returns 0, TIERS_IO, or TIERS_CORRUPT if the file is too short. */
-int warm_pages_read(struct warm_pages *pages, void *bytes, size_t n, uint64_t offset);
+[[nodiscard]] int warm_pages_read(struct warm_pages *pages, void *bytes, size_t n, uint64_t offset);
 
 /* Chooses the newer of the two meta pages as pages->meta. Even transactions write page 0, odd ones
  * page 1. So the pages must belong to consecutive transactions; otherwise one is damaged, and the
  * older might pass for the newer. 0 or TIERS_CORRUPT. */
-int warm_pages_meta_choose(struct warm_pages *pages, const struct layout_meta metas[2]);
+[[nodiscard]] int warm_pages_meta_choose(struct warm_pages *pages,
+                                         const struct layout_meta metas[2]);
 
 /* Sets file_pages, and checks that the meta page's last page number is plausible for a file of that
  * length. The number may lie beyond the file, since pages at the end may never have been written.
  * Returns 0, TIERS_CORRUPT or TIERS_IO. */
-int warm_pages_length_check(struct warm_pages *pages);
+[[nodiscard]] int warm_pages_length_check(struct warm_pages *pages);
 
 /* Reads one page, and checks its number and kind. */
-int warm_page_read(struct warm_pages *pages, uint64_t number, unsigned flags, unsigned char *bytes);
+[[nodiscard]] int warm_page_read(struct warm_pages *pages, uint64_t number, unsigned flags,
+                                 unsigned char *bytes);
 /* Checks the bounds of all nodes of a page, and sets *ret_n to their number. Returns 0 or
  * TIERS_CORRUPT. */
-int warm_page_check(struct warm_pages *pages, uint64_t number, const unsigned char *page,
-                    bool branch, size_t *ret_n);
+[[nodiscard]] int warm_page_check(struct warm_pages *pages, uint64_t number,
+                                  const unsigned char *page, bool branch, size_t *ret_n);
 /* Decodes node `i` of a page that may be damaged. Returns false if the node lies outside the page's
  * area for nodes. */
 bool warm_page_node_find(const struct warm_pages *pages, const unsigned char *page, size_t i,
@@ -70,6 +73,7 @@ struct warm_node warm_page_node(const struct warm_pages *pages, const unsigned c
 
 /* Checks the root, depth and flags of a tree. Set `numbers` if the tree must have integer keys.
  * Returns 0 or TIERS_CORRUPT. */
-int warm_pages_tree_check(struct warm_pages *pages, const struct layout_tree *tree, bool numbers);
+[[nodiscard]] int warm_pages_tree_check(struct warm_pages *pages, const struct layout_tree *tree,
+                                        bool numbers);
 
 #endif

@@ -37,15 +37,15 @@ struct raw_reader_visitor {
 };
 
 /* A `span` callback that ignores damaged pages. */
-int raw_reader_ignore_span(void *context, const MDB_val *low, const MDB_val *high);
+[[nodiscard]] int raw_reader_ignore_span(void *context, const MDB_val *low, const MDB_val *high);
 
 /* Prepares to read the LMDB file `fd`. `age` 0 selects the last transaction that the meta pages
  * name, and 1 the one before. With `trusts_free_list`, a page in LMDB's free list belongs to no
  * tree; without it, no strays are searched. Returns TIERS_CORRUPT if the meta page, the free list
  * or the list of trees is damaged. */
-int raw_reader_open(int fd, unsigned age, bool trusts_free_list,
-                    struct raw_reader_failed_reads *failed_reads,
-                    struct raw_reader_reader **ret_remains);
+[[nodiscard]] int raw_reader_open(int fd, unsigned age, bool trusts_free_list,
+                                  struct raw_reader_failed_reads *failed_reads,
+                                  struct raw_reader_reader **ret_remains);
 void raw_reader_close(struct raw_reader_reader *reader); /* NULL is ignored */
 uint64_t raw_reader_transaction(const struct raw_reader_reader *reader);
 /* Whether a tree has led to a free page. Then either the tree or the free list is damaged. */
@@ -55,14 +55,14 @@ uint64_t raw_reader_row_count(const struct raw_reader_reader *reader, const char
 
 /* Visits the rows and the damaged pages of a tree, in key order. Each tree can be walked only once.
  */
-int raw_reader_walk(struct raw_reader_reader *reader, const char *tree,
-                    const struct raw_reader_visitor *visitor);
+[[nodiscard]] int raw_reader_walk(struct raw_reader_reader *reader, const char *tree,
+                                  const struct raw_reader_visitor *visitor);
 /* Visits the rows on all strays, in file order and without their keys. */
-int raw_reader_visit_strays(struct raw_reader_reader *reader,
-                            const struct raw_reader_visitor *visitor);
+[[nodiscard]] int raw_reader_visit_strays(struct raw_reader_reader *reader,
+                                          const struct raw_reader_visitor *visitor);
 /* Visits the rows of those strays that are leaves, with their keys. Any row of a damaged leaf may
  * be missing. */
-int raw_reader_visit_stray_leaves(struct raw_reader_reader *reader,
-                                  const struct raw_reader_visitor *visitor);
+[[nodiscard]] int raw_reader_visit_stray_leaves(struct raw_reader_reader *reader,
+                                                const struct raw_reader_visitor *visitor);
 
 #endif

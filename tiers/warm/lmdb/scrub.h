@@ -46,11 +46,11 @@ struct warm_scrub_piece {
 
 /* Creates the scrubber. A warm tier has at most one, and must outlive it. Returns 0,
  * TIERS_NO_MEMORY, TIERS_IO or TIERS_ACCESS. */
-int warm_scrub_open(struct warm *warm, struct warm_scrub **ret_scrub);
+[[nodiscard]] int warm_scrub_open(struct warm *warm, struct warm_scrub **ret_scrub);
 /* Creates a *wiper*, which may exist beside the scrubber. A wiper checks pages and rows, but no
  * values or sums, and zeroes the unused bytes of each page (warm/lmdb/slack.h). Its steps may also
  * return TIERS_NO_SPACE, and can then be retried. */
-int warm_scrub_open_wiper(struct warm *warm, struct warm_scrub **ret_scrub);
+[[nodiscard]] int warm_scrub_open_wiper(struct warm *warm, struct warm_scrub **ret_scrub);
 /* A callback that warm_scrub_step calls for each damaged value whose key is readable. */
 typedef void (*warm_scrub_damaged)(void *context, enum tiers_space space, const void *key,
                                    size_t key_len, const struct warm_item *item);
@@ -67,7 +67,8 @@ void warm_scrub_tolerate(struct warm_scrub *scrub, warm_scrub_hidden hidden);
  * TIERS_NOT_FOUND when the pass is complete; the next call then begins another.
  * warm_scrub_error_text explains TIERS_CORRUPT and TIERS_IO. The step may be retried after TIERS_IO
  * and TIERS_NO_MEMORY. */
-int warm_scrub_step(struct warm_scrub *scrub, uint64_t bytes, struct warm_scrub_piece *ret_piece);
+[[nodiscard]] int warm_scrub_step(struct warm_scrub *scrub, uint64_t bytes,
+                                  struct warm_scrub_piece *ret_piece);
 
 /* Returns the description of the last damage or failure, which names the file and any page
  * concerned. For damage, the text ends with the source location of the check that has found it. */

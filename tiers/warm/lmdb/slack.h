@@ -13,15 +13,16 @@
 
 /* Clears LMDB's buffers, and cuts off the pages that failed transactions have left at the end of
  * the file. The errors are those of warm_write_commit. */
-int warm_slack_begin(struct warm *warm);
+[[nodiscard]] int warm_slack_begin(struct warm *warm);
 
 struct warm_pages;
 /* Zeroes the slack of a branch or leaf page that has passed its checks. Touches no other byte, so
  * readers may use the page meanwhile. Returns 0, TIERS_NO_SPACE, TIERS_NO_MEMORY, or TIERS_IO with
  * an error text. */
-int warm_page_wipe(struct warm_pages *pages, const unsigned char *page);
+[[nodiscard]] int warm_page_wipe(struct warm_pages *pages, const unsigned char *page);
 /* Works like warm_page_wipe, for the bytes after a row of `data_len` bytes. `run` is a buffer with
  * the row's overflow pages. */
-int warm_overflow_wipe(struct warm_pages *pages, const unsigned char *run, size_t data_len);
+[[nodiscard]] int warm_overflow_wipe(struct warm_pages *pages, const unsigned char *run,
+                                     size_t data_len);
 
 #endif

@@ -16,7 +16,7 @@
 
 /* Spills if WARM_SPILL_BYTES have changed since the last spill. Call it after a put or a delete.
  * The errors are those of a put. */
-int warm_spill_if_due(struct warm_write *write);
+[[nodiscard]] int warm_spill_if_due(struct warm_write *write);
 
 /* Frees what old versions of LMDB would leak. Call it right before the commit or the abort. */
 void warm_spill_end(struct warm_write *write);

@@ -167,7 +167,7 @@ static int backup_to_partial(struct backup *backup, const char *partial, const c
     }
     int code = partial_fill(backup, partial, path);
     if (code != CLI_OK) {
-        file_unlink(AT_FDCWD, partial);
+        (void)file_unlink(AT_FDCWD, partial);
         return code;
     }
     code = partial_finish(backup, partial, path);

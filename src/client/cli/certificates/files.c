@@ -180,7 +180,7 @@ static int drafts_commit(const struct certificates_pair_paths *paths, struct dra
     }
     for (size_t i = 0; i < n; i++) {
         if (drafts[i].temporary[0] != '\0') {
-            file_unlink(AT_FDCWD, drafts[i].temporary);
+            (void)file_unlink(AT_FDCWD, drafts[i].temporary);
         }
     }
     if (code != CLI_OK) {

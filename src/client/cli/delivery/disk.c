@@ -56,7 +56,7 @@ bool disk_file_is(int folder, const char *path, const char *bytes, size_t n, mod
 
 bool disk_create(const char *path, const char *bytes, size_t n, mode_t mode)
 {
-    file_unlink(AT_FDCWD, path);
+    (void)file_unlink(AT_FDCWD, path); /* If the file stays, O_EXCL reports it */
     const int fd = file_open(AT_FDCWD, path, O_WRONLY | O_CREAT | O_EXCL, 0600);
     if (fd < 0) {
         return false;

@@ -113,9 +113,9 @@ static void tree_remove(char *path)
     }
     for (const FTSENT *entry; (entry = fts_read(walk)) != NULL;) {
         if (entry->fts_info == FTS_DP) {
-            file_folder_remove(entry->fts_path);
+            (void)file_folder_remove(entry->fts_path);
         } else if (entry->fts_info != FTS_D) {
-            file_unlink(AT_FDCWD, entry->fts_path);
+            (void)file_unlink(AT_FDCWD, entry->fts_path);
         }
     }
     fts_close(walk);

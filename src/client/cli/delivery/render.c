@@ -219,7 +219,7 @@ static int render_prepare(struct delivery_output *output, const struct snapshot 
     }
     /* Remove any candidate that a killed process has left, or the application might read it on
      * reload. */
-    file_unlink(AT_FDCWD, render->alike);
+    (void)file_unlink(AT_FDCWD, render->alike);
     char *text = NULL;
     size_t n = 0;
     int code = text_make(render, snapshot, &text, &n);
@@ -302,8 +302,8 @@ static bool render_swap(struct delivery_output *output)
 static void render_clean(struct delivery_output *output)
 {
     const struct render *render = (struct render *)output;
-    file_unlink(AT_FDCWD, render->draft);
-    file_unlink(AT_FDCWD, render->alike);
+    (void)file_unlink(AT_FDCWD, render->draft);
+    (void)file_unlink(AT_FDCWD, render->alike);
     mirrors_remove(output->path);
 }
 

@@ -25,16 +25,19 @@ static void tape_forge(struct rot *rot, uint64_t segment)
     for (size_t at = 0; at < rot->tape.n; at += frame_bytes(rot->tape.bytes + at)) {
         const unsigned char *frame = rot->tape.bytes + at;
         if (held != NULL && frame[0] != CHECKPOINT_FRAME_ROWS) {
-            checkpoint_frame_write(&writer, CHECKPOINT_FRAME_ROWS, held + HEADER_BYTES,
-                                   frame_bytes(held) - HEADER_BYTES);
+            assert_int_equal(checkpoint_frame_write(&writer, CHECKPOINT_FRAME_ROWS,
+                                                    held + HEADER_BYTES,
+                                                    frame_bytes(held) - HEADER_BYTES),
+                             0);
             held = NULL;
         }
         if (is_dictionaries(frame)) {
             held = frame;
         } else if (frame[0] != CHECKPOINT_FRAME_SEGMENT ||
                    bytes_little_endian_get(frame + HEADER_BYTES, 8) != segment) {
-            checkpoint_frame_write(&writer, frame[0], frame + HEADER_BYTES,
-                                   frame_bytes(frame) - HEADER_BYTES);
+            assert_int_equal(checkpoint_frame_write(&writer, frame[0], frame + HEADER_BYTES,
+                                                    frame_bytes(frame) - HEADER_BYTES),
+                             0);
         }
     }
     free(rot->tape.bytes);

@@ -403,7 +403,7 @@ static int set_up(void **unused)
 static int tear_down(void **unused)
 {
     state_close(state);
-    tiers_close(tiers);
+    assert_int_equal(tiers_close(tiers), 0);
     temp_folder_remove(folder);
     return 0;
 }

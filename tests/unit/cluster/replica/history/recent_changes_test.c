@@ -72,7 +72,7 @@ static int teardown(void **state)
 {
     history_changes_free(&found);
     recent_changes_free(recent);
-    tiers_close(tiers);
+    assert_int_equal(tiers_close(tiers), 0);
     return temp_folder_tear_down(state);
 }
 
