@@ -14,6 +14,7 @@
  */
 #include "history/period_list.h"
 
+#include "base/container.h"
 #include "history/folder.h"
 #include "history/upkeep/missing_files.h"
 #include "history/upkeep/retire.h"
@@ -29,7 +30,7 @@
 #define QUIET_SHARE 5
 
 struct closed_period {
-    struct period period; /* Must be the first field: pointers to it are cast back */
+    struct period period;
     char directory[PATH_MAX];
 };
 
@@ -42,7 +43,7 @@ static void one_close(struct period *period)
 static int closed_period_remove(struct period **link)
 {
     assert(*link != NULL);
-    struct closed_period *closed = (struct closed_period *)*link;
+    struct closed_period *closed = container_of(*link, struct closed_period, period);
     *link = closed->period.older;
     int error = inventory_withdraw(closed->period.journal.options.inventory);
     one_close(&closed->period);
@@ -158,9 +159,10 @@ int period_list_open(struct period *period, const struct volume_series_options *
 
 void period_list_close(struct period *period)
 {
-    for (struct period *closed; (closed = period->older) != NULL; free(closed)) {
+    for (struct period *closed; (closed = period->older) != NULL;) {
         period->older = closed->older;
         one_close(closed);
+        free(container_of(closed, struct closed_period, period));
     }
     one_close(period);
 }

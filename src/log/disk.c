@@ -10,6 +10,7 @@
  */
 #include "log/disk.h"
 
+#include "base/container.h"
 #include "base/disk.h"
 #include "base/file.h"
 #include "base/worker.h"
@@ -184,7 +185,7 @@ static void discarded_trim(struct log_disk *disk, unsigned n_max)
 
 static int prepare(struct worker_job *job)
 {
-    struct log_disk *disk = (struct log_disk *)((char *)job - offsetof(struct log_disk, prepare));
+    struct log_disk *disk = container_of(job, struct log_disk, prepare);
     char name[NAME_BYTES];
     segment_name(disk->segment, name);
     if (segment_reuse(disk, name, disk->bytes)) {
@@ -195,7 +196,7 @@ static int prepare(struct worker_job *job)
 
 static int remove_segment(struct worker_job *job)
 {
-    struct removal *removal = (struct removal *)job;
+    struct removal *removal = container_of(job, struct removal, job);
     struct log_disk *disk = removal->disk;
     disk->discarded[disk->n_discarded++] = removal->segment;
     discarded_trim(disk, discarded_max(disk));
@@ -205,8 +206,9 @@ static int remove_segment(struct worker_job *job)
 
 static int remove_surplus(struct worker_job *job)
 {
-    discarded_trim(((struct removal *)job)->disk, DISCARDED_MIN);
-    free(job);
+    struct removal *removal = container_of(job, struct removal, job);
+    discarded_trim(removal->disk, DISCARDED_MIN);
+    free(removal);
     return 0;
 }
 
@@ -215,7 +217,7 @@ static int remove_surplus(struct worker_job *job)
  */
 static int purge(struct worker_job *job)
 {
-    struct log_disk *disk = (struct log_disk *)((char *)job - offsetof(struct log_disk, purge));
+    struct log_disk *disk = container_of(job, struct log_disk, purge);
     uint64_t *numbers = NULL;
     size_t n = 0;
     char *path = NULL, text[24];

@@ -66,7 +66,7 @@ struct log_purge {
 
 /* The state of the scrubber. In each pass it reads the log piece by piece, on a worker thread. */
 struct log_scrub {
-    struct worker_job job; /* Must be the first field: the job is cast to this struct */
+    struct worker_job job;
     struct worker *worker; /* NULL: no pass is under way */
     const char *directory;
     bool is_reading;        /* The worker is reading, and owns `place` and `is_bad_sector` */

@@ -10,6 +10,7 @@
  */
 #include "log/private.h"
 
+#include "base/container.h"
 #include "base/number.h"
 #include "log/reader.h"
 #include "runtime/log.h"
@@ -27,7 +28,7 @@
  * thread. */
 static int piece_read(struct worker_job *job)
 {
-    struct log_scrub *scrub = (struct log_scrub *)job;
+    struct log_scrub *scrub = container_of(job, struct log_scrub, job);
     struct log_entry entries[PIECE_ENTRIES];
     struct log_reader *reader;
     size_t n = 0;

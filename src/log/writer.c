@@ -4,6 +4,7 @@
 #include "log/writer.h"
 
 #include "base/clock.h"
+#include "base/container.h"
 #include "base/file.h"
 #include "base/ring_probe.h"
 #include "base/worker.h"
@@ -33,8 +34,7 @@ struct log_writer {
 
 static int write_all(struct worker_job *job)
 {
-    struct log_writer *writer =
-        (struct log_writer *)((char *)job - offsetof(struct log_writer, job));
+    struct log_writer *writer = container_of(job, struct log_writer, job);
     return file_write(writer->fd, writer->buffer, writer->bytes, writer->offset) == 0 ? 0 : -errno;
 }
 

@@ -8,6 +8,7 @@
 #include "security/logins.h"
 
 #include "base/clock.h"
+#include "base/container.h"
 #include "base/thread.h"
 #include "security/throttle.h"
 
@@ -34,7 +35,7 @@ static const struct {
 };
 
 struct queue {
-    struct login *first, **end;
+    struct inbox_item *first, **end;
     size_t n;
 };
 
@@ -169,12 +170,13 @@ static void login_return(struct login *login, enum login_result result)
 
 static struct login *queue_take(struct queue *queue)
 {
-    struct login *login = queue->first;
-    if (login != NULL) {
-        queue->first = (struct login *)login->item.next;
-        queue->end = --queue->n == 0 ? &queue->first : queue->end;
+    struct inbox_item *item = queue->first;
+    if (item == NULL) {
+        return NULL;
     }
-    return login;
+    queue->first = item->next;
+    queue->end = --queue->n == 0 ? &queue->first : queue->end;
+    return container_of(item, struct login, item);
 }
 
 /* Checks or hashes the password of one login. The caller holds the lock, which is released during
@@ -231,9 +233,8 @@ static void logins_run(void *argument)
 static bool has_room(const struct queue *queue, const struct source *network)
 {
     size_t same = 0;
-    for (const struct login *at = queue->first; at != NULL;
-         at = (const struct login *)at->item.next) {
-        const struct source other = source_network(&at->source);
+    for (const struct inbox_item *at = queue->first; at != NULL; at = at->next) {
+        const struct source other = source_network(&container_of(at, struct login, item)->source);
         same += memcmp(&other, network, sizeof(other)) == 0;
     }
     return queue->n < WAITING_MAX && same < ADDRESS_WAITING_MAX;
@@ -252,8 +253,8 @@ void logins_submit(struct logins *logins, struct login *login)
         login_return(login, LOGIN_BUSY);
     } else {
         login->item.next = NULL;
-        *queue->end = login;
-        queue->end = (struct login **)&login->item.next;
+        *queue->end = &login->item;
+        queue->end = &login->item.next;
         queue->n++;
         thread_notify(&logins->thread);
     }

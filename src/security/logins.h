@@ -33,7 +33,7 @@ enum login_result {
 /* One request to the password thread, which owns it from logins_submit() until it arrives in the
  * inbox `reply`. */
 struct login {
-    struct inbox_item item; /* Must be the first field, for casts */
+    struct inbox_item item;
     struct inbox *reply;
     bool makes_hash; /* True to hash the password, false to check it */
     struct source source;

@@ -1,6 +1,8 @@
 /* Filters the service catalog by the caller's rights. */
 #include "security/services.h"
 
+#include "base/container.h"
+
 #include <ctype.h>
 #include <string.h>
 
@@ -22,7 +24,7 @@ static bool may_read(const struct services_reader *reader, struct grants_scope s
 static bool shows(const struct catalog_filter *filter, const char *service)
 {
     char lower[CATALOG_ID_BYTES_MAX];
-    return may_read((const struct services_reader *)filter,
+    return may_read(container_of(filter, struct services_reader, filter),
                     service != NULL ? services_scope(service, lower) : SERVICES_SOME);
 }
 

@@ -18,7 +18,7 @@ struct grants_scope services_scope(const char *name, char lower[static CATALOG_I
 
 /* A filter that shows only the services that `identity` may read. It owns neither pointer. */
 struct services_reader {
-    struct catalog_filter filter; /* Must be the first field, for a cast */
+    struct catalog_filter filter;
     const struct grants *grants;
     const struct grants_identity *identity;
 };

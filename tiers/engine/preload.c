@@ -20,6 +20,7 @@
 #include "engine/engine.h"
 
 #include "base/array.h"
+#include "base/container.h"
 #include "base/key.h"
 #include "base/number.h"
 #include "reader/pool.h"
@@ -64,7 +65,7 @@ struct item {
 };
 
 struct job {
-    struct reader_job job; /* Must come first: job_run casts its address to struct job */
+    struct reader_job job;
     struct tiers_preload *preload;
 };
 
@@ -336,7 +337,7 @@ static void items_read(struct tiers_preload *preload, struct warm_read *snapshot
  * calls on_ready. */
 static void job_run(struct reader_job *job, struct warm_read *snapshot)
 {
-    struct tiers_preload *preload = ((struct job *)job)->preload;
+    struct tiers_preload *preload = container_of(job, struct job, job)->preload;
     const struct tiers_options *options = &preload->tiers->options;
     const size_t n = preload->taken_at_once;
     size_t i;

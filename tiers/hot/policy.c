@@ -6,6 +6,7 @@
  */
 #include "hot/policy.h"
 
+#include "base/container.h"
 #include "heat/heat.h"
 
 #include "tiers/tiers.h"
@@ -15,7 +16,7 @@
 
 static struct hot_entry *entry_of(struct policy_node *node)
 {
-    return (struct hot_entry *)((char *)node - offsetof(struct hot_entry, node));
+    return container_of(node, struct hot_entry, node);
 }
 
 static struct hot_policy_instance *instance_of(struct hot_policy *policy,

@@ -13,8 +13,8 @@
 #define SLABS_MAX     48u
 
 struct entry {
-    struct policy_node node; /* Must be first: a node's address is its entry's */
-    struct entry *chain;     /* Next in the bucket, or in the free list */
+    struct policy_node node;
+    struct entry *chain; /* Next in the bucket, or in the free list */
 };
 
 struct shadow {

@@ -18,6 +18,7 @@
  */
 #include "reader/private.h"
 
+#include "base/container.h"
 #include "fetcher/read_ahead.h"
 #include "repair/damage.h"
 
@@ -104,7 +105,7 @@ static void operation_complete(struct reader_operation *operation)
 /* Looks the operation's key up in the warm tier. Runs on a thread of the pool. */
 static void warm_run(struct reader_job *job, struct warm_read *snapshot)
 {
-    struct reader_operation *operation = (struct reader_operation *)job;
+    struct reader_operation *operation = container_of(job, struct reader_operation, job);
     operation->status = warm_read_begin(snapshot);
     if (operation->status == 0) {
         operation->status = reader_warm_get(snapshot, &operation->query, true, &operation->record,
@@ -117,7 +118,7 @@ static void warm_run(struct reader_job *job, struct warm_read *snapshot)
  * thread of the pool. */
 static void prepare_run(struct reader_job *job, struct warm_read *snapshot)
 {
-    struct reader_operation *operation = (struct reader_operation *)job;
+    struct reader_operation *operation = container_of(job, struct reader_operation, job);
     (void)snapshot;
     operation->status =
         cold_segment_prepare(operation->reader->tiers->cold, operation->item.location.segment);
@@ -125,7 +126,7 @@ static void prepare_run(struct reader_job *job, struct warm_read *snapshot)
 
 static void warm_returned(struct reader_job *job)
 {
-    operation_complete((struct reader_operation *)job);
+    operation_complete(container_of(job, struct reader_operation, job));
 }
 
 /* Completion callback of a cold read; runs inside cold_reader_reap. Makes the record and queues the
@@ -198,7 +199,7 @@ static struct read_ahead_wish wish_of(const struct reader_operation *operation)
  * operation goes on to read the value alone. Runs on a thread of read_ahead_pool. */
 static void widen_run(struct reader_job *job, struct warm_read *snapshot)
 {
-    struct reader_operation *operation = (struct reader_operation *)job;
+    struct reader_operation *operation = container_of(job, struct reader_operation, job);
     const struct read_ahead_wish wish = wish_of(operation);
     operation->status = 0;
     operation->record = read_ahead_fetch(operation->reader->tiers->read_ahead, &wish, snapshot);
@@ -209,7 +210,7 @@ static void widen_run(struct reader_job *job, struct warm_read *snapshot)
 
 static void widen_returned(struct reader_job *job)
 {
-    struct reader_operation *operation = (struct reader_operation *)job;
+    struct reader_operation *operation = container_of(job, struct reader_operation, job);
     operation->stage = operation->record != NULL ? READER_STAGE_COLD : READER_STAGE_PREPARE;
     operation_complete(operation);
 }

@@ -48,7 +48,7 @@ enum reader_stage {
 /* A read in progress. The reader owns the memory. `read` is NULL after a cancel. While a thread of
  * the pool runs the job, only that thread uses `status`, `record` and `item`. */
 struct reader_operation {
-    struct reader_job job;         /* First, so that a pointer to it also points to the operation */
+    struct reader_job job;
     struct reader_operation *next; /* In the list of free, completed or parked operations */
     struct tiers_reader *reader;
     struct tiers_read *read;

@@ -18,6 +18,7 @@
  */
 #include "reader/private.h"
 
+#include "base/container.h"
 #include "cold/header.h"
 #include "cold/read_queue.h"
 #include "reader/page.h"
@@ -59,7 +60,7 @@ enum range_stage {
 /* One page in progress. While a thread of the pool runs the job, only that thread uses `page` and
  * `status`. */
 struct range_read {
-    struct reader_job job; /* First, so that a pointer to it also points to the range */
+    struct reader_job job;
     struct range_read *next;
     struct tiers_reader *reader;
     struct tiers_range *range; /* The caller's request, or NULL after a cancel */
@@ -93,7 +94,7 @@ static int places_compare(const void *left, const void *right)
  * and prepares their segments for reading. Runs on a thread of the pool. */
 static void range_run(struct reader_job *job, struct warm_read *snapshot)
 {
-    struct range_read *read = (struct range_read *)job;
+    struct range_read *read = container_of(job, struct range_read, job);
     if (read->stage == RANGE_FIND) {
         read->status = page_cold_find(snapshot, &read->query, &read->page);
     }
@@ -114,7 +115,7 @@ static void range_run(struct reader_job *job, struct warm_read *snapshot)
 
 static void range_returned(struct reader_job *job)
 {
-    struct range_read *read = (struct range_read *)job;
+    struct range_read *read = container_of(job, struct range_read, job);
     if (read->status == TIERS_CORRUPT && read->page.n_damaged == 0) {
         damage_index_note(read->query.tiers);
     }

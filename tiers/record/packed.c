@@ -2,6 +2,7 @@
  * include/tiers/packed.h. */
 #include "record/packed.h"
 
+#include "base/container.h"
 #include "record/record.h"
 
 #include <stdatomic.h>
@@ -32,7 +33,7 @@ struct tiers_unpacker {
 
 static struct dictionary *dictionary_of(const struct tiers_dictionary *shown)
 {
-    return (struct dictionary *)(uintptr_t)shown;
+    return container_of((struct tiers_dictionary *)(uintptr_t)shown, struct dictionary, shown);
 }
 
 const struct tiers_dictionary *tiers_dictionary_new(const void *bytes, size_t n_bytes)
@@ -60,7 +61,7 @@ void tiers_dictionary_retain(const struct tiers_dictionary *dictionary)
 
 void tiers_dictionary_release(const struct tiers_dictionary *dictionary)
 {
-    struct dictionary *whole = dictionary_of(dictionary);
+    struct dictionary *whole = dictionary != NULL ? dictionary_of(dictionary) : NULL;
     if (whole == NULL || atomic_fetch_sub(&whole->references, 1) > 1) {
         return;
     }
@@ -77,7 +78,7 @@ const ZSTD_DDict *packed_decompressor(const struct tiers_dictionary *dictionary)
 
 static struct packed *packed_of(const struct tiers_packed *shown)
 {
-    return (struct packed *)(uintptr_t)shown;
+    return container_of((struct tiers_packed *)(uintptr_t)shown, struct packed, shown);
 }
 
 const struct tiers_packed *packed_copy(const struct tiers_packed *version)
@@ -103,7 +104,7 @@ void tiers_packed_retain(const struct tiers_packed *version)
 
 void tiers_packed_release(const struct tiers_packed *version)
 {
-    struct packed *whole = packed_of(version);
+    struct packed *whole = version != NULL ? packed_of(version) : NULL;
     if (whole == NULL || atomic_fetch_sub(&whole->references, 1) > 1) {
         return;
     }

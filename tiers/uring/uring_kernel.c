@@ -16,6 +16,7 @@
  */
 #include "uring/uring_private.h"
 
+#include "base/container.h"
 #include "base/ring_probe.h"
 
 #include <assert.h>
@@ -38,7 +39,7 @@ struct kernel_ring {
 
 static struct kernel_ring *kernel_ring(struct uring *ring)
 {
-    return (struct kernel_ring *)ring;
+    return container_of(ring, struct kernel_ring, common);
 }
 
 /* ---- Opening and closing ---- */

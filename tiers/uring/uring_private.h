@@ -33,7 +33,7 @@ struct uring_backend {
     void (*close)(struct uring *ring);
 };
 
-/* The state that all rings have. It is the first member of each backend's struct. */
+/* The state that all rings have. Each backend's struct embeds it. */
 struct uring {
     const struct uring_backend *backend;
     unsigned depth;

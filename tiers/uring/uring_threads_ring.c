@@ -13,6 +13,7 @@
  * The results are those of pread, pwrite and fsync, which are the same as those of io_uring. A disk
  * model or a test that delays an operation keeps its worker busy, as a real disk would.
  */
+#include "base/container.h"
 #include "uring/uring_private.h"
 
 #include <assert.h>
@@ -50,7 +51,7 @@ struct threads_ring {
 
 static struct threads_ring *threads_ring(struct uring *ring)
 {
-    return (struct threads_ring *)ring;
+    return container_of(ring, struct threads_ring, common);
 }
 
 /* ---- Carrying out an operation, on a worker or on the owner's thread ---- */

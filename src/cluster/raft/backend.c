@@ -5,6 +5,7 @@
  */
 #include "cluster/raft/backend_private.h"
 
+#include "base/container.h"
 #include "cluster/raft/driver/driver.h"
 
 #include <assert.h>
@@ -22,7 +23,7 @@
 
 static struct backend *backend_of(struct raft_io *io)
 {
-    return (struct backend *)io;
+    return container_of(io, struct backend, io);
 }
 
 /* Translates a negative errno number into a RAFT_ code, and puts its message into io->errmsg. */
@@ -122,7 +123,7 @@ struct append {
 
 static void appended(struct log_append *request, int error)
 {
-    struct append *append = (struct append *)request;
+    struct append *append = container_of(request, struct append, request);
     struct raft_io_append *raft = append->raft;
     int status = RAFT_CANCELED;
     if (error != -ECANCELED) {

@@ -38,7 +38,7 @@ struct backend_loaded {
 
 /* Other modules may read these fields, but set only `cluster_id`. */
 struct backend {
-    struct raft_io io; /* Must be the first field: a raft_io pointer is cast to this struct */
+    struct raft_io io;
     struct log *log;
     const char *directory;
     const struct state *state; /* Supplies the cluster's id and members; may be NULL */

@@ -116,7 +116,6 @@ struct replica_reach {
 /* The requester creates and frees an operation. From replica_submit until it returns through
  * `reply`, it belongs to the Raft loop. */
 struct replica_operation {
-    /* Must be first: an inbox_item * taken from `reply` is cast to the operation. */
     struct inbox_item item;
     enum replica_operation_type type;
     enum operation_state state; /* For the replica's use */

@@ -44,7 +44,7 @@ void queue_inbox_take(struct inbox *inbox,
     if (inbox == NULL) {
         return;
     }
-    struct replica_operation *operation = (struct replica_operation *)inbox_take(inbox);
+    struct replica_operation *operation = queue_operation_of(inbox_take(inbox));
     while (operation != NULL) {
         struct replica_operation *next = queue_next(operation);
         if (next != NULL && next->type == REPLICA_WRITE) {
@@ -138,7 +138,7 @@ static void link_behind(struct replica_queue *list, struct replica_operation *be
         operation->item.next = before->item.next;
         before->item.next = &operation->item;
     } else {
-        operation->item.next = (struct inbox_item *)list->first;
+        operation->item.next = list->first != NULL ? &list->first->item : NULL;
         list->first = operation;
     }
     if (before == list->last) {

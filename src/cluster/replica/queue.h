@@ -12,6 +12,7 @@
 #ifndef TIERKV_CLUSTER_REPLICA_QUEUE_H
 #define TIERKV_CLUSTER_REPLICA_QUEUE_H
 
+#include "base/container.h"
 #include "cluster/replica/limit.h"
 
 /* A list of operations, oldest first. A zeroed struct is an empty list. */
@@ -65,10 +66,15 @@ void queue_insert(struct queue *queue, struct replica_queue *list,
 struct replica_operation *queue_pop(struct queue *queue, struct replica_queue *list);
 /* Moves all operations of `from` to the end of `to`. They keep their state. */
 void queue_join(struct replica_queue *to, struct replica_queue *from);
+/* Returns the operation that `item` belongs to, or NULL if `item` is NULL. */
+static inline struct replica_operation *queue_operation_of(struct inbox_item *item)
+{
+    return item != NULL ? container_of(item, struct replica_operation, item) : NULL;
+}
 /* Returns the next operation in the same list, or NULL after the last. */
 static inline struct replica_operation *queue_next(const struct replica_operation *operation)
 {
-    return (struct replica_operation *)operation->item.next;
+    return queue_operation_of(operation->item.next);
 }
 /* Both functions change an operation's state and the counts, as queue_push and queue_pop do, but
  * link it into no list. They are for modules that keep the operation in a structure of their own.

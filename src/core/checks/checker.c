@@ -14,6 +14,7 @@
 #include "core/checks/checker.h"
 
 #include "base/clock.h"
+#include "base/container.h"
 #include "base/thread.h"
 #include "core/checks/notes.h"
 #include "core/checks/report.h"
@@ -149,7 +150,7 @@ static void tasks_turn(struct checker *checker)
 static void operations_take(struct checker *checker)
 {
     for (struct inbox_item *item = inbox_take(checker->shared.inbox); item != NULL;) {
-        struct replica_operation *operation = (struct replica_operation *)item;
+        struct replica_operation *operation = container_of(item, struct replica_operation, item);
         item = item->next;
         metrics_add(METRIC_CHECKS_WRITES,
                     operation->type == REPLICA_WRITE && operation->status == 0);

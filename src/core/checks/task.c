@@ -11,6 +11,7 @@
 #include "core/checks/task.h"
 
 #include "base/clock.h"
+#include "base/container.h"
 #include "core/checks/notes.h"
 #include "core/checks/report.h"
 #include "runtime/log.h"
@@ -35,7 +36,7 @@
 #define PASSING_PAUSE_MS 300000
 
 struct task {
-    struct run run; /* Must be first: task_run_ended() casts the run to its task */
+    struct run run;
     struct task_context *context;
     const struct catalog_item *check; /* NULL after task_drop() */
     struct check_definition definition;
@@ -199,7 +200,7 @@ static void failure_take(struct task *task, const char *cause)
 
 static void task_run_ended(struct run *run, enum probe_result result, const char *cause)
 {
-    struct task *task = (struct task *)run;
+    struct task *task = container_of(run, struct task, run);
     const uint64_t now_ms = clock_now_ms();
     const uint64_t took_ms = now_ms > run->began_ms ? now_ms - run->began_ms : 1;
     task->was_slow = took_ms >= SLOW_MS;

@@ -8,6 +8,7 @@
 #include "core/checks/witness.h"
 
 #include "base/clock.h"
+#include "base/container.h"
 #include "base/utf8.h"
 #include "runtime/metrics.h"
 #include "state/catalog/registry.h"
@@ -22,7 +23,7 @@
 #define CAUSE_BYTES_MAX 255
 
 struct witness_errand {
-    struct run run; /* Must be first: errand_ended() casts the run to its errand */
+    struct run run;
     json_int_t ticket;
     const struct catalog_item *check;
     bool is_urgent, waits;
@@ -39,7 +40,7 @@ static void errand_ended(struct run *run, enum probe_result result, const char *
                                               [PROBE_CRITICAL] = WITNESS_CRITICAL,
                                               [PROBE_REFUSED] = WITNESS_ABSTAINS,
                                               [PROBE_VOID] = WITNESS_ABSTAINS};
-    struct witness_errand *errand = (struct witness_errand *)run;
+    struct witness_errand *errand = container_of(run, struct witness_errand, run);
     errand->vote = votes[result];
     metrics_add(METRIC_CHECKS_WITNESSED, 1);
     /* Send the text that explains the result only if the leader may have to store it: the result
@@ -211,7 +212,7 @@ void witness_answer(struct witness *witness)
 {
     struct inbox_item *item = inbox_take(replica_check_questions(witness->replica));
     while (item != NULL) {
-        struct replica_operation *operation = (struct replica_operation *)item;
+        struct replica_operation *operation = container_of(item, struct replica_operation, item);
         item = item->next;
         char *answer = question_answer(witness, operation->message, operation->message_bytes);
         free(operation->message);

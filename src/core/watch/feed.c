@@ -8,6 +8,7 @@
  */
 #include "core/watch/feed.h"
 
+#include "base/container.h"
 #include "base/key.h"
 #include "runtime/inbox.h"
 
@@ -405,7 +406,7 @@ struct feed_changes *feed_take(struct feed *feed, size_t port_number, uint64_t *
         *ret_lost = lost;
         return NULL;
     }
-    struct feed_changes *changes = ((struct delivery *)port->next)->changes;
+    struct feed_changes *changes = container_of(port->next, struct delivery, item)->changes;
     port->next = port->next->next;
     atomic_fetch_sub_explicit(&port->n, 1, memory_order_relaxed);
     atomic_fetch_sub_explicit(&port->bytes, changes->bytes, memory_order_relaxed);

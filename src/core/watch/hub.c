@@ -15,6 +15,7 @@
 #include "core/watch/hub.h"
 
 #include "base/array.h"
+#include "base/container.h"
 #include "core/watch/recent.h"
 #include "tiers/frames.h"
 
@@ -96,12 +97,12 @@ static void link_remove(struct watcher_link *link)
 
 static struct watcher *of_queue(struct watcher_link *link)
 {
-    return (struct watcher *)(void *)((char *)link - offsetof(struct watcher, queue));
+    return container_of(link, struct watcher, queue);
 }
 
 static struct watcher *of_fellows(struct watcher_link *link)
 {
-    return (struct watcher *)(void *)((char *)link - offsetof(struct watcher, fellows));
+    return container_of(link, struct watcher, fellows);
 }
 
 /* Adds the watcher to hub->due if it is ready and behind, unless it is already queued or waits for
@@ -284,9 +285,9 @@ static void subject_open(struct hub *hub, struct subject *subject, const struct 
 /* Finds or creates the subject of one range. Returns NULL if out of memory. */
 static struct subject *subject_get(struct hub *hub, const struct range_keys *keys)
 {
-    const struct hub_part *found = (struct hub_part *)ranges_find(&hub->shared, keys);
+    const struct range *found = ranges_find(&hub->shared, keys);
     if (found != NULL) {
-        return found->subject;
+        return container_of(found, struct hub_part, range)->subject;
     }
     struct subject *subject =
         malloc(sizeof(*subject) + sizeof(struct hub_part) + keys->from_len + keys->to_len);
@@ -495,7 +496,7 @@ void hub_run(struct hub *hub)
 static void subject_touch(void *context, struct range *range)
 {
     struct hub *hub = context;
-    struct subject *subject = ((struct hub_part *)range)->subject;
+    struct subject *subject = container_of(range, struct hub_part, range)->subject;
     if (!subject->is_touched) {
         subject->is_touched = true;
         subject->touched = hub->touched;

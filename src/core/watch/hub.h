@@ -92,7 +92,7 @@ struct watcher {
 
 /* One range of a subject. It is private to the hub; owners need only its size, to count memory. */
 struct hub_part {
-    struct range range; /* Must be first: a struct range is cast to its part */
+    struct range range;
     struct subject *subject;
 };
 

@@ -12,6 +12,7 @@
 #include "security/sign_in/sign_ins.h"
 
 #include "base/clock.h"
+#include "base/container.h"
 #include "base/thread.h"
 #include "runtime/log.h"
 #include "security/sign_in/redeem.h"
@@ -357,6 +358,12 @@ static enum step steps_take(struct sign_ins *sign_ins, struct sign_in *sign_in)
 
 /* ---- The queues and the thread ---- */
 
+static struct sign_in *queue_next_of(const struct sign_in *sign_in)
+{
+    struct inbox_item *next = sign_in->item.next;
+    return next != NULL ? container_of(next, struct sign_in, item) : NULL;
+}
+
 static void queue_add(struct queue *queue, struct sign_in *sign_in)
 {
     sign_in->item.next = NULL;
@@ -426,7 +433,7 @@ static size_t waiting_count(const struct sign_ins *sign_ins, const struct grants
 {
     size_t n = 0;
     for (const struct sign_in *other = sign_ins->waiting.first; other != NULL;
-         other = (const struct sign_in *)other->item.next) {
+         other = queue_next_of(other)) {
         n += other->issuer == issuer;
     }
     return n;
@@ -454,7 +461,7 @@ static enum step serve(struct sign_ins *sign_ins, struct sign_in *sign_in, bool 
 static void serve_all(struct sign_ins *sign_ins, struct sign_in *first, bool are_new)
 {
     for (struct sign_in *sign_in = first, *next; sign_in != NULL; sign_in = next) {
-        next = (struct sign_in *)sign_in->item.next;
+        next = queue_next_of(sign_in);
         if (serve(sign_ins, sign_in, are_new) == STEP_WAITS) {
             queue_add(&sign_ins->waiting, sign_in);
         } else {

@@ -41,7 +41,7 @@ enum sign_in_result {
 /* One request to the thread, which owns it from sign_ins_submit() until it arrives in the inbox
  * `reply`. Initialize it with zeros. */
 struct sign_in {
-    struct inbox_item item; /* Must be the first field, for casts */
+    struct inbox_item item;
     struct inbox *reply;
     struct source source;
     /* `grants` and the strings of `input` must stay valid until the request is back. */

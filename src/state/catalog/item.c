@@ -2,6 +2,7 @@
 #include "state/catalog/item.h"
 
 #include "base/bytes.h"
+#include "base/container.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -20,7 +21,7 @@
 /* clang-format on */
 
 struct copy {
-    struct catalog_item item; /* Must be first, because copy_of casts its address */
+    struct catalog_item item;
     _Atomic uint32_t references;
     uint32_t n;
     unsigned char bytes[];
@@ -161,7 +162,7 @@ bool catalog_item_equal(const struct catalog_item *a, const struct catalog_item 
 
 static struct copy *copy_of(const struct catalog_item *item)
 {
-    return (struct copy *)(uintptr_t)item;
+    return container_of((struct catalog_item *)(uintptr_t)item, struct copy, item);
 }
 
 const struct catalog_item *catalog_item_copy(const struct catalog_item *item)

@@ -7,6 +7,8 @@
 #ifndef TIERKV_STATE_GRANTS_GRANTS_H
 #define TIERKV_STATE_GRANTS_GRANTS_H
 
+#include "base/container.h"
+
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -68,7 +70,7 @@ bool grant_is_prefix(const struct grant *grant);
  * author could otherwise learn values without that right. */
 bool grant_suits_schema(const struct grant *grant);
 
-/* The common first member of a user, a role and an issuer. */
+/* The common first member of a user, a role and an issuer. They are allocated and freed by it. */
 struct grants_item {
     atomic_uint references;
     char *name;
@@ -76,8 +78,8 @@ struct grants_item {
 };
 
 struct grants_role {
-    struct grants_item item; /* Must be first, because pointers to it are cast to the role */
-    unsigned rights;         /* Cluster-wide rights, as bits of enum grants_right */
+    struct grants_item item;
+    unsigned rights; /* Cluster-wide rights, as bits of enum grants_right */
     size_t n_grants;
     struct grant *grants; /* Sorted by `space`, then by `from` */
 };
@@ -90,7 +92,7 @@ struct grants_token {
 };
 
 struct grants_user {
-    struct grants_item item; /* Must be first, because pointers to it are cast to the user */
+    struct grants_item item;
     char password[GRANTS_PASSWORD_BYTES_MAX + 1]; /* The password's hash; empty if none */
     uint64_t password_id;                         /* Changes whenever the password is set */
     /* 0 for a local user. For the user of an issuer (issuer.h), the snapshot's version after its
@@ -154,12 +156,12 @@ const struct grants_token_place *grants_token(const struct grants *grants,
 
 static inline const struct grants_user *grants_user_at(const struct grants *grants, size_t i)
 {
-    return (const struct grants_user *)grants->users.items[i];
+    return container_of(grants->users.items[i], struct grants_user, item);
 }
 
 static inline const struct grants_role *grants_role_at(const struct grants *grants, size_t i)
 {
-    return (const struct grants_role *)grants->roles.items[i];
+    return container_of(grants->roles.items[i], struct grants_role, item);
 }
 
 static inline bool grants_user_is_local(const struct grants_user *user)

@@ -11,6 +11,7 @@
 #ifndef TIERKV_STATE_GRANTS_ISSUER_H
 #define TIERKV_STATE_GRANTS_ISSUER_H
 
+#include "base/container.h"
 #include "state/grants/grants.h"
 
 #include <jansson.h>
@@ -24,8 +25,8 @@
 #define ISSUER_USERS_MAX 3072
 
 struct grants_issuer {
-    struct grants_item item; /* Must be first, because pointers to it are cast to the issuer */
-    uint64_t version;        /* The snapshot's version after the last change of this issuer */
+    struct grants_item item;
+    uint64_t version; /* The snapshot's version after the last change of this issuer */
     /* Changes when the issuer is set, and stays when only its trusts change. It is not stored, so
      * it also changes when the node loads its state, and may differ between nodes. */
     uint64_t set_version;
@@ -60,7 +61,7 @@ enum issuer_match {
 
 static inline const struct grants_issuer *grants_issuer_at(const struct grants *grants, size_t i)
 {
-    return (const struct grants_issuer *)grants->issuers.items[i];
+    return container_of(grants->issuers.items[i], struct grants_issuer, item);
 }
 
 /* Look up an issuer by its own name, or by the name of one of its users, who need not exist. The

@@ -2,6 +2,7 @@
  * Rows come from disk and from the network, so every field is validated. */
 #include "state/grants/rows.h"
 
+#include "base/container.h"
 #include "base/key.h"
 #include "state/grants/issuer.h"
 
@@ -398,11 +399,11 @@ int row_item_new(enum grants_kind kind, const char *name, const char *row, size_
     if (item->name == NULL || item->row == NULL) {
         error = GRANTS_NO_MEMORY;
     } else if (kind == GRANTS_ROW_USER) {
-        error = user_read(json, (struct grants_user *)item);
+        error = user_read(json, container_of(item, struct grants_user, item));
     } else if (kind == GRANTS_ROW_ISSUER) {
-        error = issuer_read(json, (struct grants_issuer *)item);
+        error = issuer_read(json, container_of(item, struct grants_issuer, item));
     } else {
-        error = role_read(json, bytes, (struct grants_role *)item);
+        error = role_read(json, bytes, container_of(item, struct grants_role, item));
     }
     if (error != 0) {
         row_release(kind, item);
@@ -438,11 +439,11 @@ void row_release(enum grants_kind kind, struct grants_item *item)
         return;
     }
     if (kind == GRANTS_ROW_USER) {
-        user_free((struct grants_user *)item);
+        user_free(container_of(item, struct grants_user, item));
     } else if (kind == GRANTS_ROW_ISSUER) {
-        issuer_free((struct grants_issuer *)item);
+        issuer_free(container_of(item, struct grants_issuer, item));
     } else {
-        free(((struct grants_role *)item)->grants);
+        free(container_of(item, struct grants_role, item)->grants);
     }
     free(item->name);
     free(item->row);

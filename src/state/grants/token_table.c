@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/bytes.h"
+#include "base/container.h"
 #include "state/grants/comparison.h"
 
 #include <stdlib.h>
@@ -57,7 +58,8 @@ uint64_t grants_token_id(const struct grants_token *token)
 /* Adds the tokens of a user, which may be NULL. Returns false if memory runs out. */
 static bool places_add(struct places *list, const struct grants_item *item)
 {
-    const struct grants_user *user = (const struct grants_user *)item;
+    const struct grants_user *user =
+        item != NULL ? container_of(item, struct grants_user, item) : NULL;
     if (user == NULL || user->n_tokens == 0) {
         return true;
     }

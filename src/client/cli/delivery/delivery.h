@@ -10,8 +10,8 @@
 #include <limits.h>
 #include <sys/types.h>
 
-/* The interface that sync, render and exec implement. Each embeds it as the first field of its own
- * struct. The "candidate" is the new output that is prepared, but not yet in use. */
+/* The interface that sync, render and exec implement. Each embeds it in its own struct. The
+ * "candidate" is the new output that is prepared, but not yet in use. */
 struct delivery_output {
     /* Builds the candidate, unless the present output already matches the snapshot. Returns CLI_NO
      * if the output cannot represent these keys, so that a retry cannot help. */

@@ -1,5 +1,6 @@
 /* tierkv exec: runs a command with keys as environment variables. Without --follow, the command
  * replaces the tierkv process. */
+#include "base/container.h"
 #include "base/file.h"
 #include "client/cli/delivery/delivery.h"
 #include "client/cli/delivery/supervisor.h"
@@ -91,7 +92,7 @@ static bool exec_is_same(struct delivery_output *output, const struct snapshot *
 static int exec_prepare(struct delivery_output *output, const struct snapshot *snapshot,
                         bool *ret_differs)
 {
-    struct exec *exec = (struct exec *)output;
+    struct exec *exec = container_of(output, struct exec, output);
     int code = variables_make(output->cli, snapshot, &exec->next);
     if (code == CLI_OK) {
         code = size_check(exec);
@@ -105,7 +106,7 @@ static int exec_prepare(struct delivery_output *output, const struct snapshot *s
 
 static int exec_commit(struct delivery_output *output)
 {
-    struct exec *exec = (struct exec *)output;
+    struct exec *exec = container_of(output, struct exec, output);
     settings_free(&exec->present);
     exec->present = exec->next;
     exec->next = (struct settings){0};
@@ -121,7 +122,7 @@ static int exec_commit(struct delivery_output *output)
 
 static void exec_clean(struct delivery_output *output)
 {
-    struct exec *exec = (struct exec *)output;
+    struct exec *exec = container_of(output, struct exec, output);
     settings_free(&exec->next);
     if (exec->file >= 0) {
         close(exec->file);

@@ -2,6 +2,7 @@
  * template. The "candidate" is the new file before it replaces the target. For --check it is
  * normally written to a "mirror": a temporary copy of the target's folders, made of symbolic links,
  * where the application does not see it. */
+#include "base/container.h"
 #include "base/file.h"
 #include "client/cli/delivery/delivery.h"
 #include "client/cli/delivery/disk.h"
@@ -151,7 +152,7 @@ static int candidate_fetch(const struct render *render, const char *path)
 static bool render_is_same(struct delivery_output *output, const struct snapshot *a,
                            const struct snapshot *b)
 {
-    struct render *render = (struct render *)output;
+    struct render *render = container_of(output, struct render, output);
     char *first = NULL, *second = NULL;
     size_t first_len = 0, second_len = 0;
     const bool is_same = text_make(render, a, &first, &first_len) == CLI_OK &&
@@ -212,7 +213,7 @@ static int secrecy_check(struct render *render, const struct snapshot *snapshot)
 static int render_prepare(struct delivery_output *output, const struct snapshot *snapshot,
                           bool *ret_differs)
 {
-    struct render *render = (struct render *)output;
+    struct render *render = container_of(output, struct render, output);
     struct stat status;
     if (lstat(output->path, &status) == 0 && S_ISREG(status.st_mode)) {
         render->old = status;
@@ -241,7 +242,7 @@ static int render_prepare(struct delivery_output *output, const struct snapshot 
  */
 static void render_renew(struct delivery_output *output)
 {
-    struct render *render = (struct render *)output;
+    struct render *render = container_of(output, struct render, output);
     const char *path = cli_delivery_options.template;
     struct stat status;
     if (path == NULL || strcmp(path, "-") == 0 ||
@@ -259,7 +260,7 @@ static void render_renew(struct delivery_output *output)
 
 static int render_commit(struct delivery_output *output)
 {
-    const struct render *render = (struct render *)output;
+    const struct render *render = container_of(output, struct render, output);
     if (render->is_mirrored && candidate_fetch(render, render->draft) != CLI_OK) {
         return CLI_FAILED;
     }
@@ -272,7 +273,7 @@ static int render_commit(struct delivery_output *output)
 /* The text stays in memory, because an application may read every file beside the target. */
 static void render_keep(struct delivery_output *output)
 {
-    struct render *render = (struct render *)output;
+    struct render *render = container_of(output, struct render, output);
     free(render->kept);
     render->kept = NULL;
     if (access(output->path, F_OK) == 0) {
@@ -282,7 +283,7 @@ static void render_keep(struct delivery_output *output)
 
 static bool render_swap(struct delivery_output *output)
 {
-    struct render *render = (struct render *)output;
+    struct render *render = container_of(output, struct render, output);
     if (render->kept == NULL ||
         disk_file_is(AT_FDCWD, output->path, render->kept, render->kept_len, 0)) {
         return false;
@@ -301,7 +302,7 @@ static bool render_swap(struct delivery_output *output)
 
 static void render_clean(struct delivery_output *output)
 {
-    const struct render *render = (struct render *)output;
+    const struct render *render = container_of(output, struct render, output);
     (void)file_unlink(AT_FDCWD, render->draft);
     (void)file_unlink(AT_FDCWD, render->alike);
     mirrors_remove(output->path);

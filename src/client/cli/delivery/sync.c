@@ -6,6 +6,7 @@
  * previous tree stays until the next switch, for readers that still use it. Older trees are
  * removed, and so are leftovers of kill -9: see tree_cleanup.h.
  */
+#include "base/container.h"
 #include "base/file.h"
 #include "client/cli/delivery/delivery.h"
 #include "client/cli/delivery/disk.h"
@@ -264,7 +265,7 @@ static bool sync_is_same(struct delivery_output *output, const struct snapshot *
 static int sync_prepare(struct delivery_output *output, const struct snapshot *snapshot,
                         bool *ret_differs)
 {
-    struct sync *sync = (struct sync *)output;
+    struct sync *sync = container_of(output, struct sync, output);
     const struct settings *settings = &snapshot->layers[0];
     trees_adopt(sync, snapshot);
     if (tree_check(settings) != CLI_OK) {
@@ -314,7 +315,7 @@ done:
 
 static int sync_commit(struct delivery_output *output)
 {
-    struct sync *sync = (struct sync *)output;
+    struct sync *sync = container_of(output, struct sync, output);
     const char *target = output->candidate + (basename(sync->trees) - sync->trees);
     char link[PATH_MAX];
     present_name(sync, sync->previous);
@@ -338,13 +339,13 @@ static int sync_commit(struct delivery_output *output)
 
 static void sync_keep(struct delivery_output *output)
 {
-    struct sync *sync = (struct sync *)output;
+    struct sync *sync = container_of(output, struct sync, output);
     present_name(sync, sync->kept);
 }
 
 static bool sync_swap(struct delivery_output *output)
 {
-    struct sync *sync = (struct sync *)output;
+    struct sync *sync = container_of(output, struct sync, output);
     char present[PATH_MAX], tree[PATH_MAX], link[PATH_MAX];
     present_name(sync, present);
     if (*sync->kept == '\0' || strcmp(sync->kept, present) == 0) {
@@ -363,7 +364,7 @@ static bool sync_swap(struct delivery_output *output)
 
 static void sync_clean(struct delivery_output *output)
 {
-    struct sync *sync = (struct sync *)output;
+    struct sync *sync = container_of(output, struct sync, output);
     DIR *trees = trees_open(sync);
     if (trees == NULL) {
         return;

@@ -9,6 +9,7 @@
  */
 #include "client/cli/files/pipeline.h"
 
+#include "base/container.h"
 #include "base/key.h"
 #include "base/number.h"
 #include "client/cli/files/pace.h"
@@ -178,7 +179,7 @@ static int steps_each(const struct change_set *change_set, enum change_set_purpo
     static const char *const names[] = {[CHANGE_SET_LOOK] = "check",
                                         [CHANGE_SET_REHEARSE] = "server check",
                                         [CHANGE_SET_WRITE] = "import"};
-    const struct schedule *schedule = (const struct schedule *)change_set->source;
+    const struct schedule *schedule = container_of(change_set->source, struct schedule, source);
     struct pipeline pipeline = {.changes = change_set->changes,
                                 .purpose = purpose,
                                 .visit = visit,

@@ -20,7 +20,7 @@ struct schedule_record {
 
 /* Set `input`, and zero the rest. */
 struct schedule {
-    struct change_set_source source; /* Counts the changes. Must be first */
+    struct change_set_source source; /* Counts the changes */
     const struct input *input;
     struct spool records;
     struct schedule_record last; /* Not yet in `records`; it may still grow */

@@ -1,6 +1,7 @@
 /* Reads the TierKV cluster's keys and changes for an export to etcd, by implementing struct source.
  * A *row* is a key with its value and attributes. Attributes that etcd cannot store are removed
  * from the rows, and the export's final summary names them. */
+#include "base/container.h"
 #include "client/cli/migrate/retry.h"
 #include "client/cli/migrate/source.h"
 #include "client/cli/migrate/summary.h"
@@ -15,7 +16,7 @@
 #include <string.h>
 
 struct cluster_source {
-    struct source source; /* Must be the first field, for pointer casts */
+    struct source source;
     struct cli *cli;
     struct rows rows; /* The iterator of the current scan */
     struct tierkv_row row;
@@ -64,7 +65,7 @@ static void rows_begin(const struct cluster_source *cluster, struct rows *rows)
 
 static enum source_status cluster_scan(struct source *source)
 {
-    struct cluster_source *cluster = (struct cluster_source *)source;
+    struct cluster_source *cluster = container_of(source, struct cluster_source, source);
     rows_close(&cluster->rows);
     rows_begin(cluster, &cluster->rows);
     return SOURCE_OK;
@@ -72,7 +73,7 @@ static enum source_status cluster_scan(struct source *source)
 
 static enum source_status cluster_next(struct source *source, const struct tierkv_row **ret_row)
 {
-    struct cluster_source *cluster = (struct cluster_source *)source;
+    struct cluster_source *cluster = container_of(source, struct cluster_source, source);
     const struct tierkv_row *row = NULL;
     if (rows_next(&cluster->rows, &row) != CLI_OK) {
         return cluster_fail(cluster, cluster->rows.status);
@@ -88,7 +89,7 @@ static enum source_status cluster_next(struct source *source, const struct tierk
 
 static enum source_status cluster_head_read(struct source *source)
 {
-    struct cluster_source *cluster = (struct cluster_source *)source;
+    struct cluster_source *cluster = container_of(source, struct cluster_source, source);
     const struct tierkv_row *row;
     struct rows rows;
     rows_begin(cluster, &rows);
@@ -151,7 +152,7 @@ static int changes_read(struct cluster_source *cluster, const struct exchange_an
 static enum source_status cluster_follow(struct source *source, uint64_t wait_ms,
                                          const struct tierkv_row **ret_rows, size_t *ret_n)
 {
-    struct cluster_source *cluster = (struct cluster_source *)source;
+    struct cluster_source *cluster = container_of(source, struct cluster_source, source);
     struct exchange_answer answer;
     char query[64];
     changes_free(cluster);
@@ -182,7 +183,7 @@ static enum source_status cluster_follow(struct source *source, uint64_t wait_ms
 
 static void cluster_close(struct source *source)
 {
-    struct cluster_source *cluster = (struct cluster_source *)source;
+    struct cluster_source *cluster = container_of(source, struct cluster_source, source);
     changes_free(cluster);
     rows_close(&cluster->rows);
     free(cluster);

@@ -1,6 +1,7 @@
 /* Implements struct target for the TierKV cluster, for an import. Puts and deletes are buffered,
  * and sent as conditional transactions. In a dry run, the server checks each transaction without
  * applying it. */
+#include "base/container.h"
 #include "client/cli/migrate/lookup.h"
 #include "client/cli/migrate/origin.h"
 #include "client/cli/migrate/revisions.h"
@@ -12,7 +13,7 @@
 #include <string.h>
 
 struct cluster {
-    struct target target; /* Must be the first field, for pointer casts */
+    struct target target;
     /* Iterates over the cluster's keys while the import compares them with those of etcd or Consul.
      */
     struct rows rows;
@@ -27,19 +28,19 @@ struct cluster {
 
 static int cluster_scan(struct target *target)
 {
-    struct rows *rows = &((struct cluster *)target)->rows;
+    struct rows *rows = &container_of(target, struct cluster, target)->rows;
     origin_sign(target);
     rows_close(rows);
     rows_open(rows, target->cli, target->source->prefix, target->source->prefix_len, 0);
     rows->options.level = TIERKV_LEVEL_CONSISTENT;
     rows->options.keys_only = target->source->omits_values;
     rows->silent = true;
-    return revisions_look(&((struct cluster *)target)->revisions, target);
+    return revisions_look(&container_of(target, struct cluster, target)->revisions, target);
 }
 
 static int cluster_next(struct target *target, const struct tierkv_row **ret_row)
 {
-    struct rows *rows = &((struct cluster *)target)->rows;
+    struct rows *rows = &container_of(target, struct cluster, target)->rows;
     for (;;) {
         rows->status = 0;
         int code = rows_next(rows, ret_row);
@@ -65,7 +66,7 @@ static int cluster_next(struct target *target, const struct tierkv_row **ret_row
 static int cluster_origin_find(struct target *target, const struct tierkv_row *row,
                                enum target_origin *ret_origin)
 {
-    const struct revisions *revisions = &((struct cluster *)target)->revisions;
+    const struct revisions *revisions = &container_of(target, struct cluster, target)->revisions;
     if (row->revision > revisions->kept_until) {
         return origin_find(target, row, ret_origin);
     }
@@ -105,7 +106,7 @@ static int cluster_presence_find(struct target *target, const struct tierkv_row 
 static int operations_send(struct target *target, const struct tierkv_operation *operations,
                            size_t n, uint64_t *ret_revision)
 {
-    struct cluster *cluster = (struct cluster *)target;
+    struct cluster *cluster = container_of(target, struct cluster, target);
     if (target->keeps_revisions) {
         return revisions_write(&cluster->revisions, target, operations,
                                &cluster->of_keys[operations - cluster->operations], n,
@@ -172,7 +173,7 @@ static int operations_write(struct target *target, const struct tierkv_operation
     if (answer != 413 && answer != 422) {
         return cli_report(target->cli, status);
     }
-    struct revisions *revisions = &((struct cluster *)target)->revisions;
+    struct revisions *revisions = &container_of(target, struct cluster, target)->revisions;
     if (n == 1 && target->keeps_revisions && revisions->was_unasked &&
         strcmp(target->cli->client->code, "body_too_large") == 0) {
         /* The value is too large for the JSON request that preserves the source's revisions. Stop
@@ -196,7 +197,7 @@ static int operations_write(struct target *target, const struct tierkv_operation
 
 static int cluster_flush(struct target *target)
 {
-    struct cluster *cluster = (struct cluster *)target;
+    struct cluster *cluster = container_of(target, struct cluster, target);
     int code = CLI_OK;
     if (cluster->n > 0) {
         code = operations_write(target, cluster->operations, cluster->n);
@@ -213,7 +214,7 @@ static int cluster_flush(struct target *target)
 static int operation_add(struct target *target, const struct tierkv_row *row,
                          const struct tierkv_operation *operation, uint64_t present)
 {
-    struct cluster *cluster = (struct cluster *)target;
+    struct cluster *cluster = container_of(target, struct cluster, target);
     size_t bytes = row->key_len + operation->value_len;
     if (cluster->n == CHANGES_MAX || cluster->bytes + bytes > CHANGES_BYTES_MAX) {
         int code = cluster_flush(target);
@@ -272,24 +273,24 @@ static int cluster_put(struct target *target, const struct tierkv_row *row, uint
 
 static int cluster_begin(struct target *target)
 {
-    return revisions_begin(&((struct cluster *)target)->revisions, target);
+    return revisions_begin(&container_of(target, struct cluster, target)->revisions, target);
 }
 
 static int cluster_idle(struct target *target, bool *ret_has_more)
 {
-    revisions_idle(&((struct cluster *)target)->revisions, target);
+    revisions_idle(&container_of(target, struct cluster, target)->revisions, target);
     *ret_has_more = false;
     return CLI_OK;
 }
 
 static int cluster_end(struct target *target)
 {
-    return revisions_end(&((struct cluster *)target)->revisions, target);
+    return revisions_end(&container_of(target, struct cluster, target)->revisions, target);
 }
 
 static void cluster_close(struct target *target)
 {
-    struct cluster *cluster = (struct cluster *)target;
+    struct cluster *cluster = container_of(target, struct cluster, target);
     revisions_close(&cluster->revisions, target);
     for (size_t i = 0; i < cluster->n; i++) {
         free((void *)(uintptr_t)cluster->operations[i].key);

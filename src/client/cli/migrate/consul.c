@@ -8,6 +8,7 @@
  * Sessions are not copied, so a locked key is treated as Consul would treat it when its session
  * ends: it is imported unlocked, or skipped if Consul would delete it.
  */
+#include "base/container.h"
 #include "client/cli/input_file.h"
 #include "client/cli/migrate/retry.h"
 #include "client/cli/migrate/source.h"
@@ -31,7 +32,7 @@
 #define TEXT_MS      1000
 
 struct consul {
-    struct source source; /* Must be the first field, for pointer casts */
+    struct source source;
     struct fetch *fetch;
     /* A second connection, which lists the sessions while keys are still arriving. */
     struct fetch *side;
@@ -52,7 +53,7 @@ struct consul {
 
 static void consul_close(struct source *source)
 {
-    struct consul *consul = (struct consul *)source;
+    struct consul *consul = container_of(source, struct consul, source);
     fetch_close(consul->fetch);
     fetch_close(consul->side);
     json_decref(consul->behaviors);
@@ -235,7 +236,7 @@ static enum source_status await_key_list(struct consul *consul, uint64_t *ret_in
 
 static enum source_status consul_scan(struct source *source)
 {
-    struct consul *consul = (struct consul *)source;
+    struct consul *consul = container_of(source, struct consul, source);
     uint64_t index = 0;
     json_decref(consul->behaviors);
     consul->behaviors = NULL;
@@ -301,7 +302,7 @@ static enum source_status entry_read(struct consul *consul, const char *text, si
 
 static enum source_status consul_next(struct source *source, const struct tierkv_row **ret_row)
 {
-    struct consul *consul = (struct consul *)source;
+    struct consul *consul = container_of(source, struct consul, source);
     const char *text;
     size_t n;
     while (!fetch_object(consul->fetch, &text, &n)) {
@@ -336,7 +337,7 @@ static enum source_status consul_next(struct source *source, const struct tierkv
 static enum source_status consul_follow(struct source *source, uint64_t wait_ms,
                                         const struct tierkv_row **ret_rows, size_t *ret_n)
 {
-    struct consul *consul = (struct consul *)source;
+    struct consul *consul = container_of(source, struct consul, source);
     uint64_t index = 0, now_ms = cli_now_ms(CLOCK_MONOTONIC);
     *ret_rows = NULL;
     *ret_n = 0;

@@ -2,6 +2,7 @@
  * sends requests, and translates etcd's errors into an enum source_status. */
 #include "client/cli/migrate/etcd.h"
 
+#include "base/container.h"
 #include "client/cli/input_file.h"
 #include "client/cli/rows.h"
 
@@ -265,7 +266,7 @@ enum source_status etcd_row_read(struct etcd *etcd, const json_t *object, struct
 
 static void etcd_close(struct source *source)
 {
-    struct etcd *etcd = (struct etcd *)source;
+    struct etcd *etcd = container_of(source, struct etcd, source);
     etcd_watch_stop(etcd);
     json_decref(etcd->page);
     row_close(&etcd->row);

@@ -10,8 +10,8 @@
 #include <jansson.h>
 
 struct etcd {
-    struct source source; /* Must be the first field, for pointer casts */
-    struct fetch *fetch;  /* The connection for all requests except the watch */
+    struct source source;
+    struct fetch *fetch; /* The connection for all requests except the watch */
     const char *endpoints;
     size_t api;       /* Index of the server's base path, such as /v3/, in `apis` of etcd.c */
     const char *user; /* The value of --etcd-user, or NULL */

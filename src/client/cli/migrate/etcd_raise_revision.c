@@ -16,6 +16,7 @@
 #include "client/cli/migrate/etcd_target.h"
 
 #include "base/base64.h"
+#include "base/container.h"
 #include "base/number.h"
 #include "base/progress.h"
 #include "client/cli/migrate/summary.h"
@@ -103,12 +104,12 @@ static int gap_check(const struct etcd_target *own, const char *state)
 
 int etcd_advance_begin(struct target *target)
 {
-    return gap_check((struct etcd_target *)target, "Nothing was written");
+    return gap_check(container_of(target, struct etcd_target, target), "Nothing was written");
 }
 
 int etcd_advance_idle(struct target *target, bool *ret_more)
 {
-    struct etcd_target *own = (struct etcd_target *)target;
+    struct etcd_target *own = container_of(target, struct etcd_target, target);
     const uint64_t gap = gap_to(own, target->source->revision);
     *ret_more = gap > GAP_LEFT && gap <= GAP_MAX && !cli_copy_options.no_raise;
     if (!*ret_more) {
@@ -149,7 +150,7 @@ static int compact_etcd(struct etcd_target *own, uint64_t revision)
 
 int etcd_advance_end(struct target *target)
 {
-    struct etcd_target *own = (struct etcd_target *)target;
+    struct etcd_target *own = container_of(target, struct etcd_target, target);
     const uint64_t wanted = revision_wanted(target->source);
     summary_omit("earlier versions, users and roles, rules, Consul's services and sessions");
     if (cli_copy_options.no_raise) {

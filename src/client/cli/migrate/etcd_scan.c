@@ -3,6 +3,7 @@
 #include "client/cli/migrate/etcd.h"
 
 #include "base/base64.h"
+#include "base/container.h"
 #include "base/number.h"
 #include "client/library/row.h"
 
@@ -125,7 +126,7 @@ enum source_status etcd_head_read(struct source *source)
     json_t *root = NULL;
     bool is_long;
     enum source_status status =
-        etcd_ask((struct etcd *)source, "kv/range", body, 0, &root, &is_long);
+        etcd_ask(container_of(source, struct etcd, source), "kv/range", body, 0, &root, &is_long);
     if (status == SOURCE_OK) {
         source->head = row_number(json_object_get(root, "header"), "revision");
     }
@@ -136,7 +137,7 @@ enum source_status etcd_head_read(struct source *source)
 
 enum source_status etcd_scan(struct source *source)
 {
-    struct etcd *etcd = (struct etcd *)source;
+    struct etcd *etcd = container_of(source, struct etcd, source);
     etcd_watch_stop(etcd);
     etcd->is_amid_revision = false;
     json_decref(etcd->page);
@@ -155,7 +156,7 @@ enum source_status etcd_scan(struct source *source)
 
 enum source_status etcd_next(struct source *source, const struct tierkv_row **ret_row)
 {
-    struct etcd *etcd = (struct etcd *)source;
+    struct etcd *etcd = container_of(source, struct etcd, source);
     while (etcd->at >= json_array_size(json_object_get(etcd->page, "kvs"))) {
         if (etcd->next == NULL) {
             *ret_row = NULL;

@@ -10,6 +10,7 @@
 #include "client/cli/migrate/etcd_target.h"
 
 #include "base/base64.h"
+#include "base/container.h"
 #include "base/number.h"
 #include "client/cli/migrate/origin.h"
 #include "client/library/row.h"
@@ -137,7 +138,7 @@ static void expiry_read(struct tierkv_row *row)
 
 static int keys_scan(struct target *target)
 {
-    struct etcd_target *own = (struct etcd_target *)target;
+    struct etcd_target *own = container_of(target, struct etcd_target, target);
     enum source_status status;
     do {
         status = source_scan(&own->etcd->source);
@@ -148,7 +149,7 @@ static int keys_scan(struct target *target)
 
 static int key_next(struct target *target, const struct tierkv_row **ret_row)
 {
-    struct etcd_target *own = (struct etcd_target *)target;
+    struct etcd_target *own = container_of(target, struct etcd_target, target);
     const struct tierkv_row *row = NULL;
     enum source_status status;
     do {
@@ -185,7 +186,7 @@ static enum source_status stored_read(struct etcd_target *own, const json_t *roo
 static int keys_look_up(struct target *target, const struct tierkv_row *changes,
                         struct tierkv_row *stored, size_t *n)
 {
-    struct etcd_target *own = (struct etcd_target *)target;
+    struct etcd_target *own = container_of(target, struct etcd_target, target);
     for (*n = number_min(*n, ETCD_OPERATIONS_MAX);; *n /= 2) {
         json_t *ranges = json_array(), *root = NULL;
         for (size_t i = 0; i < *n; i++) {
@@ -223,7 +224,7 @@ static int find_origin(struct target *target, const struct tierkv_row *row,
 static int find_presence(struct target *target, const struct tierkv_row *row, uint64_t revision,
                          enum target_presence *ret_presence)
 {
-    struct etcd_target *own = (struct etcd_target *)target;
+    struct etcd_target *own = container_of(target, struct etcd_target, target);
     json_t *root = NULL;
     const enum source_status status =
         txn_ask(own,
@@ -334,7 +335,7 @@ static void changes_drop(struct etcd_target *own)
 
 static int changes_flush(struct target *target)
 {
-    struct etcd_target *own = (struct etcd_target *)target;
+    struct etcd_target *own = container_of(target, struct etcd_target, target);
     int code = CLI_OK;
     if (own->n > 0) {
         code = changes_write(own, own->changes, own->n);
@@ -389,14 +390,14 @@ static int grant_ttl_lease(struct etcd_target *own, uint64_t lease, uint64_t lef
 
 static int key_delete(struct target *target, const struct tierkv_row *row, uint64_t present)
 {
-    return change_add((struct etcd_target *)target,
+    return change_add(container_of(target, struct etcd_target, target),
                       (struct tierkv_row){.key = row->key, .key_len = row->key_len, .deleted = 1},
                       present);
 }
 
 static int key_put(struct target *target, const struct tierkv_row *row, uint64_t present)
 {
-    struct etcd_target *own = (struct etcd_target *)target;
+    struct etcd_target *own = container_of(target, struct etcd_target, target);
     struct tierkv_row put = *row;
     if (row->expires_ms != 0) {
         put.lease = TIMED_MARK | (row->expires_ms / 1000 & TIMED_SECONDS);
@@ -412,7 +413,7 @@ static int key_put(struct target *target, const struct tierkv_row *row, uint64_t
 
 static void own_close(struct target *target)
 {
-    struct etcd_target *own = (struct etcd_target *)target;
+    struct etcd_target *own = container_of(target, struct etcd_target, target);
     changes_drop(own);
     free(own->tick);
     free(own);
@@ -441,7 +442,7 @@ int target_etcd_open(struct source *etcd, struct target **ret_target)
         return cli_no_memory();
     }
     own->target.type = &type;
-    own->etcd = (struct etcd *)etcd;
+    own->etcd = container_of(etcd, struct etcd, source);
     *ret_target = &own->target;
     return CLI_OK;
 }

@@ -19,7 +19,7 @@ struct etcd_change {
 };
 
 struct etcd_target {
-    struct target target;  /* Must be the first field, for pointer casts */
+    struct target target;
     struct etcd *etcd;     /* The client for etcd, which the target does not own */
     struct tierkv_row row; /* The key and value that the scan of etcd's keys returned last */
     struct etcd_change changes[ETCD_OPERATIONS_MAX];

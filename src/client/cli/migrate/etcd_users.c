@@ -6,6 +6,7 @@
  *
  * A *grant* is the cluster's form of an etcd permission: a key range with the rights on it.
  */
+#include "base/container.h"
 #include "client/cli/migrate/etcd.h"
 #include "client/cli/migrate/extras.h"
 #include "client/cli/migrate/retry.h"
@@ -61,8 +62,8 @@ static json_t *source_ask(struct extras *extras, const char *path, json_t *reque
     enum source_status status = source_fail(source, SOURCE_REFUSED, "out of memory");
     json_decref(request);
     while (body != NULL &&
-           (status = etcd_ask((struct etcd *)source, path, body, ANSWER_BYTES_MAX, &root,
-                              &is_long)) == SOURCE_AGAIN &&
+           (status = etcd_ask(container_of(source, struct etcd, source), path, body,
+                              ANSWER_BYTES_MAX, &root, &is_long)) == SOURCE_AGAIN &&
            retry_wait(&retry, source->error)) {
     }
     free(body);
@@ -70,7 +71,7 @@ static json_t *source_ask(struct extras *extras, const char *path, json_t *reque
         extras_fail(extras, "%s",
                     is_long ? "etcd's answer is too long"
                     : status == SOURCE_REFUSED &&
-                            fetch_status(((struct etcd *)source)->fetch) == 403
+                            fetch_status(container_of(source, struct etcd, source)->fetch) == 403
                         ? "etcd lists them only for an --etcd-user with the role root"
                         : source->error);
     }

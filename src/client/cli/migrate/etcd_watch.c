@@ -12,6 +12,7 @@
 
 #include "base/array.h"
 #include "base/base64.h"
+#include "base/container.h"
 #include "base/number.h"
 #include "client/cli/changes/changes.h"
 #include "client/library/row.h"
@@ -182,7 +183,7 @@ static enum source_status read_error_response(struct etcd *etcd)
 enum source_status etcd_follow(struct source *source, uint64_t wait_ms,
                                const struct tierkv_row **ret_rows, size_t *ret_n)
 {
-    struct etcd *etcd = (struct etcd *)source;
+    struct etcd *etcd = container_of(source, struct etcd, source);
     enum source_status status = SOURCE_OK;
     enum fetch_event event = FETCH_BYTES;
     const char *text;

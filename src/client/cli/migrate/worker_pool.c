@@ -3,6 +3,7 @@
  * needed. */
 #include "client/cli/migrate/worker_pool.h"
 
+#include "base/container.h"
 #include "base/thread.h"
 #include "client/cli/identity.h"
 #include "client/cli/migrate/etcd.h"
@@ -42,7 +43,7 @@ struct worker_pool *worker_pool_open(const struct cli *cli, struct source *etcd,
         pool->cli = cli;
         pool->teller = teller;
         pool->workers[0] = (struct worker_pool_worker){
-            .pool = pool, .client = cli->client, .etcd = (struct etcd *)etcd};
+            .pool = pool, .client = cli->client, .etcd = container_of(etcd, struct etcd, source)};
     }
     return pool;
 }
@@ -51,7 +52,7 @@ void worker_pool_close(struct worker_pool *pool)
 {
     for (size_t i = 1; pool != NULL && i < WORKERS_MAX; i++) {
         tierkv_client_close(pool->workers[i].client);
-        source_close((struct source *)pool->workers[i].etcd);
+        source_close(pool->workers[i].etcd != NULL ? &pool->workers[i].etcd->source : NULL);
     }
     free(pool);
 }

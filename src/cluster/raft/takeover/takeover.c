@@ -11,6 +11,7 @@
  */
 #include "cluster/raft/takeover/takeover.h"
 
+#include "base/container.h"
 #include "base/file.h"
 #include "base/named_files.h"
 #include "cluster/raft/backend.h"
@@ -79,7 +80,7 @@ static void transport_close(struct raft_uv_transport *transport, raft_uv_transpo
 
 static void io_closed(struct raft_io *io)
 {
-    struct former *former = (struct former *)((char *)io - offsetof(struct former, io));
+    struct former *former = container_of(io, struct former, io);
     former->closed = true;
 }
 

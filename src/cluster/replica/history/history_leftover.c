@@ -2,6 +2,7 @@
  * command to remove old versions of keys from all files) arrives. See history_leftover.h. */
 #include "cluster/replica/history/history_leftover.h"
 
+#include "base/container.h"
 #include "base/file.h"
 #include "base/worker.h"
 #include "history/folder.h"
@@ -13,7 +14,7 @@
 #include <string.h>
 
 struct history_leftover {
-    struct worker_job removal; /* Must be first: removal_run casts it to this struct */
+    struct worker_job removal;
     struct worker *worker;
     const char *directory;
     bool is_given;
@@ -22,7 +23,7 @@ struct history_leftover {
 
 static int removal_run(struct worker_job *job)
 {
-    struct history_leftover *left = (struct history_leftover *)job;
+    struct history_leftover *left = container_of(job, struct history_leftover, removal);
     const int error = history_folder_remove(left->directory);
     if (error == 0) {
         log_info("history removed to carry out an erasure", LOG_TEXT("directory", left->directory));

@@ -2,6 +2,7 @@
  * the Raft loop. A "lookup" is one such query in progress. sharing.h has the interface. */
 #include "cluster/replica/replica_private.h"
 
+#include "base/container.h"
 #include "cluster/replica/health/health.h"
 #include "cluster/replica/history/history_feed.h"
 #include "cluster/replica/history/sharing.h"
@@ -29,7 +30,7 @@ static int status_of(const struct history_query *query, int error)
  * passes the lookup to the Raft loop, unless the callback `answered` takes ownership of it. */
 static void on_query_done(struct history_query *query, int error)
 {
-    struct history_lookup *lookup = (struct history_lookup *)query;
+    struct history_lookup *lookup = container_of(query, struct history_lookup, query);
     struct replica *replica = lookup->replica;
     struct replica_operation *operation = lookup->operation;
     if (operation->type == REPLICA_HISTORY) {
@@ -99,8 +100,7 @@ void history_lookups_land(struct replica *replica)
     }
     struct inbox_item *item = inbox_take(landing);
     while (item != NULL) {
-        struct history_lookup *lookup =
-            (void *)((char *)item - offsetof(struct history_lookup, item));
+        struct history_lookup *lookup = container_of(item, struct history_lookup, item);
         item = item->next;
         lookup->landed(lookup);
     }

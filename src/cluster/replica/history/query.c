@@ -8,6 +8,7 @@
  * Failure: a version counts as gone if no member that answers has it. But if a member is alive,
  * reaches back far enough, and has not answered in time, the operation returns as REPLICA_BUSY.
  */
+#include "base/container.h"
 #include "base/number.h"
 #include "cluster/replica/history/answers.h"
 #include "cluster/replica/history/history_feed.h"
@@ -36,7 +37,7 @@
 #define AHEAD_MS_MAX 2000
 
 struct history_inquiry {
-    /* Must be the first field. lookup.operation holds the best answer so far. */
+    /* lookup.operation holds the best answer so far. */
     struct history_lookup lookup;
     struct history_asking asking;
     struct history_inquiry *next;
@@ -75,8 +76,7 @@ static void member_answered(struct replica *replica, struct history_asking *aski
                             struct replica_operation *answer)
 {
     struct history_sharing *sharing = replica->sharing;
-    struct history_inquiry *inquiry =
-        (void *)((char *)asking - offsetof(struct history_inquiry, asking));
+    struct history_inquiry *inquiry = container_of(asking, struct history_inquiry, asking);
     struct replica_operation *operation = inquiry->lookup.operation;
     sharing->n_asking--;
     sharing->is_due = true;
@@ -237,7 +237,7 @@ static bool on_local_answer(struct history_lookup *lookup)
         return false;
     }
     queue_return_now(&lookup->replica->queue, operation, operation->status);
-    free(lookup);
+    free(container_of(lookup, struct history_inquiry, lookup));
     return true;
 }
 
@@ -267,7 +267,7 @@ static bool history_is_copying(const struct replica *replica)
  * other members, if that is possible. */
 static void continue_with_members(struct history_lookup *lookup)
 {
-    struct history_inquiry *inquiry = (struct history_inquiry *)lookup;
+    struct history_inquiry *inquiry = container_of(lookup, struct history_inquiry, lookup);
     struct replica *replica = lookup->replica;
     const struct replica_operation *operation = lookup->operation;
     if (!members_can_answer(replica, operation)) {

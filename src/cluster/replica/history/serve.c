@@ -9,6 +9,7 @@
  */
 #include "cluster/replica/replica_private.h"
 
+#include "base/container.h"
 #include "cluster/replica/history/sharing.h"
 
 #include <stdlib.h>
@@ -20,7 +21,7 @@
 #define FORGET_MS      4000
 
 struct history_errand {
-    struct history_lookup lookup; /* Must be the first field */
+    struct history_lookup lookup;
     struct history_errand *next;
     enum { ERRAND_WAITS, ERRAND_LOOKS, ERRAND_ANSWERS, ERRAND_OVER } state;
     raft_id from;
@@ -60,7 +61,7 @@ static void part_send(struct replica *replica, struct history_errand *errand, si
 /* Encodes the answer. Runs on the history's thread. */
 static bool encode_answer(struct history_lookup *lookup)
 {
-    struct history_errand *errand = (struct history_errand *)lookup;
+    struct history_errand *errand = container_of(lookup, struct history_errand, lookup);
     if (lookup->operation->status == 0) {
         errand->answer = history_answer_encode(lookup->operation, &errand->answer_bytes);
     }
@@ -69,7 +70,7 @@ static bool encode_answer(struct history_lookup *lookup)
 
 static void send_first_part(struct history_lookup *lookup)
 {
-    struct history_errand *errand = (struct history_errand *)lookup;
+    struct history_errand *errand = container_of(lookup, struct history_errand, lookup);
     const int status = lookup->operation->status;
     replica_operation_free(lookup->operation);
     lookup->operation = NULL;

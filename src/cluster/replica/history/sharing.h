@@ -34,7 +34,7 @@
 /* One query of the local history. The owner embeds this struct in its own, and sets `operation` and
  * the two callbacks. */
 struct history_lookup {
-    struct history_query query; /* Must be the first field */
+    struct history_query query;
     struct inbox_item item;
     struct replica *replica;
     struct replica_operation *operation; /* Receives the answer and the status */

@@ -6,6 +6,7 @@
  */
 #include "cluster/replica/lease/session_orphans.h"
 
+#include "base/container.h"
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/write/stage.h"
@@ -25,7 +26,7 @@
 #define PASS_AGAIN_MS   1000
 
 struct orphan {
-    struct tiers_read read; /* Must be the first field */
+    struct tiers_read read;
     unsigned char row[STORE_ROW_KEY_BYTES];
     unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
     size_t key_len;
@@ -77,7 +78,7 @@ static void key_propose(struct replica *replica, const struct tiers_record *reco
 static void key_read(struct tiers_read *read, int status, const struct tiers_record *record)
 {
     struct replica *replica = read->owner;
-    const struct orphan *orphan = (const struct orphan *)read;
+    const struct orphan *orphan = container_of(read, struct orphan, read);
     assert(replica->orphans->work->n_reading > 0);
     replica->orphans->work->n_reading--;
     if (status != 0) {

@@ -7,6 +7,7 @@
  */
 #include "cluster/replica/messages/mail.h"
 
+#include "base/container.h"
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/members/change.h"
 #include "cluster/replica/messages/confirm.h"
@@ -261,7 +262,7 @@ void mail_abandon(struct replica *replica)
 
 static void errand_reply(struct replica *replica, struct replica_operation *operation)
 {
-    const struct errand *errand = (struct errand *)(void *)operation;
+    const struct errand *errand = container_of(operation, struct errand, operation);
     struct mail *mail = replica->mail;
     messages_batch_begin(&mail->batch, MESSAGES_REPLY, errand->run);
     if (!replica->driver.closing && mail_encode(&mail->batch, errand->number, operation)) {

@@ -1,6 +1,7 @@
 /* Reads this node's copy of a value asynchronously. The read never waits for a repair, because two
  * members with the same damage would wait for each other. The read does not count as an access when
  * the engine chooses the value's tier. */
+#include "base/container.h"
 #include "cluster/replica/repair/private.h"
 #include "cluster/replica/replica_private.h"
 
@@ -32,7 +33,7 @@ static int reader_open(struct repair *repair)
 
 static void read_done(struct tiers_read *read, int status, const struct tiers_record *record)
 {
-    struct repair_lookup *lookup = (struct repair_lookup *)read;
+    struct repair_lookup *lookup = container_of(read, struct repair_lookup, read);
     const struct tiers_damaged *value = lookup->value;
     lookup->state = status == TIERS_BUSY ? REPAIR_LOOKUP_WAITS : REPAIR_LOOKUP_DONE;
     lookup->verdict = status == 0 || status == TIERS_NOT_FOUND ? REPAIR_OTHER : REPAIR_UNREADABLE;

@@ -23,7 +23,7 @@
 
 /* An asynchronous read of this node's copy of a value. Starts zeroed. */
 struct repair_lookup {
-    struct tiers_read read; /* Must be the first field */
+    struct tiers_read read;
     enum { REPAIR_LOOKUP_WAITS, REPAIR_LOOKUP_READS, REPAIR_LOOKUP_DONE } state;
     const struct tiers_damaged *value;
     enum repair_verdict verdict;       /* The result, in REPAIR_LOOKUP_DONE */

@@ -34,7 +34,7 @@
 #define ROOM_LOOK_MS         1000
 
 struct transfer_fetch {
-    struct download download; /* Must be the first field */
+    struct download download;
     struct replica *replica;
     raft_id leader; /* The sender. If 0, the thread only removes a stored partial state. */
     /* The loop has cancelled the fetch because the sender is silent and another node leads. Only

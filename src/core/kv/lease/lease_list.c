@@ -10,6 +10,7 @@
  */
 #include "core/kv/lease/lease_list.h"
 
+#include "base/container.h"
 #include "core/kv/lease/lease.h"
 #include "state/catalog/item.h"
 
@@ -144,9 +145,14 @@ void kv_leases(struct kv_call *call, struct kv_leases *leases)
 
 static enum kv_step value_taken(struct kv_call *call);
 
+static struct kv_locks *locks_of(const struct kv_call *call)
+{
+    return container_of((struct kv_scan *)call->context, struct kv_locks, scan);
+}
+
 static enum kv_step value_ask(struct kv_call *call)
 {
-    struct kv_locks *locks = call->context;
+    struct kv_locks *locks = locks_of(call);
     struct kv_found *found = &locks->scan.found;
 
     if (call->n_leases == found->rows.n) {
@@ -174,7 +180,7 @@ static bool is_shown(struct kv_call *call, const struct kv_row *row)
  * continues with the next key. */
 static enum kv_step value_taken(struct kv_call *call)
 {
-    struct kv_locks *locks = call->context;
+    struct kv_locks *locks = locks_of(call);
     struct kv_row *row = &locks->scan.found.rows.rows[call->n_leases];
     struct kv_lease *holder = &call->leases[call->n_leases++];
 
@@ -200,7 +206,7 @@ static enum kv_step value_taken(struct kv_call *call)
 
 static enum kv_step hints_use(struct kv_call *call)
 {
-    struct kv_locks *locks = call->context;
+    struct kv_locks *locks = locks_of(call);
 
     kv_rows_sort(&locks->leased);
     locks->scan.hints = &locks->leased;
@@ -209,7 +215,7 @@ static enum kv_step hints_use(struct kv_call *call)
 
 static enum kv_step hint_take(struct kv_call *call, const struct tiers_row *row)
 {
-    struct kv_locks *locks = call->context;
+    struct kv_locks *locks = locks_of(call);
     struct kv_row hint = {.key = {row->value, row->value_len}};
 
     if (locks->leased.n == HINTS_MAX) {
@@ -223,7 +229,7 @@ static enum kv_step hint_take(struct kv_call *call, const struct tiers_row *row)
 
 static enum kv_step hints_read(struct kv_call *call)
 {
-    struct kv_locks *locks = call->context;
+    struct kv_locks *locks = locks_of(call);
 
     locks->scan.hints = NULL;
     locks->leased = (struct kv_rows){0};

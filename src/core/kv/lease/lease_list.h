@@ -21,7 +21,7 @@ struct kv_leases {
 void kv_leases(struct kv_call *call, struct kv_leases *leases);
 
 struct kv_locks {
-    struct kv_scan scan; /* Must be the first field. The caller sets its prefix, from and limit. */
+    struct kv_scan scan;   /* The caller sets its prefix, from and limit. */
     struct kv_rows leased; /* Private to lease_list.c: the keys of all leases */
     size_t value_bytes;
 };

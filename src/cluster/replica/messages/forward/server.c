@@ -8,6 +8,7 @@
  */
 #include "cluster/replica/messages/forward/server.h"
 
+#include "base/container.h"
 #include "cluster/replica/dispatch.h"
 #include "cluster/replica/health/catch_up.h"
 #include "cluster/replica/health/pulse.h"
@@ -61,7 +62,7 @@ static void operation_returned(struct replica *replica, struct replica_operation
     if (operation->type == REPLICA_READ_INDEX) {
         operation->present = pulse_read_fingerprint(replica, operation->index);
     }
-    done_append(replica, (struct response *)(void *)operation);
+    done_append(replica, container_of(operation, struct response, operation));
 }
 
 void forward_server_take(struct replica *replica, const struct messages_frame *frame)
