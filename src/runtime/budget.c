@@ -292,7 +292,7 @@ void budget_account_wait_for(struct budget_account *account, size_t bytes)
     queue_join(account, bytes);
 }
 
-bool budget_account_has_turn(struct budget_account *account, bool is_modest)
+bool budget_account_is_served(struct budget_account *account, bool is_modest)
 {
     struct budget *budget = account->budget;
     size_t bytes = account->wanted;

@@ -107,6 +107,6 @@ void budget_account_wait_for(struct budget_account *account, size_t bytes);
  * it waits for: it takes all free memory, if that is at least an eighth more than the size that was
  * refused.
  */
-bool budget_account_has_turn(struct budget_account *account, bool is_modest);
+bool budget_account_is_served(struct budget_account *account, bool is_modest);
 
 #endif

@@ -78,7 +78,7 @@ const struct grpc_api etcd_rpc = {.find = find, .admit = admit};
 static void login_fail(struct grpc_call *call, enum etcd_error error)
 {
     if (error == ETCD_LOGINS_BUSY || error == ETCD_BUSY || error == ETCD_TIMEOUT) {
-        grpc_turn_away(call);
+        grpc_reject(call);
     } else {
         grpc_end(call, error == ETCD_LOGINS_SLOWED ? GRPC_UNAVAILABLE : etcd_error_code(error),
                  etcd_error_text(error));
@@ -88,7 +88,7 @@ static void login_fail(struct grpc_call *call, enum etcd_error error)
 void rpc_fail(struct grpc_call *call, enum etcd_error error)
 {
     if (error == ETCD_NO_LEADER && unfit_is(call->loop)) {
-        grpc_turn_away(call);
+        grpc_reject(call);
     } else if (strcmp(call->method->path, "/etcdserverpb.Auth/Authenticate") == 0) {
         login_fail(call, error);
     } else {

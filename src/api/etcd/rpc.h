@@ -38,7 +38,7 @@ void rpc_answer_message(struct grpc_call *call, const void *bytes, size_t n);
 extern const struct grpc_method rpc_watch, rpc_keep_alive, rpc_health;
 
 /* Ends the call with the error. If the error says nothing about the cluster, but only that this node
- * cannot serve the call, the client is sent to another node instead (grpc_turn_away). */
+ * cannot serve the call, the client is sent to another node instead (grpc_reject). */
 void rpc_fail(struct grpc_call *call, enum etcd_error error);
 
 #endif

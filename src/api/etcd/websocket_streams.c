@@ -22,7 +22,7 @@
 struct opener {
     struct caller caller;
     struct login_term login;
-    char client[WATCHER_REGISTRY_CLIENT_ROOM];
+    char client[WATCHER_REGISTRY_CLIENT_BUFFER_BYTES];
 };
 
 /* The state of one WebSocket. Depending on its path, it uses either `watches` or `renewals`. */

@@ -7,7 +7,7 @@
 #include "core/kv/update.h"
 #include "document/json/merge.h"
 #include "front/http/respond.h"
-#include "front/loop/key_turn.h"
+#include "front/loop/key_queue.h"
 #include "front/rules/write_gate.h"
 
 #include <stdlib.h>
@@ -15,7 +15,7 @@
 /* The state of one PATCH. It is allocated in the request's memory pool. */
 struct patching {
     struct runner runner; /* Must be the first field */
-    struct key_turn *turn;
+    struct key_ticket *ticket;
     struct kv_update update;
     struct body_range patch;
     /* The error of the most recent failed attempt to apply the patch to the key's value. */
@@ -60,7 +60,7 @@ static void patch_done(struct runner *runner)
     const struct body_error *error = &patching->error;
     struct loop *loop = runner->loop;
 
-    key_turn_end(patching->turn);
+    key_ticket_end(patching->ticket);
     if (change_failed(runner, true)) {
         return;
     }
@@ -89,9 +89,9 @@ static void patch_done(struct runner *runner)
     }
 }
 
-static void turn_disposed(void *turn)
+static void ticket_disposed(void *ticket)
 {
-    key_turn_end(turn);
+    key_ticket_end(ticket);
 }
 
 void patch_submit(h2o_req_t *req, struct loop *loop, const struct change *change,
@@ -114,7 +114,8 @@ void patch_submit(h2o_req_t *req, struct loop *loop, const struct change *change
                                               .is_dry = change->query.dry_run,
                                               .edit = patch_edit};
         kv_update(&patching->runner.call, &patching->update);
-        patching->turn = h2o_mem_alloc_shared(&req->pool, sizeof(*patching->turn), turn_disposed);
-        key_turn_await(patching->turn, &patching->runner, key);
+        patching->ticket =
+            h2o_mem_alloc_shared(&req->pool, sizeof(*patching->ticket), ticket_disposed);
+        key_ticket_await(patching->ticket, &patching->runner, key);
     }
 }

@@ -10,8 +10,8 @@
 
 /* Checks the caller's right, reads the key, and sends the response now or later. */
 void short_path_get(h2o_req_t *req, struct loop *loop, const struct value_asked *asked);
-/* Reads the key again, and responds. This is the callback of request_room_await(), for a request
- * that has waited for memory for a large response. `room` is the reserved memory; if it is NULL, an
+/* Reads the key again, and responds. This is the callback of request_reserve(), for a request
+ * that has waited for memory for a large response. `reservation` is the reserved memory; if it is NULL, an
  * error is sent. `own` is the parsed request, a struct value_asked in the request's memory pool. */
 void short_path_get_again(void *own, h2o_req_t *req, struct loop *loop,
                           struct reservation *reservation);

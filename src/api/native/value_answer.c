@@ -126,9 +126,8 @@ static bool room_find(h2o_req_t *req, struct loop *loop, const struct value_aske
     tiers_record_release(record);
     /* A read of an earlier revision has reserved its memory already, and never gets here. */
     assert(asked->query.revision == 0);
-    request_room_await(
-        req, loop, bytes, short_path_get_again,
-        memcpy(h2o_mem_alloc_pool(&req->pool, sizeof(*asked)), asked, sizeof(*asked)));
+    request_reserve(req, loop, bytes, short_path_get_again,
+                    memcpy(h2o_mem_alloc_pool(&req->pool, sizeof(*asked)), asked, sizeof(*asked)));
     return false;
 }
 

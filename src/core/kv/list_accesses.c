@@ -356,14 +356,14 @@ static void keys_touch(struct kv_call *call, const struct kv_page *page, struct 
 
 /* Reports an evenly spaced sample of the page's keys to the observer of reads (tiers/observer.h).
  * The sample has at most TIERS_OBSERVED_SHARE keys, each weighted for the keys that are skipped. */
-static void keys_observe(struct tiers_reader *reader, const struct kv_page *page, uint64_t turn)
+static void keys_observe(struct tiers_reader *reader, const struct kv_page *page, uint64_t serial)
 {
     const uint32_t stride = 1 + (uint32_t)(page->n_keys / TIERS_OBSERVED_SHARE);
     const char *at = page->keys->parts->bytes + sizeof(struct sample);
 
     for (size_t i = 0; i < page->n_keys; i++) {
         const struct tiers_access access = note_take(&at);
-        if ((turn + i) % stride == 0) {
+        if ((serial + i) % stride == 0) {
             tiers_reader_observer_tell(reader, &(struct tiers_observed){access.key, access.key_len,
                                                                         TIERS_TIER_HOT, stride});
         }
@@ -394,11 +394,11 @@ void list_accesses_count_shared(struct kv_call *call, const struct kv_page *page
         return;
     }
     struct sample *sample = (void *)page->keys->parts->bytes;
-    const uint64_t turn = ++sample->n_answers;
+    const uint64_t serial = ++sample->n_answers;
     const uint64_t n_first = is_roomy ? ROOMY_FIRST : SAMPLE_FIRST;
     const uint64_t pause_ms = is_roomy ? ROOMY_PAUSE_MS : SAMPLE_PAUSE_MS;
     const bool is_sampled =
-        turn <= n_first || turn % SAMPLE_STRIDE == 0 || now_ms >= sample->touched_ms + pause_ms;
+        serial <= n_first || serial % SAMPLE_STRIDE == 0 || now_ms >= sample->touched_ms + pause_ms;
     if (is_sampled) {
         /* Record the list up to twice in list_sizes, the table of recent lists. A long list counts
          * as a read of each key only when that table sees it again. The use of a shared response is
@@ -423,7 +423,7 @@ void list_accesses_count_shared(struct kv_call *call, const struct kv_page *page
     } else {
         tiers_reader_hits_add(call->reader, page->n_keys);
         if (tiers_reader_observer_draw(call->reader)) {
-            keys_observe(call->reader, page, turn);
+            keys_observe(call->reader, page, serial);
         }
     }
 }

@@ -13,12 +13,12 @@
  * of the memory budget is less, that is the limit. */
 #define BYTES_ENOUGH ((size_t)1 << 20)
 
-static const void *bound_copy(char **room, struct kv_bytes bound)
+static const void *bound_copy(char **buffer, struct kv_bytes bound)
 {
-    const void *copy = *room;
+    const void *copy = *buffer;
 
     if (bound.n > 0) {
-        *room = mempcpy(*room, bound.at, bound.n);
+        *buffer = mempcpy(*buffer, bound.at, bound.n);
     }
     return copy;
 }
@@ -47,12 +47,12 @@ static struct replica_operation *operation_new(const struct kv_revisions *asked,
                                                                     : asked->limit,
                                        .with_values = asked->values,
                                        .n_spans = view->n};
-    char *room = (char *)&back->spans[view->n];
+    char *buffer = (char *)&back->spans[view->n];
     for (size_t i = 0; i < view->n; i++) {
         const struct kv_span *part = &view->parts[i];
-        const void *from = bound_copy(&room, part->from);
+        const void *from = bound_copy(&buffer, part->from);
         back->spans[i] =
-            (struct history_span){from, bound_copy(&room, part->to), part->from.n, part->to.n};
+            (struct history_span){from, bound_copy(&buffer, part->to), part->from.n, part->to.n};
     }
     operation->changes->back = back;
     return operation;

@@ -81,17 +81,17 @@ bool span_equals(const struct kv_span *a, const struct kv_span *b)
     return kv_bytes_compare(a->from, b->from) == 0 && kv_bytes_compare(a->to, b->to) == 0;
 }
 
-struct kv_span span_copy(const struct kv_span *span, char *room)
+struct kv_span span_copy(const struct kv_span *span, char *buffer)
 {
     struct kv_span copy = *span;
 
-    copy.from.at = room;
-    copy.to.at = room + span->from.n;
+    copy.from.at = buffer;
+    copy.to.at = buffer + span->from.n;
     if (span->from.n > 0) {
-        memcpy(room, span->from.at, span->from.n);
+        memcpy(buffer, span->from.at, span->from.n);
     }
     if (span->to.n > 0) {
-        memcpy(room + span->from.n, span->to.at, span->to.n);
+        memcpy(buffer + span->from.n, span->to.at, span->to.n);
     }
     return copy;
 }

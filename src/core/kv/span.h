@@ -37,8 +37,8 @@ bool span_of_prefix(struct arena *arena, struct kv_bytes prefix, struct kv_span 
 bool span_behind(struct arena *arena, struct kv_bytes key, struct kv_bytes *ret_end);
 /* Returns whether the spans have the same bounds. */
 bool span_equals(const struct kv_span *a, const struct kv_span *b);
-/* Returns a copy of the span whose bounds are in `room`, which must have space for both. */
-struct kv_span span_copy(const struct kv_span *span, char *room);
+/* Returns a copy of the span whose bounds are in `buffer`, which must have space for both. */
+struct kv_span span_copy(const struct kv_span *span, char *buffer);
 
 bool span_contains(const struct kv_span *span, struct kv_bytes key);
 /* Converts the span to the scope on which rights are checked. The scope borrows the span's bounds.

@@ -22,13 +22,14 @@ enum kv_step {
     KV_STEP_YIELD, /* Continue after other requests have had a chance to run */
     KV_STEP_WAIT,  /* Continue after 100 ms */
     /* Wait until the memory budget that all requests share lets this call continue
-     * (budget_account_has_turn). */
+     * (budget_account_is_served). */
     KV_STEP_ROOM,
     /* Wait for the change that call->watch describes. Set watch.end and watch.after. */
     KV_STEP_WATCH,
     /* Look for another call's response with the cache key call->question that is at least as new as
-     * page.present. Wait if such a response is being read, unless call->work is in use. Store it in `page`, or set `error` if it
-     * is too large. If page.blob stays NULL, the call reads the list itself. */
+     * page.present. Wait if such a response is being read, unless call->work is in use. Store it in
+     * `page`, or set `error` if it is too large. If page.blob stays NULL, the call reads the list
+     * itself. */
     KV_STEP_SHARE,
     KV_STEP_PUBLISH, /* Offer call->page to other calls, under the cache key call->question */
     /* Invoke the callback call->outside, which starts work outside this layer. The code that set
@@ -52,7 +53,8 @@ enum kv_error {
     KV_FUTURE_TIME,
     /* The history does not cover the time. call->oldest is the first revision known after it. */
     KV_FORGOTTEN_TIME,
-    /* The clock was set back. It has shown the time at call->oldest, and again at call->revision. */
+    /* The clock was set back. It has shown the time at call->oldest, and again at call->revision.
+     */
     KV_AMBIGUOUS_TIME,
     KV_AMBIGUOUS_AGE,    /* The clock was set within the age, call->oldest milliseconds ago */
     KV_ANSWER_TOO_LARGE, /* The response exceeds the request's size limit */

@@ -90,7 +90,7 @@ struct snapshot {
      * removes earlier versions of keys. */
     uint64_t erasure;
     /* Incremented for each stream that attaches, so it identifies the current stream. */
-    uint64_t turns;
+    uint64_t n_passes;
     bool complete; /* The latest stream was given all bytes */
     bool closing, ended;
     struct thread thread;
@@ -134,7 +134,7 @@ static void stream_fail(struct backup_stream *stream, enum backup_piece kind, co
 }
 
 /* The state of one pass over the checkpoint, for one stream. */
-struct turn {
+struct pass {
     struct snapshot *snapshot;
     uint64_t number;
     struct backup_packer packer;
@@ -151,9 +151,9 @@ struct turn {
 
 /* Returns whether the stream for which this pass began is still attached. The caller holds the
  * mutex. */
-static bool is_served(const struct turn *turn)
+static bool is_served(const struct pass *pass)
 {
-    return turn->snapshot->stream != NULL && turn->snapshot->turns == turn->number;
+    return pass->snapshot->stream != NULL && pass->snapshot->n_passes == pass->number;
 }
 
 /* Waits until the stream has taken the previous piece, and hands it `bytes`. Always takes ownership
@@ -161,13 +161,13 @@ static bool is_served(const struct turn *turn)
  * the SSD space that the checkpoint holds. */
 static int piece_give(void *context, unsigned char *bytes, size_t n)
 {
-    const struct turn *turn = context;
-    struct snapshot *snapshot = turn->snapshot;
+    const struct pass *pass = context;
+    struct snapshot *snapshot = pass->snapshot;
     struct backups *backups = snapshot->backups;
     const uint64_t until_ms = clock_now_ms() + BACKUPS_PART_MS_MAX;
     bool is_in_the_way = false;
     pthread_mutex_lock(&backups->mutex);
-    while (is_served(turn) && snapshot->stream->ready != NULL && !snapshot->closing &&
+    while (is_served(pass) && snapshot->stream->ready != NULL && !snapshot->closing &&
            !is_in_the_way && clock_now_ms() < until_ms) {
         const struct timespec deadline = clock_deadline(LOOK_MS);
         is_in_the_way =
@@ -175,13 +175,13 @@ static int piece_give(void *context, unsigned char *bytes, size_t n)
             tiers_checkpoint_is_in_the_way(snapshot->checkpoint);
     }
     int error = is_in_the_way ? TIERS_NO_SPACE : SINK_LEFT;
-    if (is_served(turn) && snapshot->stream->ready == NULL) {
+    if (is_served(pass) && snapshot->stream->ready == NULL) {
         snapshot->stream->ready = bytes;
         snapshot->stream->ready_bytes = n;
         stream_wake(snapshot->stream);
         bytes = NULL;
         error = 0;
-    } else if (is_served(turn) && !is_in_the_way) {
+    } else if (is_served(pass) && !is_in_the_way) {
         stream_fail(snapshot->stream, BACKUP_PIECE_FAILED,
                     snapshot->closing ? ENDED : "the client is too slow");
     }
@@ -190,75 +190,75 @@ static int piece_give(void *context, unsigned char *bytes, size_t n)
     return error;
 }
 
-static int head_give(const struct backup_head *head, struct turn *turn)
+static int head_give(const struct backup_head *head, struct pass *pass)
 {
     unsigned char *bytes = malloc(BACKUP_HEAD_BYTES);
     if (bytes == NULL) {
         return BACKUP_PACKER_NO_MEMORY;
     }
     backup_head_encode(head, bytes);
-    return piece_give(turn, bytes, BACKUP_HEAD_BYTES);
+    return piece_give(pass, bytes, BACKUP_HEAD_BYTES);
 }
 
 /* ---- A snapshot's thread: opening the checkpoint and sending it ---- */
 
 static int bytes_put(void *context, const void *bytes, size_t n)
 {
-    struct turn *turn = context;
-    if (turn->lacks_head) {
-        const int error = head_give(&turn->snapshot->head, turn);
-        turn->lacks_head = false;
+    struct pass *pass = context;
+    if (pass->lacks_head) {
+        const int error = head_give(&pass->snapshot->head, pass);
+        pass->lacks_head = false;
         if (error != 0) {
             return error;
         }
     }
-    return backup_packer_put(&turn->packer, bytes, n);
+    return backup_packer_put(&pass->packer, bytes, n);
 }
 
 /* Callback for each lost value in the checkpoint. Counts the value, and appends its key to
- * turn->names if it fits. The first key is always added, truncated if necessary. */
+ * pass->names if it fits. The first key is always added, truncated if necessary. */
 static int lost_note(void *context, const struct tiers_damaged *lost)
 {
-    struct turn *turn = context;
-    size_t at = strlen(turn->names);
+    struct pass *pass = context;
+    size_t at = strlen(pass->names);
     if (lost->space != TIERS_SPACE_USER) {
-        turn->lost_record = salvage_row_kind(lost->key, lost->key_len);
+        pass->lost_record = salvage_row_kind(lost->key, lost->key_len);
         /* The lost value belongs to an internal record of the server. Such a loss fails even a
          * backup that may skip lost values, because a restored node could not remove the record.
          * The next snapshot will omit the record. */
-        return turn->snapshot->head.may_lack_values ? TIERS_CORRUPT : 0;
+        return pass->snapshot->head.may_lack_values ? TIERS_CORRUPT : 0;
     }
-    if (turn->n_lost++ > 0 && at + lost->key_len + 2 >= NAMES_BYTES) {
+    if (pass->n_lost++ > 0 && at + lost->key_len + 2 >= NAMES_BYTES) {
         return 0;
     }
-    at += (size_t)snprintf(turn->names + at, NAMES_BYTES - at, "%s", at > 0 ? ", " : "");
+    at += (size_t)snprintf(pass->names + at, NAMES_BYTES - at, "%s", at > 0 ? ", " : "");
     for (size_t i = 0; i < lost->key_len && at < NAMES_BYTES; i++) {
         const unsigned char byte = lost->key[i];
-        at += (size_t)snprintf(turn->names + at, NAMES_BYTES - at,
+        at += (size_t)snprintf(pass->names + at, NAMES_BYTES - at,
                                byte >= ' ' && byte <= '~' ? "%c" : "%%%02X", byte);
     }
-    turn->n_named++;
+    pass->n_named++;
     return 0;
 }
 
 /* Compresses the checkpoint and sends it to the stream, starting at `part`. Returns 0, SINK_LEFT,
  * BACKUP_PACKER_NO_MEMORY or a TIERS_ code. */
-static int state_write(struct turn *turn, uint32_t part)
+static int state_write(struct pass *pass, uint32_t part)
 {
-    const struct snapshot *snapshot = turn->snapshot;
-    int error = backup_packer_open(&turn->packer, snapshot->head.id, part, piece_give, turn);
+    const struct snapshot *snapshot = pass->snapshot;
+    int error = backup_packer_open(&pass->packer, snapshot->head.id, part, piece_give, pass);
     if (error != 0) {
         goto done;
     }
-    tiers_checkpoint_observe_lost(snapshot->checkpoint, lost_note, turn);
+    tiers_checkpoint_observe_lost(snapshot->checkpoint, lost_note, pass);
     error = tiers_checkpoint_write_again(snapshot->checkpoint, (uint64_t)part * BACKUP_PART_BYTES,
-                                         bytes_put, turn);
+                                         bytes_put, pass);
     if (error != 0) {
         goto done;
     }
-    error = backup_packer_end(&turn->packer);
+    error = backup_packer_end(&pass->packer);
 done:
-    backup_packer_close(&turn->packer);
+    backup_packer_close(&pass->packer);
     return error;
 }
 
@@ -278,11 +278,11 @@ static bool describe_waiting_repairs(struct tiers *tiers, char text[TEXT_BYTES])
 }
 
 /* Translates an error of state_write() into the kind of failure and the message for the client. */
-static struct failure failure_of(const struct turn *turn, int error)
+static struct failure failure_of(const struct pass *pass, int error)
 {
     struct failure failure = {.kind = BACKUP_PIECE_FAILED};
-    const bool needs_all = !turn->snapshot->head.may_lack_values;
-    if (error == TIERS_BUSY && tiers_checkpoint_needs_other_form(turn->snapshot->checkpoint)) {
+    const bool needs_all = !pass->snapshot->head.may_lack_values;
+    if (error == TIERS_BUSY && tiers_checkpoint_needs_other_form(pass->snapshot->checkpoint)) {
         return (struct failure){BACKUP_PIECE_REPAIRS,
                                 "some cold values must be sent in another form, which the next "
                                 "backup does"};
@@ -290,10 +290,10 @@ static struct failure failure_of(const struct turn *turn, int error)
     /* In these cases a new backup may succeed. Either the repair finishes, or the next snapshot
      * knows about the damage from the start and skips it. */
     if (error == TIERS_BUSY ||
-        (error == TIERS_CORRUPT && !needs_all && !turn->snapshot->skips_hidden)) {
+        (error == TIERS_CORRUPT && !needs_all && !pass->snapshot->skips_hidden)) {
         failure = (struct failure){BACKUP_PIECE_REPAIRS,
                                    "the backup has met damage, which the node now repairs"};
-        (void)describe_waiting_repairs(turn->snapshot->backups->options.tiers, failure.text);
+        (void)describe_waiting_repairs(pass->snapshot->backups->options.tiers, failure.text);
         return failure;
     }
     if (error == TIERS_NO_SPACE) {
@@ -301,20 +301,20 @@ static struct failure failure_of(const struct turn *turn, int error)
                                 "the backup was given up, since it would fill the SSD and writes "
                                 "need the room: use a faster link, a quieter time or a larger SSD"};
     }
-    if (error == TIERS_CORRUPT && turn->lost_record != NULL && needs_all) {
+    if (error == TIERS_CORRUPT && pass->lost_record != NULL && needs_all) {
         failure.kind = BACKUP_PIECE_DAMAGED;
         snprintf(
             failure.text, sizeof(failure.text),
             "no good copy of a damaged record of the node's own (%s): --skip-damaged backs up all "
             "the rest, and a single node needs a restart with --salvage=preview",
-            turn->lost_record);
-    } else if (error == TIERS_CORRUPT && turn->n_lost > 0 && needs_all) {
+            pass->lost_record);
+    } else if (error == TIERS_CORRUPT && pass->n_lost > 0 && needs_all) {
         failure.kind = BACKUP_PIECE_DAMAGED;
         snprintf(failure.text, sizeof(failure.text),
                  "no good copy of %" PRIu64
                  " damaged %s: %s%s; --skip-damaged backs up all the rest",
-                 turn->n_lost, turn->n_lost > 1 ? "values" : "value", turn->names,
-                 turn->n_named < turn->n_lost ? " and more" : "");
+                 pass->n_lost, pass->n_lost > 1 ? "values" : "value", pass->names,
+                 pass->n_named < pass->n_lost ? " and more" : "");
     } else if (error == TIERS_CORRUPT) {
         failure.kind = BACKUP_PIECE_DAMAGED;
         snprintf(failure.text, sizeof(failure.text),
@@ -506,20 +506,21 @@ static void success_note(struct backups *backups)
 static void stream_serve(struct snapshot *snapshot)
 {
     struct backups *backups = snapshot->backups;
-    struct turn turn = {
-        .snapshot = snapshot, .number = snapshot->turns, .lacks_head = !snapshot->stream->goes_on};
+    struct pass pass = {.snapshot = snapshot,
+                        .number = snapshot->n_passes,
+                        .lacks_head = !snapshot->stream->goes_on};
     uint32_t part = snapshot->stream->part;
     snapshot->stream->phase = STREAM_WRITING;
     snapshot->stream->revision = snapshot->head.revision;
     pthread_mutex_unlock(&backups->mutex);
-    const int error = state_write(&turn, part);
-    const struct failure failure = failure_of(&turn, error);
+    const int error = state_write(&pass, part);
+    const struct failure failure = failure_of(&pass, error);
     if (error != 0 && error != SINK_LEFT) {
         events_add("backup", "A backup failed: %s", failure.text);
         log_warning("backup interrupted", LOG_TEXT("cause", failure.text));
-    } else if (error == 0 && turn.n_lost > 0) {
-        log_warning("backup lacks lost values", LOG_U64("values", turn.n_lost),
-                    LOG_TEXT("first", turn.names));
+    } else if (error == 0 && pass.n_lost > 0) {
+        log_warning("backup lacks lost values", LOG_U64("values", pass.n_lost),
+                    LOG_TEXT("first", pass.names));
     }
     if (error == 0) {
         success_note(backups);
@@ -530,9 +531,9 @@ static void stream_serve(struct snapshot *snapshot)
             (struct ending){snapshot->head.id, clock_now_ms(), failure};
         snapshot->closing = true;
     }
-    if (error != 0 && (is_served(&turn) || (snapshot->closing && snapshot->stream != NULL))) {
+    if (error != 0 && (is_served(&pass) || (snapshot->closing && snapshot->stream != NULL))) {
         stream_fail(snapshot->stream, failure.kind, error == SINK_LEFT ? ENDED : failure.text);
-    } else if (is_served(&turn)) {
+    } else if (is_served(&pass)) {
         snapshot->complete = true;
         snapshot->stream->phase = STREAM_WRITTEN;
         stream_wake(snapshot->stream);
@@ -745,7 +746,7 @@ int backup_stream_open(struct backups *backups, const struct backup_request *req
     }
     if (stream->snapshot != NULL) {
         stream->snapshot->stream = stream;
-        stream->snapshot->turns++;
+        stream->snapshot->n_passes++;
         stream->snapshot->complete = false;
         pthread_cond_signal(&stream->snapshot->changed);
     }

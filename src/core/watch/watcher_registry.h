@@ -18,7 +18,7 @@
 #define WATCHER_REGISTRY_CLIENT_BYTES_MAX 64
 /* Buffer size for a copy of the client's name. It includes the NUL, and one extra byte that shows
  * whether the limit would split a UTF-8 character. */
-#define WATCHER_REGISTRY_CLIENT_ROOM (WATCHER_REGISTRY_CLIENT_BYTES_MAX + 2)
+#define WATCHER_REGISTRY_CLIENT_BUFFER_BYTES (WATCHER_REGISTRY_CLIENT_BYTES_MAX + 2)
 
 enum watcher_registry_api {
     WATCHER_REGISTRY_NATIVE,

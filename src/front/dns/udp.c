@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* The most queries that one socket may handle before the other sockets get their turn. */
+/* The most queries that one socket may handle before the other sockets are served. */
 #define QUERIES_AT_ONCE 32
 
 /* Prepares the packet info of a received query for sending the response. The query's destination

@@ -52,7 +52,7 @@ struct grpc_call {
      * grpc_api.admit may lower it. */
     size_t message_bytes_max;
     /* Streaming calls only: the client's name, from the header tierkv-client or else user-agent. */
-    char client[WATCHER_REGISTRY_CLIENT_ROOM];
+    char client[WATCHER_REGISTRY_CLIENT_BUFFER_BYTES];
 };
 
 struct grpc_method {
@@ -101,6 +101,6 @@ void grpc_end(struct grpc_call *call, int code, const char *text);
 /* Ends the call so that etcd's Go client repeats it on another node, even if it is a write. So the
  * call must have changed nothing, or be safe to repeat. An unfit node (unfit.h) also begins to
  * close the connection. */
-void grpc_turn_away(struct grpc_call *call);
+void grpc_reject(struct grpc_call *call);
 
 #endif

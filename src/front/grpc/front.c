@@ -135,7 +135,7 @@ static void unserved_end(struct grpc_session *session, uint64_t now_ms)
             continue;
         }
         if (is_unfit) {
-            grpc_turn_away(&stream->call);
+            grpc_reject(&stream->call);
         } else if (stream->call.needs_leader) {
             grpc_end(&stream->call, GRPC_UNAVAILABLE, GRPC_NO_LEADER);
         }

@@ -110,7 +110,7 @@ static void stream_release(struct grpc_stream *stream)
     const unsigned class = stream->spare_class;
 
     inset_drop(stream);
-    reservation_leave(&stream->in_room);
+    reservation_leave(&stream->in_reservation);
     free(stream->reason.bytes);
     if (class >= SESSION_SPARE_CLASSES || front->spares_bytes >= SPARES_BYTES_MAX) {
         stream_free(stream);
@@ -336,7 +336,7 @@ void grpc_end(struct grpc_call *call, int code, const char *text)
     stream_ready(stream);
 }
 
-void grpc_turn_away(struct grpc_call *call)
+void grpc_reject(struct grpc_call *call)
 {
     /* The Go client repeats a write or a login only after this code with this exact text. */
     grpc_end(call, GRPC_UNAVAILABLE, "there is no connection available");
@@ -416,7 +416,7 @@ static void head_check(struct grpc_stream *stream)
     } else if (stream->session->front->stopping && !head->method->unary) {
         end_with(stream, GRPC_UNAVAILABLE, "the server is shutting down");
     } else if (unfit_is(stream->call.loop)) {
-        grpc_turn_away(&stream->call);
+        grpc_reject(&stream->call);
     } else if (head->needs_leader && !has_leader(stream->call.loop)) {
         end_with(stream, GRPC_UNAVAILABLE, GRPC_NO_LEADER);
     }
@@ -573,7 +573,7 @@ static bool message_handle(struct grpc_stream *stream, enum envelope_event event
         message_deliver(stream);
         text_empty(&stream->in.text);
         envelope_next(&stream->in);
-        reservation_leave(&stream->in_room);
+        reservation_leave(&stream->in_reservation);
         return true;
     case ENVELOPE_TOO_LARGE:
         end_with(stream, GRPC_RESOURCE_EXHAUSTED,
@@ -596,9 +596,10 @@ static void window_open(struct grpc_stream *stream)
  * send the rest if the reservation was granted, and otherwise ends the call. */
 static void message_wait_ended(struct reservation *reservation, bool is_granted)
 {
-    struct grpc_stream *stream = H2O_STRUCT_FROM_MEMBER(struct grpc_stream, in_room, reservation);
+    struct grpc_stream *stream =
+        H2O_STRUCT_FROM_MEMBER(struct grpc_stream, in_reservation, reservation);
 
-    /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `room` is part of a stream */
+    /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `reservation` is part of a stream */
     if (stream->ended || envelope_is_complete(&stream->in)) {
         return;
     }
@@ -620,7 +621,7 @@ static void message_wait_ended(struct reservation *reservation, bool is_granted)
  * opens, so that other streams continue. */
 static void window_update(struct grpc_stream *stream, size_t came)
 {
-    struct reservation *reservation = &stream->in_room;
+    struct reservation *reservation = &stream->in_reservation;
 
     nghttp2_session_consume_connection(stream->session->http2, came);
     stream->withheld += came;

@@ -27,7 +27,7 @@ struct grpc_stream {
     int32_t id;
     unsigned spare_class;
     struct envelope in;
-    struct reservation in_room; /* Memory budget reserved for a large request message */
+    struct reservation in_reservation; /* Memory budget reserved for a large request message */
     /* Received bytes that were not yet returned to the client's flow-control window. */
     size_t withheld;
     struct text out;

@@ -4,7 +4,7 @@
  * (loop_is_shut). gRPC clients use each open connection in turn, whatever errors it has brought. So
  * an unfit node makes sure that they have none:
  *
- * - It turns each call away (grpc_turn_away), and closes that call's connection gracefully.
+ * - It rejects each call (grpc_reject), and closes that call's connection gracefully.
  * - It withholds its HTTP/2 preface from a new connection, and closes the connection after a
  *   moment. A gRPC client sends nothing without the preface, and connects again later. Other
  *   clients, such as probes, do not wait for the preface: their request ends the silence.

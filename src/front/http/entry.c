@@ -1,6 +1,7 @@
 /* The handler that libh2o calls for every HTTP request. It refuses a request with an ambiguous body
- * length or header, with too many headers, beyond the connection limit, or from a forbidden origin. It
- * reserves memory for parsing a large body, and then passes the request to authenticate_request().
+ * length or header, with too many headers, beyond the connection limit, or from a forbidden origin.
+ * It reserves memory for parsing a large body, and then passes the request to
+ * authenticate_request().
  */
 #include "front/http/entry.h"
 
@@ -159,20 +160,20 @@ static void options_to_get(h2o_req_t *req)
     }
 }
 
-/* Continues a request that has waited for memory to parse its body. `room` is NULL if none was
- * granted. */
-static void on_parser_room(void *own, h2o_req_t *req, struct loop *loop,
-                           struct reservation *reservation)
+/* Continues a request that has waited for memory to parse its body. `reservation` is NULL if none
+ * was granted. */
+static void parser_reserved(void *own, h2o_req_t *req, struct loop *loop,
+                            struct reservation *reservation)
 {
     (void)own;
     if (reservation == NULL) {
         respond_no_room(req, loop);
         return;
     }
-    /* The request's handler may free the request, and with it `room`, the memory reserved for
-     * parsing the body. So release `room` now, and charge the same size directly to the memory
-     * budget. The charge can be undone right after authenticate_request(), because handlers parse
-     * the body at once and free the JSON tree. */
+    /* The request's handler may free the request, and with it `reservation`, the memory reserved
+     * for parsing the body. So release `reservation` now, and charge the same size directly to the
+     * memory budget. The charge can be undone right after authenticate_request(), because handlers
+     * parse the body at once and free the JSON tree. */
     const size_t bytes = reservation->bytes;
     reservation_force(loop->server, bytes);
     reservation_leave(reservation);
@@ -201,9 +202,9 @@ static void handle_large_body(h2o_req_t *req, struct loop *loop)
         authenticate_request(req, loop);
     } else {
         const bool makes_tree = !path_begins(req, H2O_STRLIT("/key"));
-        request_room_await(req, loop,
-                           body.len + (makes_tree ? json_tree_bytes(body.base, body.len) : 0),
-                           on_parser_room, NULL);
+        request_reserve(req, loop,
+                        body.len + (makes_tree ? json_tree_bytes(body.base, body.len) : 0),
+                        parser_reserved, NULL);
     }
 }
 

@@ -2,9 +2,9 @@
  * kernel has buffered.
  *
  * An HTTP/1 request with a large body must reserve room for the whole body in the memory budget
- * (room.h). Until the reservation is granted, the socket is not read, so that TCP holds the client back.
- * After request_timeout the request gets 503. HTTP/2 and gRPC hold back single streams by flow
- * control instead: see h2o/guard_body.h and grpc/stream.c.
+ * (reservation.h). Until the reservation is granted, the socket is not read, so that TCP holds the
+ * client back. After request_timeout the request gets 503. HTTP/2 and gRPC hold back single streams
+ * by flow control instead: see h2o/guard_body.h and grpc/stream.c.
  *
  * Runs on the thread of the connection's event loop.
  */

@@ -149,14 +149,14 @@ static void value_refuse(const struct parameter *parameter, const char *value,
 
 /* ---- Splitting and decoding the query string ---- */
 
-/* Percent-decodes `text` into `ret_text`, a buffer of `room` bytes, and adds a NUL. A result that
- * is too long is truncated, and *ret_whole is then false. Returns false if an escape is malformed.
- */
-static bool text_decode(const char *text, size_t n, size_t room, char *ret_text, size_t *ret_n,
+/* Percent-decodes `text` into `ret_text`, a buffer of `capacity` bytes, and adds a NUL. A result
+ * that is too long is truncated, and *ret_whole is then false. Returns false if an escape is
+ * malformed. */
+static bool text_decode(const char *text, size_t n, size_t capacity, char *ret_text, size_t *ret_n,
                         bool *ret_whole)
 {
     char decoded[3 * VALUE_BYTES];
-    size_t most = 3 * room;
+    size_t most = 3 * capacity;
 
     if (n > most) {
         /* Shorten the input, but not in the middle of a percent escape. */
@@ -166,8 +166,8 @@ static bool text_decode(const char *text, size_t n, size_t room, char *ret_text,
     if (length < 0) {
         return false;
     }
-    *ret_whole = (size_t)length < room;
-    *ret_n = *ret_whole ? (size_t)length : room - 1;
+    *ret_whole = (size_t)length < capacity;
+    *ret_n = *ret_whole ? (size_t)length : capacity - 1;
     memcpy(ret_text, decoded, *ret_n);
     ret_text[*ret_n] = '\0';
     return true;
@@ -176,7 +176,7 @@ static bool text_decode(const char *text, size_t n, size_t room, char *ret_text,
 struct parsing {
     const struct parameter_list *parameters;
     char *values;
-    char *room; /* Where the next PARAMETER_TEXT value is stored */
+    char *buffer; /* Where the next PARAMETER_TEXT value is stored */
     uint64_t given;
     bool has_repetition;
     const char *repeatable[2]; /* The name of the PARAMETER_TEXTS, if it was given, and NULL */
@@ -208,17 +208,17 @@ static bool text_append(struct parsing *parsing, const struct parameter *paramet
 static bool text_take(struct parsing *parsing, const struct parameter *parameter, const char *text,
                       size_t n)
 {
-    assert(parsing->room != NULL);
-    const long length = uri_query_decode(text, n, parsing->room);
+    assert(parsing->buffer != NULL);
+    const long length = uri_query_decode(text, n, parsing->buffer);
     if (length < 0) {
         return malformed(parsing->error_text);
     }
-    const struct parameter_text decoded = {(size_t)length, parsing->room};
+    const struct parameter_text decoded = {(size_t)length, parsing->buffer};
     if (decoded.n < parameter->min || decoded.n > parameter->max) {
         value_refuse(parameter, "", parsing->error_text);
         return false;
     }
-    parsing->room += decoded.n;
+    parsing->buffer += decoded.n;
     if (parameter->kind == PARAMETER_TEXTS) {
         return text_append(parsing, parameter, decoded);
     }
@@ -288,13 +288,13 @@ bool parameters_parse(const struct parameter_list *list, const char *text, size_
 }
 
 bool parameters_parse_texts(const struct parameter_list *list, const char *text, size_t n,
-                            char *room, void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
-                            char error_text[URI_ERROR_BYTES])
+                            char *buffer, void *ret_struct, size_t struct_bytes,
+                            uint64_t *ret_given, char error_text[URI_ERROR_BYTES])
 {
     const char *const begin = text, *const end = text + n;
     alignas(max_align_t) char values[PARAMETERS_STRUCT_BYTES];
     struct parsing parsing = {
-        .parameters = list, .values = values, .room = room, .error_text = error_text};
+        .parameters = list, .values = values, .buffer = buffer, .error_text = error_text};
 
     assert(struct_bytes <= sizeof(values));
     memcpy(values, ret_struct, struct_bytes);

@@ -19,7 +19,7 @@ enum parameter_kind {
 
 struct parameter_text {
     size_t n;
-    const char *bytes; /* Points into the buffer `room` of parameters_parse_texts() */
+    const char *bytes; /* Points into the buffer `buffer` of parameters_parse_texts() */
 };
 
 /* The caller provides the array. A parameter with more than `n_max` values is refused. */
@@ -59,11 +59,12 @@ bool parameter_flag_read(const char *value, bool *ret_set);
 bool parameters_parse(const struct parameter_list *list, const char *text, size_t n,
                       void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
                       char error_text[URI_ERROR_BYTES]);
-/* Like parameters_parse(), for a list with parameters of the kind PARAMETER_TEXT or PARAMETER_TEXTS, at most one of the latter. Their decoded
- * values are stored in `room`, a buffer of `n` bytes. */
+/* Like parameters_parse(), for a list with parameters of the kind PARAMETER_TEXT or
+ * PARAMETER_TEXTS, at most one of the latter. Their decoded values are stored in `buffer`, a buffer
+ * of `n` bytes. */
 bool parameters_parse_texts(const struct parameter_list *list, const char *text, size_t n,
-                            char *room, void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
-                            char error_text[URI_ERROR_BYTES]);
+                            char *buffer, void *ret_struct, size_t struct_bytes,
+                            uint64_t *ret_given, char error_text[URI_ERROR_BYTES]);
 /* Like parameters_parse(), for an empty list. `known` is as in struct parameter_list. */
 bool parameters_parse_none(const char *known, const char *text, size_t n,
                            char error_text[URI_ERROR_BYTES]);

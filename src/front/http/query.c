@@ -24,8 +24,8 @@ bool query_read_history(h2o_req_t *req, struct loop *loop, struct uri_query *ret
     const h2o_iovec_t text = query_of(req);
     char error_text[URI_ERROR_BYTES];
 
-    char *room = h2o_mem_alloc_pool(&req->pool, text.len + 1);
-    if (!uri_history_query_parse(text.base, text.len, room, ret_query, error_text)) {
+    char *buffer = h2o_mem_alloc_pool(&req->pool, text.len + 1);
+    if (!uri_history_query_parse(text.base, text.len, buffer, ret_query, error_text)) {
         return refuse(req, loop, error_text);
     }
     return true;
@@ -41,8 +41,8 @@ bool query_read_key(h2o_req_t *req, struct loop *loop, struct uri_query *ret_que
         *ret_query = (struct uri_query){.raw = text.len > 0};
         return true;
     }
-    char *room = h2o_mem_alloc_pool(&req->pool, text.len);
-    if (!uri_key_query_parse(text.base, text.len, room, ret_query, error_text)) {
+    char *buffer = h2o_mem_alloc_pool(&req->pool, text.len);
+    if (!uri_key_query_parse(text.base, text.len, buffer, ret_query, error_text)) {
         return refuse(req, loop, error_text);
     }
     return true;

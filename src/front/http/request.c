@@ -206,7 +206,7 @@ bool request_runner_is_orphan(struct runner *runner)
 struct awaiting {
     struct reservation reservation; /* Must be the first field */
     h2o_req_t *req;
-    request_room_go_on *go_on;
+    request_reserved *go_on;
     void *own;
 };
 
@@ -223,8 +223,8 @@ static void awaiting_ended(struct reservation *reservation, bool is_granted)
                     is_granted ? reservation : NULL);
 }
 
-void request_room_await(h2o_req_t *req, struct loop *loop, size_t bytes, request_room_go_on *go_on,
-                        void *own)
+void request_reserve(h2o_req_t *req, struct loop *loop, size_t bytes, request_reserved *go_on,
+                     void *own)
 {
     struct awaiting *awaiting =
         h2o_mem_alloc_shared(&req->pool, sizeof(*awaiting), awaiting_disposed);

@@ -35,13 +35,13 @@ h2o_req_t *request_runner_make_orphan(struct runner *runner);
  * the runner and returns true. */
 bool request_runner_is_orphan(struct runner *runner);
 
-/* request_room_await() reserves `bytes` in the memory budget for a request, waits if necessary, and
- * then calls `go_on`. `room` is the reservation, or NULL if none was granted. It is released with
+/* request_reserve() reserves `bytes` in the memory budget for a request, waits if necessary, and
+ * then calls `go_on`. `reservation` is NULL if none was granted. It is released with
  * the request's pool, or earlier by reservation_leave(). */
-typedef void request_room_go_on(void *own, h2o_req_t *req, struct loop *loop,
-                                struct reservation *reservation);
-void request_room_await(h2o_req_t *req, struct loop *loop, size_t bytes, request_room_go_on *go_on,
-                        void *own);
+typedef void request_reserved(void *own, h2o_req_t *req, struct loop *loop,
+                              struct reservation *reservation);
+void request_reserve(h2o_req_t *req, struct loop *loop, size_t bytes, request_reserved *go_on,
+                     void *own);
 
 /* Whether the client of an HTTP/1 request has closed or half-closed the connection. Asks the
  * kernel, because libh2o does not read the connection while a request waits. */

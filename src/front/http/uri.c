@@ -70,7 +70,7 @@ bool uri_staleness_bound(struct uri_query *query, char error_text[URI_ERROR_BYTE
     return true;
 }
 
-bool uri_history_query_parse(const char *text, size_t n, char *room, struct uri_query *ret_query,
+bool uri_history_query_parse(const char *text, size_t n, char *buffer, struct uri_query *ret_query,
                              char error_text[URI_ERROR_BYTES])
 {
     struct values {
@@ -92,7 +92,7 @@ bool uri_history_query_parse(const char *text, size_t n, char *room, struct uri_
     struct uri_query *query = &values.query;
     uint64_t given;
 
-    if (!parameters_parse_texts(&parameters, text, n, room, &values, sizeof(values), &given,
+    if (!parameters_parse_texts(&parameters, text, n, buffer, &values, sizeof(values), &given,
                                 error_text)) {
         return false;
     }
@@ -120,7 +120,7 @@ static bool key_query_check(const struct uri_query *query, char error_text[URI_E
     return true;
 }
 
-bool uri_key_query_parse(const char *text, size_t n, char *room, struct uri_query *ret_query,
+bool uri_key_query_parse(const char *text, size_t n, char *buffer, struct uri_query *ret_query,
                          char error_text[URI_ERROR_BYTES])
 {
     struct values {
@@ -144,7 +144,7 @@ bool uri_key_query_parse(const char *text, size_t n, char *room, struct uri_quer
     struct uri_query *query = &values.query;
     uint64_t given;
 
-    if (!parameters_parse_texts(&parameters, text, n, room, &values, sizeof(values), &given,
+    if (!parameters_parse_texts(&parameters, text, n, buffer, &values, sizeof(values), &given,
                                 error_text)) {
         return false;
     }

@@ -49,13 +49,14 @@ long uri_query_decode(const char *text, size_t n, char *out);
  *
  * Returns false for an invalid value, an unknown parameter, or one that would have no effect. These
  * are not ignored, because the client may rely on them. On failure, `ret_query` is unchanged, and
- * `error_text` names the parameter and may quote the client's input. `room` is a buffer of `n`
+ * `error_text` names the parameter and may quote the client's input. `buffer` is a buffer of `n`
  * bytes, into which ret_query->pointer will point.
  */
-bool uri_key_query_parse(const char *text, size_t n, char *room, struct uri_query *ret_query,
+bool uri_key_query_parse(const char *text, size_t n, char *buffer, struct uri_query *ret_query,
                          char error_text[URI_ERROR_BYTES]);
-/* Like uri_key_query_parse(), with the parameters of /history. ret_query->author will point into `room`. */
-bool uri_history_query_parse(const char *text, size_t n, char *room, struct uri_query *ret_query,
+/* Like uri_key_query_parse(), with the parameters of /history. ret_query->author will point into
+ * `buffer`. */
+bool uri_history_query_parse(const char *text, size_t n, char *buffer, struct uri_query *ret_query,
                              char error_text[URI_ERROR_BYTES]);
 /* Notes that the query has the parameter max_stale. Returns false, with a message in `error_text`,
  * if its level has no use for that. */

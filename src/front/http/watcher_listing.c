@@ -30,7 +30,7 @@ const char *watcher_listing_client(h2o_req_t *req)
     if (at == -1 && (at = h2o_find_header(&req->headers, H2O_TOKEN_USER_AGENT, -1)) == -1) {
         return "";
     }
-    const size_t most = WATCHER_REGISTRY_CLIENT_ROOM - 1;
+    const size_t most = WATCHER_REGISTRY_CLIENT_BUFFER_BYTES - 1;
     const h2o_iovec_t name = req->headers.entries[at].value;
     return h2o_strdup(&req->pool, name.base, name.len < most ? name.len : most).base;
 }

@@ -1,7 +1,7 @@
 /* The server side of a WebSocket, built on libwslay.
  *
  * Outgoing frames collect in the buffer `gathered` while the previous buffer, `written`, is being
- * sent. A zero-delay timer, `turn`, does all writing and closing, so that neither happens inside a
+ * sent. A zero-delay timer, `flush`, does all writing and closing, so that neither happens inside a
  * callback of libwslay or of an endpoint.
  *
  * libh2o's own WebSocket code is not used. It does not report when messages have been sent, which
@@ -32,7 +32,7 @@ struct websocket {
     struct loop *loop;
     h2o_socket_t *socket;
     wslay_event_context_ptr wslay;
-    h2o_timeout_entry_t turn;
+    h2o_timeout_entry_t flush;
     struct text gathered, written;
     uint64_t heard_ms;
     size_t incomplete_bytes; /* Memory that libwslay holds for an incomplete incoming message */
@@ -42,12 +42,12 @@ struct websocket {
     alignas(16) char own[];
 };
 
-static void turn_ask(struct websocket *socket)
+static void flush_ask(struct websocket *socket)
 {
     h2o_context_t *context = &socket->loop->context;
 
-    if (!h2o_timeout_is_linked(&socket->turn)) {
-        h2o_timeout_link(context->loop, &context->zero_timeout, &socket->turn);
+    if (!h2o_timeout_is_linked(&socket->flush)) {
+        h2o_timeout_link(context->loop, &context->zero_timeout, &socket->flush);
     }
 }
 
@@ -69,7 +69,7 @@ static void frames_gather(struct websocket *socket)
     if (wslay_event_send(socket->wslay) != 0 || socket->gathered.failed) {
         socket->broken = true;
     }
-    turn_ask(socket);
+    flush_ask(socket);
 }
 
 /* Appends one frame to the output. The frame is encoded here, because libwslay would copy the
@@ -137,7 +137,7 @@ static void on_written(h2o_socket_t *tcp, const char *error)
     free(socket->written.bytes);
     socket->written = (struct text){0};
     socket->broken = socket->broken || error != NULL;
-    turn_ask(socket);
+    flush_ask(socket);
 }
 
 /* ---- Receiving messages through libwslay ---- */
@@ -209,7 +209,7 @@ static void socket_close(struct websocket *socket)
 {
     socket->ended = true;
     socket->type->closed(socket->own);
-    h2o_timeout_unlink(&socket->turn);
+    h2o_timeout_unlink(&socket->flush);
     if (!socket->broken) {
         linger_prepare(socket->socket->on_close.data);
     }
@@ -220,9 +220,9 @@ static void socket_close(struct websocket *socket)
     free(socket);
 }
 
-static void on_turn(h2o_timeout_entry_t *entry)
+static void on_flush(h2o_timeout_entry_t *entry)
 {
-    struct websocket *socket = H2O_STRUCT_FROM_MEMBER(struct websocket, turn, entry);
+    struct websocket *socket = H2O_STRUCT_FROM_MEMBER(struct websocket, flush, entry);
 
     if (socket->broken || (socket->ended && socket->gathered.n + socket->written.n == 0)) {
         socket_close(socket);
@@ -252,7 +252,7 @@ void websocket_look(struct loop_connection *connection, uint64_t now_ms)
         frame_send(socket, WSLAY_PING, NULL, 0);
     }
     if (socket->wants_room) {
-        turn_ask(socket);
+        flush_ask(socket);
     }
 }
 
@@ -279,7 +279,7 @@ static void on_upgraded(void *pointer, h2o_socket_t *tcp, size_t request_bytes)
     wslay_event_config_set_max_recv_msg_length(socket->wslay, WEBSOCKET_MESSAGE_BYTES_MAX);
     socket->loop = connection->loop;
     socket->socket = tcp;
-    socket->turn.cb = on_turn;
+    socket->flush.cb = on_flush;
     tcp->data = connection->websocket = socket;
     h2o_buffer_consume(&tcp->input, request_bytes);
     socket->type->opened(socket->own, socket, socket->loop);

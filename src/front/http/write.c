@@ -38,8 +38,8 @@ static bool query_read(struct write_request *write, const struct parameter_list 
     const size_t n = req->path.len - req->query_at - 1;
     char error_text[URI_ERROR_BYTES];
 
-    char *room = h2o_mem_alloc_pool(&req->pool, n + 1);
-    if (!parameters_parse_texts(list != NULL ? list : &none, text, n, room, &write->query,
+    char *buffer = h2o_mem_alloc_pool(&req->pool, n + 1);
+    if (!parameters_parse_texts(list != NULL ? list : &none, text, n, buffer, &write->query,
                                 sizeof(write->query), &write->query.given, error_text)) {
         return refuse(write, 400, "invalid_query", error_text);
     }

@@ -10,7 +10,7 @@
 #define BUFFERS_LARGE_BYTES 4096
 
 /* Charges a response of this size to the budget. Returns false, and charges nothing, if the budget
- * has no room for it (see room.h). */
+ * has no room for it (see reservation.h). */
 bool buffers_admit(struct loop *loop, size_t bytes);
 /* Charges a response or a message to the budget, even if that exceeds the limit. */
 void buffers_count(struct loop *loop, size_t bytes);

@@ -51,7 +51,7 @@ struct front_server {
         /* Measures the memory that a loop's connections hold. */
         void (*look)(struct loop *loop, uint64_t now_ms);
     } buffers;
-    struct cold_turns *cold_turns;   /* Schedules the list requests that read the cold disk */
+    struct cold_queue *cold_queue;   /* Schedules the list requests that read the cold disk */
     struct range_cache *range_cache; /* Caches the encoded results of list requests */
     struct list_sizes *list_sizes;   /* The result sizes of recent large list requests */
     struct count_cache *count_cache; /* How many keys recently listed ranges have */
@@ -122,7 +122,7 @@ struct loop_connection {
      * charged to the budget separately. */
     size_t pinned_bytes;
     /* The memory reserved for this connection's request bodies, and the number of bodies that wait
-     * for memory (room.c). */
+     * for memory (reservation.c). */
     size_t granted_bytes, n_bodies_waiting;
     /* connection_monitor.c updates the remaining fields each time it checks the connections. */
     /* Memory held for requests, and memory held for responses (not counting pinned_bytes). */
@@ -206,7 +206,7 @@ struct loop {
         size_t held_bytes, request_bytes, socket_bytes;
         /* The part of answer_bytes that consists of small reservations, each at most an eighth of
          * the memory budget. They are counted separately because a part of the budget is set aside
-         * for them (room.h). server->rooms.granted has the sum for all loops. */
+         * for them (reservation.h). server->reservations.granted has the sum for all loops. */
         size_t small_bytes;
         size_t spare_bytes; /* The part of answer_bytes that is reserved for future responses */
         /* Bytes of responses and stream messages built since the connections' memory was last
@@ -219,10 +219,9 @@ struct loop {
         uint64_t warned_ms;
     } buffers;
     struct reservations reservations;
-    struct { /* TLS state of this loop (handshake.c) */
-        struct tls_socket_room
-            *reservation; /* Buffers shared by the TLS sockets; NULL if TLS is off */
-        size_t n_waiting; /* Handshakes that the rate limit is delaying */
+    struct {                                /* TLS state of this loop (handshake.c) */
+        struct tls_socket_buffers *buffers; /* Shared by the TLS sockets; NULL if TLS is off */
+        size_t n_waiting;                   /* Handshakes that the rate limit is delaying */
         uint64_t failure_warned_ms, flood_warned_ms;
     } handshakes;
     h2o_linklist_t compressing; /* Responses that wait for gzip compression (http/gzip.h) */

@@ -1,9 +1,9 @@
-/* Reserves memory in the server's budget, and queues the reservations ("rooms") that do not fit.
- * room.h lists the limits.
+/* Reserves memory in the server's budget, and queues the reservations that do not fit.
+ * reservation.h lists the limits.
  *
  * Request bodies and history reads each have a smaller budget of their own, called a share. Such a
- * room waits twice: first for its share, and then for the server's budget like any other room. A
- * room is refused if its wait times out or the server stops.
+ * reservation waits twice: first for its share, and then for the server's budget like any other
+ * reservation. A reservation is refused if its wait times out or the server stops.
  */
 #include "front/loop/reservation.h"
 
@@ -14,8 +14,8 @@
 #include <assert.h>
 
 #define SHARE_BYTES_MIN (64u << 10)
-/* How many rooms at the front of a queue are tried, so that small rooms can overtake rooms that do
- * not fit. */
+/* How many reservations at the front of a queue are tried, so that small reservations can overtake
+ * reservations that do not fit. */
 #define PASSED_MAX 16
 
 /* ---- Charging memory to the budget without waiting ---- */
@@ -46,7 +46,7 @@ void reservation_give(struct front_server *server, size_t bytes)
  * cases:
  *
  * - The bytes fit into the budget.
- * - They fit into the eighth of the budget that is set aside for small rooms.
+ * - They fit into the eighth of the budget that is set aside for small reservations.
  * - The budget holds little besides open requests and their bodies. Bytes for a request body
  *   qualify for this case only if they exceed an eighth of the budget.
  */
@@ -82,8 +82,8 @@ size_t reservation_bytes_max(const struct front_server *server)
     return most > bodies ? most : bodies;
 }
 
-/* Clamps a size to the most that one request can get from `budget`. A larger room waits only for
- * this amount, and then exceeds the budget. */
+/* Clamps a size to the most that one request can get from `budget`. A larger reservation waits only
+ * for this amount, and then exceeds the budget. */
 static size_t clamp_to_budget(const struct budget *budget, size_t bytes)
 {
     return bytes < budget_request_max(budget) ? bytes : budget_request_max(budget);
@@ -91,7 +91,7 @@ static size_t clamp_to_budget(const struct budget *budget, size_t bytes)
 
 /* ---- Queueing the reservations that do not fit yet ---- */
 
-static struct reservation *room_at(h2o_linklist_t *link)
+static struct reservation *reservation_at(h2o_linklist_t *link)
 {
     return H2O_STRUCT_FROM_MEMBER(struct reservation, link, link);
 }
@@ -110,13 +110,13 @@ static struct reservation_queue *queue_of(const struct reservation *reservation)
                                   : share_queue_of(reservation);
 }
 
-static void wait_for_first_room(struct reservation_queue *queue)
+static void wait_for_first(struct reservation_queue *queue)
 {
     budget_account_settle(&queue->account);
     if (!h2o_linklist_is_empty(&queue->waiting)) {
         budget_account_wait_for(
             &queue->account,
-            clamp_to_budget(queue->account.budget, room_at(queue->waiting.next)->bytes));
+            clamp_to_budget(queue->account.budget, reservation_at(queue->waiting.next)->bytes));
     }
 }
 
@@ -129,7 +129,7 @@ static void queue_join(struct reservation *reservation)
         reservation->sender->n_bodies_waiting++;
     }
     if (queue->waiting.next == &reservation->link) {
-        wait_for_first_room(queue);
+        wait_for_first(queue);
     }
 }
 
@@ -143,12 +143,13 @@ static void queue_leave(struct reservation *reservation)
         reservation->sender->n_bodies_waiting--;
     }
     if (is_first) {
-        wait_for_first_room(queue);
+        wait_for_first(queue);
     }
 }
 
-/* Tries to charge the reservation to the budget that it needs next: its share, or the server's budget.
- * Returns true if the reservation fits, or if the budget's queue has already reserved the bytes for it. */
+/* Tries to charge the reservation to the budget that it needs next: its share, or the server's
+ * budget. Returns true if the reservation fits, or if the budget's queue has already reserved the
+ * bytes for it. */
 static bool try_charge(struct reservation *reservation)
 {
     struct front_server *server = reservation->loop->server;
@@ -157,7 +158,7 @@ static bool try_charge(struct reservation *reservation)
     const bool for_share = account->budget != server->budget;
     const size_t bytes = clamp_to_budget(account->budget, reservation->bytes);
 
-    if (queue->waiting.next != &reservation->link || !budget_account_has_turn(account, false)) {
+    if (queue->waiting.next != &reservation->link || !budget_account_is_served(account, false)) {
         if (for_share) {
             return budget_take(account->budget, bytes);
         }
@@ -171,9 +172,9 @@ static bool try_charge(struct reservation *reservation)
     return true;
 }
 
-/* Acquires the reservation's share, if it needs one, and then the server's budget. Returns true if the
- * room is granted. Otherwise leaves it in the queue of the budget that is full. */
-static bool room_advance(struct reservation *reservation)
+/* Acquires the reservation's share, if it needs one, and then the server's budget. Returns true if
+ * the reservation is granted. Otherwise leaves it in the queue of the budget that is full. */
+static bool advance(struct reservation *reservation)
 {
     while (!reservation->is_granted && try_charge(reservation)) {
         if (reservation_waits(reservation)) {
@@ -198,7 +199,7 @@ bool reservation_ask(struct reservation *reservation, struct loop *loop, size_t 
     reservation->loop = loop;
     reservation->bytes = bytes;
     reservation->ended = ended;
-    if (room_advance(reservation)) {
+    if (advance(reservation)) {
         return true;
     }
     metrics_add(METRIC_MEMORY_WAITS, 1);
@@ -228,7 +229,7 @@ void reservation_leave(struct reservation *reservation)
 
 /* ---- Serving the queues; setup and shutdown ---- */
 
-static void room_refuse(struct reservation *reservation)
+static void refuse(struct reservation *reservation)
 {
     metrics_add(METRIC_REFUSED_BUSY, 1);
     reservation_leave(reservation);
@@ -237,13 +238,13 @@ static void room_refuse(struct reservation *reservation)
 
 /* Refuses a reservation whose wait has timed out. If its client has been reading earlier responses
  * meanwhile, the reservation instead waits again at the end of the queue. */
-static void room_expire(struct reservation *reservation, uint64_t now_ms)
+static void expire(struct reservation *reservation, uint64_t now_ms)
 {
     const uint32_t timeout_ms = reservation->loop->server->options.request_timeout_ms;
 
     if (reservation->reader == NULL ||
         reservation->reader->reading_ms + timeout_ms <= reservation->until_ms) {
-        room_refuse(reservation);
+        refuse(reservation);
         return;
     }
     queue_leave(reservation);
@@ -251,37 +252,39 @@ static void room_expire(struct reservation *reservation, uint64_t now_ms)
     queue_join(reservation);
 }
 
-/* Grants or expires at most one room of the queue, and returns whether it did. It stops after one
- * because the reservation's callback may remove other rooms from the queue. */
+/* Grants or expires at most one reservation of the queue, and returns whether it did. It stops
+ * after one because the reservation's callback may remove other reservations from the queue. */
 static bool queue_serve_one(struct reservation_queue *queue, uint64_t now_ms)
 {
     h2o_linklist_t *link = queue->waiting.next, *next;
 
     for (size_t i = 0; link != &queue->waiting && i < PASSED_MAX; i++, link = next) {
-        struct reservation *reservation = room_at(link);
+        struct reservation *reservation = reservation_at(link);
         next = link->next;
-        if (room_advance(reservation)) {
+        if (advance(reservation)) {
             reservation->ended(reservation, true);
             return true;
         }
         if (now_ms >= reservation->until_ms) {
-            room_expire(reservation, now_ms);
+            expire(reservation, now_ms);
             return true;
         }
     }
     return false;
 }
 
-/* Returns the first room that has a timeout if that timeout has passed, and otherwise NULL.
- * queue_serve_one() can miss such a reservation behind many rooms without a timeout. */
+/* Returns the first reservation that has a timeout if that timeout has passed, and otherwise NULL.
+ * queue_serve_one() can miss such a reservation behind many reservations without a timeout. */
 static struct reservation *overdue_find(struct reservation_queue *queue, uint64_t now_ms)
 {
     h2o_linklist_t *link = queue->waiting.next;
 
-    while (link != &queue->waiting && room_at(link)->is_patient) {
+    while (link != &queue->waiting && reservation_at(link)->is_patient) {
         link = link->next;
     }
-    return link != &queue->waiting && now_ms >= room_at(link)->until_ms ? room_at(link) : NULL;
+    return link != &queue->waiting && now_ms >= reservation_at(link)->until_ms
+               ? reservation_at(link)
+               : NULL;
 }
 
 bool reservations_wait(const struct loop *loop)
@@ -305,7 +308,7 @@ void reservations_turn(struct loop *loop)
         }
     }
     while ((overdue = overdue_find(&queues[RESERVATIONS_FOR_BUDGET], now_ms)) != NULL) {
-        room_expire(overdue, now_ms);
+        expire(overdue, now_ms);
     }
     /* The callbacks above may have written responses. Run libh2o's pending write callbacks now, so
      * that libh2o learns of these writes before it chooses which sockets to poll. */
@@ -317,7 +320,7 @@ void reservations_end(struct loop *loop)
     for (size_t i = 0; reservations_wait(loop); i = (i + 1) % RESERVATIONS_QUEUES) {
         h2o_linklist_t *waiting = &loop->reservations.queues[i].waiting;
         if (!h2o_linklist_is_empty(waiting)) {
-            room_refuse(room_at(waiting->next));
+            refuse(reservation_at(waiting->next));
         }
     }
     h2o_timeout__do_post_callback(loop->context.loop);

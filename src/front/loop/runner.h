@@ -9,7 +9,7 @@
 #define TIERKV_FRONT_LOOP_RUNNER_H
 
 #include "core/kv/kv.h"
-#include "front/loop/cold_turn.h"
+#include "front/loop/cold_queue.h"
 #include "front/loop/request.h"
 
 struct runner;
@@ -23,8 +23,8 @@ struct runner {
     struct request *request; /* The request that the call serves; the runner holds a reference */
     struct loop *loop;
     runner_done *done;
-    /* The memory reservation for the response. The owner may set reservation.reader if that connection
-     * outlives the runner. */
+    /* The memory reservation for the response. The owner may set reservation.reader if that
+     * connection outlives the runner. */
     struct reservation reservation;
 
     /* The remaining fields are private to the files that implement the runner. */
@@ -35,7 +35,7 @@ struct runner {
     /* The memory budget was full, so page_bytes was borrowed from its short-term reserve. */
     bool page_is_borrowed;
     /* The call has queued for access to the cold disk, and may now read from it. */
-    bool has_cold_turn;
+    bool may_read_cold;
     bool scans; /* The call counts toward the limit on concurrent scans: see runner_scan_admit() */
     size_t page_bytes; /* Memory reserved while call.range is being read; otherwise 0 */
     /* The earliest expires_ms in the pages that the call has read; 0: none. */
@@ -48,7 +48,7 @@ struct runner {
     /* The read of a key range whose result this runner will share with identical calls, or NULL. */
     struct shared_range *reading;
     struct {
-        struct cold_turn turn;
+        struct cold_ticket ticket;
         h2o_linklist_t in_loop;
         /* asked_ms: when the call began to queue for access to the cold disk. page_ms: when the
          * read of the current page of keys began. */
@@ -92,8 +92,8 @@ static inline struct runner *runner_of(struct kv_call *call)
     return (struct runner *)call;
 }
 
-/* The callback for cold_turns_new(): wakes the loop of a runner that may now read the cold disk. */
-void runner_cold_came(struct cold_turn *turn);
+/* The callback for cold_queue_new(): wakes the loop of a runner that may now read the cold disk. */
+void runner_cold_granted(struct cold_ticket *ticket);
 
 /* ---- Functions with which the event loop resumes waiting runners ---- */
 

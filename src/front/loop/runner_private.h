@@ -1,9 +1,9 @@
-/* Internal declarations shared by runner.c, runner_cold.c, runner_watch.c, key_turn.c and
+/* Internal declarations shared by runner.c, runner_cold.c, runner_watch.c, key_queue.c and
  * shared_ranges.c.
  *
  * A "call" is the state machine of one request, and its "runner" executes the call's steps on an
  * event loop. A "list" is a read of a key range, which the engine returns in pages. Calls queue for
- * the cold disk, and for a key that they want to update; a "turn" is the permission to go ahead.
+ * the cold disk, and for a key that they want to update; a "ticket" is a place in such a queue.
  */
 #ifndef TIERKV_FRONT_LOOP_RUNNER_PRIVATE_H
 #define TIERKV_FRONT_LOOP_RUNNER_PRIVATE_H
@@ -30,13 +30,13 @@ struct runners {
     unsigned quick_pages_left; /* For the present runner_run() */
 
     /* Used by runner_cold.c: */
-    h2o_linklist_t cold;       /* Runners that have a turn at the cold disk, or wait for one */
-    atomic_bool cold_has_come; /* Set by any thread when a runner in `cold` gets its turn */
+    h2o_linklist_t cold;        /* Runners that have a ticket for the cold disk, granted or not */
+    atomic_bool has_cold_grant; /* Set by any thread when it grants a ticket in `cold` */
     uint64_t cold_looked_ms;
 
-    /* Used by key_turn.c: */
-    h2o_linklist_t key_turns; /* Calls that may now update their key; any loop adds to it */
-    size_t n_key_turns;       /* Calls that are in key_turns, or still wait for their key */
+    /* Used by key_queue.c: */
+    h2o_linklist_t key_tickets; /* Calls that may now update their key; any loop adds to it */
+    size_t n_key_tickets;       /* Calls that are in key_tickets, or still wait for their key */
 
     /* Hash table of the lists that are being read (shared_ranges.c). */
     struct shared_range *buckets[RUNNER_SHARED_BUCKETS];
@@ -51,23 +51,23 @@ static inline struct range_keys runner_span_keys(struct kv_bytes from, struct kv
 /* Moves the runner to the end of `queue`. */
 void runner_queue(struct runner *runner, h2o_linklist_t *queue);
 
-/* Cancels the call's page read, if any, and releases its turn at the cold disk. Called when the
+/* Cancels the call's page read, if any, and releases its ticket for the cold disk. Called when the
  * runner closes, or when its request is already answered or has lost its client. */
 void runner_reading_end(struct runner *runner);
 
-/* Requests a turn at the cold disk, after the engine has reported that a page needs that disk
- * (TIERS_PENDING). When the turn comes, the call retries the page or restarts its reads. */
+/* Queues for the cold disk, after the engine has reported that a page needs that disk
+ * (TIERS_PENDING). When its ticket is granted, the call retries the page or restarts its reads. */
 void runner_cold_await(struct runner *runner, size_t seeks);
 /* If the page just read had values from the cold disk, reports the duration of the read to
- * cold_turn.c, which adjusts how many lists may read that disk at once. */
+ * cold_queue.c, which adjusts how many lists may read that disk at once. */
 void runner_cold_pace(struct runner *runner);
 void runner_cold_end(struct runner *runner, bool is_given_up);
-/* Queues the runners whose turn at the cold disk has come, and those whose clients have
+/* Queues the runners whose tickets for the cold disk are granted, and those whose clients have
  * disconnected. */
 void runners_cold_serve(struct runners *runners);
 
-/* Moves the runners whose turn to update a key has come to the `ready` queue. */
-void runner_key_turns_serve(struct runners *runners);
+/* Moves the runners that may update their keys to the `ready` queue. */
+void runner_key_tickets_serve(struct runners *runners);
 
 /* Starts KV_STEP_WATCH, the wait for a change. Returns false if the step has failed at once. */
 bool runner_watch_begin(struct runner *runner);

@@ -2,8 +2,8 @@
  * used.
  *
  * OpenSSL never touches the socket. It uses an input and an output buffer in a struct
- * tls_socket_room, which all TLS sockets of a loop share. Both buffers are empty again before any
- * callback runs. OpenSSL itself keeps the start of an incomplete record.
+ * tls_socket_buffers, which all TLS sockets of a loop share. Both buffers are empty again before
+ * any callback runs. OpenSSL itself keeps the start of an incomplete record.
  */
 #include "front/loop/tls_socket.h"
 
@@ -26,7 +26,7 @@
  * server. */
 #define UNASKED_BYTES_MAX 1024
 
-struct tls_socket_room {
+struct tls_socket_buffers {
     struct tls *certificates;
     BIO_METHOD *method;
     struct text output;
@@ -36,7 +36,7 @@ struct tls_socket_room {
 };
 
 struct tls_socket {
-    struct tls_socket_room *room;
+    struct tls_socket_buffers *buffers;
     h2o_socket_t *socket;
     SSL *ssl;
     int fd;
@@ -58,26 +58,26 @@ struct tls_socket {
 
 static int on_bio_read(BIO *bio, char *to, size_t n, size_t *ret_n)
 {
-    struct tls_socket_room *room = BIO_get_data(bio);
-    const size_t left = room->input_n - room->input_at;
+    struct tls_socket_buffers *buffers = BIO_get_data(bio);
+    const size_t left = buffers->input_n - buffers->input_at;
     BIO_clear_retry_flags(bio);
     if (left == 0) {
         BIO_set_retry_read(bio);
         return 0;
     }
     *ret_n = n < left ? n : left;
-    memcpy(to, room->input + room->input_at, *ret_n);
-    room->input_at += *ret_n;
+    memcpy(to, buffers->input + buffers->input_at, *ret_n);
+    buffers->input_at += *ret_n;
     return 1;
 }
 
 static int on_bio_write(BIO *bio, const char *bytes, size_t n, size_t *ret_n)
 {
-    struct tls_socket_room *room = BIO_get_data(bio);
+    struct tls_socket_buffers *buffers = BIO_get_data(bio);
     BIO_clear_retry_flags(bio);
-    text_add(&room->output, bytes, n);
+    text_add(&buffers->output, bytes, n);
     *ret_n = n;
-    return !room->output.failed;
+    return !buffers->output.failed;
 }
 
 static long on_bio_control(BIO *bio, int command, long number, void *pointer)
@@ -90,10 +90,10 @@ static long on_bio_control(BIO *bio, int command, long number, void *pointer)
  * or on an error. */
 static bool input_receive(const struct tls_socket *tls, size_t bytes_max)
 {
-    struct tls_socket_room *room = tls->room;
-    const ssize_t n = recv(tls->fd, room->input, bytes_max, MSG_DONTWAIT);
-    room->input_at = 0;
-    room->input_n = n > 0 ? (size_t)n : 0;
+    struct tls_socket_buffers *buffers = tls->buffers;
+    const ssize_t n = recv(tls->fd, buffers->input, bytes_max, MSG_DONTWAIT);
+    buffers->input_at = 0;
+    buffers->input_n = n > 0 ? (size_t)n : 0;
     return n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR));
 }
 
@@ -112,7 +112,7 @@ size_t tls_socket_unsent_bytes(const struct tls_socket *tls)
 /* Moves the shared output buffer, from offset `at` on, to this socket's `unsent` buffer. */
 static void output_keep(struct tls_socket *tls, size_t at)
 {
-    struct text *output = &tls->room->output;
+    struct text *output = &tls->buffers->output;
     if (at < output->n) {
         text_add(&tls->unsent, output->bytes + at, output->n - at);
     }
@@ -125,7 +125,7 @@ static void output_keep(struct tls_socket *tls, size_t at)
  * bytes; the rest stays in tls->unsent. */
 static bool output_flush(struct tls_socket *tls)
 {
-    const struct text *output = &tls->room->output;
+    const struct text *output = &tls->buffers->output;
     if (tls->unsent.n > 0 && !tls->is_broken) {
         tls->unsent_at +=
             bytes_send(tls, tls->unsent.bytes + tls->unsent_at, tls_socket_unsent_bytes(tls));
@@ -147,20 +147,20 @@ static bool output_flush(struct tls_socket *tls)
 
 bool tls_socket_is_trusted(const struct tls_socket *tls)
 {
-    return tls_still_trusts(tls->room->certificates, tls->ssl);
+    return tls_still_trusts(tls->buffers->certificates, tls->ssl);
 }
 
 /* Decrypts the shared input buffer into libh2o's input buffer. Returns NULL, or the error that ends
  * the input. */
 static const char *input_decrypt(struct tls_socket *tls)
 {
-    const struct tls_socket_room *room = tls->room;
+    const struct tls_socket_buffers *buffers = tls->buffers;
     h2o_buffer_t **plain = &tls->socket->input;
     if (!tls_socket_is_trusted(tls)) {
         return h2o_socket_error_closed;
     }
     ERR_clear_error();
-    while (room->input_at < room->input_n || SSL_pending(tls->ssl) > 0) {
+    while (buffers->input_at < buffers->input_n || SSL_pending(tls->ssl) > 0) {
         const h2o_iovec_t space = h2o_buffer_reserve(plain, 4096);
         size_t n;
         if (space.base == NULL) {
@@ -180,14 +180,14 @@ static const char *input_decrypt(struct tls_socket *tls)
 
 static void input_take(struct tls_socket *tls)
 {
-    struct tls_socket_room *room = tls->room;
+    struct tls_socket_buffers *buffers = tls->buffers;
     tls->input_error = input_decrypt(tls);
-    room->input_at = room->input_n = 0;
+    buffers->input_at = buffers->input_n = 0;
     /* Limit the output that OpenSSL generates while reading. In TLS 1.2 such output is the refusal
      * of a renegotiation. The client would keep waiting for that refusal, which is only buffered
      * here, so end the connection. */
-    tls->unasked_bytes += room->output.n;
-    if (room->output.n > 0 &&
+    tls->unasked_bytes += buffers->output.n;
+    if (buffers->output.n > 0 &&
         (SSL_version(tls->ssl) < TLS1_3_VERSION || tls->unasked_bytes > UNASKED_BYTES_MAX)) {
         tls->input_error = h2o_socket_error_ssl_decode;
     }
@@ -245,7 +245,7 @@ static void record_encrypt(struct tls_socket *tls)
 {
     h2o_iovec_t record = piece_take(tls, RECORD_BYTES);
     if (record.len < RECORD_BYTES && tls->pieces.n > 0) {
-        record.base = memcpy(tls->room->record, record.base, record.len);
+        record.base = memcpy(tls->buffers->record, record.base, record.len);
         while (record.len < RECORD_BYTES && tls->pieces.n > 0) {
             const h2o_iovec_t more = piece_take(tls, RECORD_BYTES - record.len);
             memcpy(record.base + record.len, more.base, more.len);
@@ -261,7 +261,7 @@ static bool pieces_send(struct tls_socket *tls)
 {
     bool has_room = output_flush(tls);
     for (int i = 0; has_room && tls->pieces.n > 0 && i < BATCHES_MAX; i++) {
-        while (tls->pieces.n > 0 && tls->room->output.n < BATCH_BYTES && !tls->is_broken) {
+        while (tls->pieces.n > 0 && tls->buffers->output.n < BATCH_BYTES && !tls->is_broken) {
             record_encrypt(tls);
         }
         has_room = output_flush(tls);
@@ -337,13 +337,13 @@ static const char *failure_cause(const SSL *ssl)
 
 enum tls_socket_step tls_socket_shake(struct tls_socket *tls, const char **ret_cause)
 {
-    struct tls_socket_room *room = tls->room;
+    struct tls_socket_buffers *buffers = tls->buffers;
     if (!SSL_is_init_finished(tls->ssl) && output_flush(tls)) {
         if (!input_receive(tls, HANDSHAKE_BYTES_MAX - tls->handshake_bytes)) {
             return TLS_SOCKET_ABANDONED;
         }
         const int result = SSL_do_handshake(tls->ssl);
-        tls->handshake_bytes += room->input_n;
+        tls->handshake_bytes += buffers->input_n;
         if (result == 1) {
             output_flush(tls);
             input_take(tls);
@@ -354,7 +354,7 @@ enum tls_socket_step tls_socket_shake(struct tls_socket *tls, const char **ret_c
             } else {
                 *ret_cause = failure_cause(tls->ssl);
             }
-            room->input_at = room->input_n = 0;
+            buffers->input_at = buffers->input_n = 0;
             output_flush(tls); /* Send the TLS alert */
             return TLS_SOCKET_FAILED;
         }
@@ -369,47 +369,48 @@ enum tls_socket_step tls_socket_shake(struct tls_socket *tls, const char **ret_c
 
 /* ---- Creating and freeing ---- */
 
-struct tls_socket_room *tls_socket_room_new(struct tls *certificates)
+struct tls_socket_buffers *tls_socket_buffers_new(struct tls *certificates)
 {
-    struct tls_socket_room *room = calloc(1, sizeof(*room));
-    if (room == NULL || (room->method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "tls_socket")) == NULL) {
-        free(room);
+    struct tls_socket_buffers *buffers = calloc(1, sizeof(*buffers));
+    if (buffers == NULL ||
+        (buffers->method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "tls_socket")) == NULL) {
+        free(buffers);
         return NULL;
     }
-    room->certificates = certificates;
-    BIO_meth_set_read_ex(room->method, on_bio_read);
-    BIO_meth_set_write_ex(room->method, on_bio_write);
-    BIO_meth_set_ctrl(room->method, on_bio_control);
-    return room;
+    buffers->certificates = certificates;
+    BIO_meth_set_read_ex(buffers->method, on_bio_read);
+    BIO_meth_set_write_ex(buffers->method, on_bio_write);
+    BIO_meth_set_ctrl(buffers->method, on_bio_control);
+    return buffers;
 }
 
-void tls_socket_room_free(struct tls_socket_room *room)
+void tls_socket_buffers_free(struct tls_socket_buffers *buffers)
 {
-    if (room != NULL) {
-        BIO_meth_free(room->method);
-        free(room->output.bytes);
-        free(room);
+    if (buffers != NULL) {
+        BIO_meth_free(buffers->method);
+        free(buffers->output.bytes);
+        free(buffers);
     }
 }
 
-struct tls_socket *tls_socket_new(struct tls_socket_room *room, h2o_socket_t *socket,
+struct tls_socket *tls_socket_new(struct tls_socket_buffers *buffers, h2o_socket_t *socket,
                                   SSL_CTX *context)
 {
     struct tls_socket *tls = malloc(sizeof(*tls));
     SSL *ssl = SSL_new(context);
-    BIO *bio = BIO_new(room->method);
+    BIO *bio = BIO_new(buffers->method);
     if (tls == NULL || ssl == NULL || bio == NULL) {
         BIO_free(bio);
         SSL_free(ssl);
         free(tls);
         return NULL;
     }
-    BIO_set_data(bio, room);
+    BIO_set_data(bio, buffers);
     BIO_set_init(bio, 1);
     SSL_set_bio(ssl, bio, bio);
     SSL_set_accept_state(ssl);
     *tls = (struct tls_socket){
-        .room = room, .socket = socket, .ssl = ssl, .fd = h2o_socket_get_fd(socket)};
+        .buffers = buffers, .socket = socket, .ssl = ssl, .fd = h2o_socket_get_fd(socket)};
     return tls;
 }
 

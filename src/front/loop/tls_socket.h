@@ -18,12 +18,12 @@
 
 /* Allocates the scratch buffers that all TLS sockets of one loop share. Borrows
  * `certificates`. Returns NULL if out of memory. */
-struct tls_socket_room *tls_socket_room_new(struct tls *certificates);
-void tls_socket_room_free(struct tls_socket_room *room);
+struct tls_socket_buffers *tls_socket_buffers_new(struct tls *certificates);
+void tls_socket_buffers_free(struct tls_socket_buffers *buffers);
 
 /* Creates the server side of a TLS connection. h2o_socket_dont_read() must be set on the socket.
  * Returns NULL if out of memory. */
-struct tls_socket *tls_socket_new(struct tls_socket_room *room, h2o_socket_t *socket,
+struct tls_socket *tls_socket_new(struct tls_socket_buffers *buffers, h2o_socket_t *socket,
                                   SSL_CTX *context);
 /* Sends close_notify if that is possible without blocking, and frees the TLS state. Call this
  * before the socket is closed. */

@@ -1,7 +1,7 @@
 /* Runs the TLS handshake of a new client connection:
  *
  * - Peek at the first byte, to tell TLS from plain HTTP.
- * - Wait until the rate limit for the client's address allows a handshake (its "turn"). Nothing is
+ * - Wait until the rate limit for the client's address allows a handshake. Nothing is
  *   read before that, so waiting costs no memory.
  * - Run the handshake, and pass the connection to server_connection_serve().
  *
@@ -36,7 +36,7 @@ struct handshake {
     struct tls_socket *tls; /* NULL until the rate limit lets the handshake start */
     uint64_t until_ms;
     uint64_t asked_ms; /* When the rate limit first delayed the handshake, or 0 */
-    uint64_t turn_ms;  /* When to check the rate limit again; 0 if not waiting */
+    uint64_t retry_ms; /* When to check the rate limit again; 0 if not waiting */
     uint64_t work_us;  /* Processor time so far */
 };
 
@@ -197,13 +197,13 @@ static void on_ready(h2o_socket_t *socket, const char *error)
     }
 }
 
-static void turn_take(struct loop_connection *connection)
+static void admission_take(struct loop_connection *connection)
 {
     const struct loop *loop = connection->loop;
     const struct front_server_options *options = &loop->server->options;
     struct handshake *handshake = connection->handshake;
     SSL_CTX *context = tls_context(options->tls, TLS_SERVE_CLIENTS);
-    handshake->tls = tls_socket_new(loop->handshakes.reservation, connection->socket, context);
+    handshake->tls = tls_socket_new(loop->handshakes.buffers, connection->socket, context);
     SSL_CTX_free(context);
     handshake->until_ms =
         clock_now_ms() +
@@ -218,14 +218,14 @@ static void turn_take(struct loop_connection *connection)
 /* Starts the handshake if the rate limit allows it. Otherwise delays it, or closes the connection.
  * A delayed handshake comes here again, because earlier handshakes may have been charged extra
  * meanwhile. */
-static void turn_ask(struct loop_connection *connection)
+static void admission_ask(struct loop_connection *connection)
 {
     struct loop *loop = connection->loop;
     const struct front_server_options *options = &loop->server->options;
     struct handshake *handshake = connection->handshake;
     const uint64_t wait_ms = address_charge(connection, 1, true);
     if (wait_ms == 0) {
-        turn_take(connection);
+        admission_take(connection);
         return;
     }
     warn(connection, &loop->handshakes.flood_warned_ms,
@@ -244,7 +244,7 @@ static void turn_ask(struct loop_connection *connection)
         return;
     }
     loop->handshakes.n_waiting++;
-    handshake->turn_ms = now_ms + (wait_ms > WAIT_MS_MIN ? wait_ms : WAIT_MS_MIN);
+    handshake->retry_ms = now_ms + (wait_ms > WAIT_MS_MIN ? wait_ms : WAIT_MS_MIN);
     handshake->until_ms = UINT64_MAX;
     h2o_socket_read_stop(connection->socket);
 }
@@ -278,7 +278,7 @@ static void on_first_byte(h2o_socket_t *socket, const char *error)
          * towards the rate limit. */
         connection_close(connection);
     } else if (n > 0 && byte == SSL3_RT_HANDSHAKE) {
-        turn_ask(connection);
+        admission_ask(connection);
     } else if (n > 0) {
         plain_take(connection);
     }
@@ -302,9 +302,9 @@ void handshake_look(struct loop_connection *connection, uint64_t now_ms)
     struct handshake *handshake = connection->handshake;
     struct loop *loop = connection->loop;
     connection->held_bytes = handshake->tls != NULL ? HELD_BYTES : 0;
-    if (handshake->turn_ms != 0 &&
-        (now_ms >= handshake->turn_ms || connection->cut || atomic_load(&loop->stopping))) {
-        handshake->turn_ms = 0;
+    if (handshake->retry_ms != 0 &&
+        (now_ms >= handshake->retry_ms || connection->cut || atomic_load(&loop->stopping))) {
+        handshake->retry_ms = 0;
         loop->handshakes.n_waiting--;
         h2o_socket_read_start(connection->socket, on_first_byte);
     }

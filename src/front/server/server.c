@@ -154,10 +154,10 @@ int front_server_start(const struct front_server_options *options, struct front_
     server->logins = logins_start();
     server->sign_ins = sign_ins_start();
     server->watcher_registry = watcher_registry_new();
-    server->cold_turns = cold_turns_new(options->buffers_bytes_max, runner_cold_came);
+    server->cold_queue = cold_queue_new(options->buffers_bytes_max, runner_cold_granted);
     server->list_sizes = list_sizes_new();
     server->count_cache = count_cache_new();
-    if (server->cold_turns == NULL || server->list_sizes == NULL || server->count_cache == NULL ||
+    if (server->cold_queue == NULL || server->list_sizes == NULL || server->count_cache == NULL ||
         server->loops == NULL || server->logins == NULL || server->sign_ins == NULL ||
         server->watcher_registry == NULL || server->options.listen == NULL ||
         server->options.etcd_listen == NULL || server->options.name == NULL ||
@@ -252,7 +252,7 @@ void front_server_free(struct front_server *server)
     }
     pthread_mutex_destroy(&server->watching_mutex);
     watcher_registry_free(server->watcher_registry);
-    cold_turns_free(server->cold_turns);
+    cold_queue_free(server->cold_queue);
     list_sizes_free(server->list_sizes);
     count_cache_free(server->count_cache);
     order_cache_free(server->order_cache);

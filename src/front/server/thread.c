@@ -47,7 +47,7 @@
 /* The longest sleep in one loop iteration. Timeouts fire late by at most this time. */
 #define ROUND_MS_MAX 50
 /* The longest sleep in one loop iteration while a request waits for room in the memory budget. */
-#define ROOMS_MS 2
+#define RESERVATIONS_MS 2
 /* At shutdown, connections get at least this time to deliver their last responses, even beyond
  * drain_timeout. */
 #define CLOSE_MS_MAX 1000
@@ -227,7 +227,7 @@ static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
     connection->takes_grpc = any;
     connection->source = source_of_socket(h2o_socket_get_fd(socket), &connection->is_local);
     enable_keepalive(h2o_socket_get_fd(socket), loop->server->options.idle_timeout_ms);
-    if (loop->handshakes.reservation != NULL) {
+    if (loop->handshakes.buffers != NULL) {
         handshake_begin(connection);
     } else {
         server_connection_serve(connection, false);
@@ -335,7 +335,7 @@ static void run_iteration(struct loop *loop)
 
     if (!watching_is_due(loop) && !topics_are_due(loop) && !grpc_is_due(loop) &&
         !gzip_is_due(loop)) {
-        sleep_ms = runners_sleep_ms(loop, reservations_wait(loop) ? ROOMS_MS : ROUND_MS_MAX);
+        sleep_ms = runners_sleep_ms(loop, reservations_wait(loop) ? RESERVATIONS_MS : ROUND_MS_MAX);
     }
     h2o_evloop_run(loop->context.loop, sleep_ms);
     if (loop->has_replies) {
@@ -612,7 +612,7 @@ int server_loop_open(struct loop *loop, struct front_server *server,
     }
     if ((etcd_listeners->n > 0 && grpc_open(loop, connection_adopt) != 0) ||
         (tls_mode(server->options.tls, TLS_CLIENTS) != TLS_OFF &&
-         (loop->handshakes.reservation = tls_socket_room_new(loop->server->options.tls)) == NULL)) {
+         (loop->handshakes.buffers = tls_socket_buffers_new(loop->server->options.tls)) == NULL)) {
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
@@ -656,7 +656,7 @@ void server_loop_close(struct loop *loop)
     free(loop->health.text);
     grpc_close(loop);
     access_lane_close(loop->trace);
-    tls_socket_room_free(loop->handshakes.reservation);
+    tls_socket_buffers_free(loop->handshakes.buffers);
     h2o_context_dispose(&loop->context);
     h2o_evloop_destroy(loop->context.loop); /* Frees the closed sockets, too */
 }

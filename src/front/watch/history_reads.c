@@ -166,7 +166,7 @@ static void parts_copy(struct history_changes *changes, const struct range_set *
 
 /* Returns the memory to reserve for a result of `held_bytes`, plus its events and its base64
  * encoding. */
-static size_t room_for(size_t held_bytes)
+static size_t reservation_bytes_for(size_t held_bytes)
 {
     return 2 * held_bytes + held_bytes / 2;
 }
@@ -177,7 +177,7 @@ static void query_end(struct query *query, int status, const struct history_chan
     const size_t bytes = query->reservation.is_granted ? query->reservation.bytes : 0;
 
     /* Keep the bytes charged to the budget while `done` runs, which frees the struct and its
-     * `room`. */
+     * `reservation`. */
     reservation_force(watching->loop->server, bytes);
     reservation_leave(&query->reservation);
     replica_operation_free(query->operation);
@@ -190,10 +190,10 @@ static void query_end(struct query *query, int status, const struct history_chan
 
 /* Sends the query when the wait for memory has ended. Fails it with REPLICA_BUSY if the memory was
  * refused or no watcher is left. */
-static void room_found(struct reservation *reservation, bool is_granted)
+static void reservation_ended(struct reservation *reservation, bool is_granted)
 {
     struct query *query = H2O_STRUCT_FROM_MEMBER(struct query, reservation, reservation);
-    /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `room` is part of a query */
+    /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `reservation` is part of a query */
     if (!is_granted || !query->is_wanted(query)) {
         query_end(query, REPLICA_BUSY, NULL);
         return;
@@ -214,8 +214,9 @@ static void query_send(struct query *query)
     } else if (query->watching->is_closed) {
         query_end(query, REPLICA_SHUTDOWN, NULL);
     } else if (reservation_ask(&query->reservation, query->watching->loop,
-                               room_for(query->operation->changes->held_bytes_max), room_found)) {
-        room_found(&query->reservation, true);
+                               reservation_bytes_for(query->operation->changes->held_bytes_max),
+                               reservation_ended)) {
+        reservation_ended(&query->reservation, true);
     }
 }
 
@@ -233,10 +234,11 @@ static void query_answered(struct watching *watching, struct watching_question *
 
     if (operation->status != 0 || changes->lacked_bytes == 0) {
         query_end(query, operation->status, changes);
-    } else if (room_for(changes->lacked_bytes) > reservation_bytes_max(watching->loop->server)) {
+    } else if (reservation_bytes_for(changes->lacked_bytes) >
+               reservation_bytes_max(watching->loop->server)) {
         log_warning("a watch was canceled: a revision is too large for buffers_bytes_max",
                     LOG_U64("revision", changes->upto),
-                    LOG_U64("needed_bytes", room_for(changes->lacked_bytes)));
+                    LOG_U64("needed_bytes", reservation_bytes_for(changes->lacked_bytes)));
         query_end(query, HUB_COMPACTED, changes);
     } else {
         reservation_leave(&query->reservation);

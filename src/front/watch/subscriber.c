@@ -59,7 +59,7 @@ int subscriber_check(struct subscriber *subscriber)
                                                : SUBSCRIBER_DENIED;
 }
 
-static void room_found(struct reservation *reservation, bool is_granted)
+static void reservation_ended(struct reservation *reservation, bool is_granted)
 {
     struct subscriber *subscriber =
         H2O_STRUCT_FROM_MEMBER(struct subscriber, reservation, reservation);
@@ -68,7 +68,7 @@ static void room_found(struct reservation *reservation, bool is_granted)
         /* Release the reservation, and charge the same bytes to the memory budget only until the
          * loop next measures the memory of its connections. The page may still need a query of the
          * history, and the subscriber must hold no memory while it waits for that. */
-        /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `room` is in a subscriber */
+        /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `reservation` is in a subscriber */
         buffers_count(subscriber->loop, reservation->bytes);
         reservation_leave(reservation);
         subscriber->has_room = true;
@@ -95,8 +95,8 @@ static bool text_admit(struct subscriber *subscriber, const struct watch_page *p
     }
     subscriber_refuse(subscriber, page);
     subscriber->reservation.is_patient = true;
-    if (reservation_ask(&subscriber->reservation, subscriber->loop, bytes, room_found)) {
-        room_found(&subscriber->reservation, true);
+    if (reservation_ask(&subscriber->reservation, subscriber->loop, bytes, reservation_ended)) {
+        reservation_ended(&subscriber->reservation, true);
     }
     return false;
 }

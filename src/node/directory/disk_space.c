@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-bool disk_space_find(const char *directory, struct disk_space *ret_room)
+bool disk_space_find(const char *directory, struct disk_space *ret_space)
 {
     char path[PATH_MAX];
     struct statvfs fs;
@@ -23,7 +23,7 @@ bool disk_space_find(const char *directory, struct disk_space *ret_room)
     if (stat(place, &status) != 0 || statvfs(place, &fs) != 0) {
         return false;
     }
-    *ret_room = (struct disk_space){.device = status.st_dev, .free_bytes = disk_free_bytes(&fs)};
+    *ret_space = (struct disk_space){.device = status.st_dev, .free_bytes = disk_free_bytes(&fs)};
     return true;
 }
 

@@ -13,7 +13,7 @@ struct disk_space {
 
 /* Gets the device and the free space of a directory's file system. Uses the parent if the directory
  * does not exist yet. Returns false on failure. */
-bool disk_space_find(const char *directory, struct disk_space *ret_room);
+bool disk_space_find(const char *directory, struct disk_space *ret_space);
 /* Returns the disk space that the files below `directory` use on `device`. Unreadable folders count
  * as empty. */
 uint64_t disk_space_used_bytes(const char *directory, dev_t device);

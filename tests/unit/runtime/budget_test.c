@@ -64,9 +64,9 @@ TEST_WITH(small_requests_pass_a_full_budget_up_to_a_bound, set_up, tear_down)
     budget_force(budget, MAX / 8);
     assert_false(budget_account_take(&small, 8 * KIB));
     assert_true(budget_account_wait(&small));
-    assert_false(budget_account_has_turn(&small, false));
+    assert_false(budget_account_is_served(&small, false));
     budget_give(budget, MAX / 8);
-    assert_true(budget_account_has_turn(&small, false));
+    assert_true(budget_account_is_served(&small, false));
     budget_account_settle(&small);
 
     assert_true(budget_borrow(budget, MAX / 8));
@@ -93,12 +93,12 @@ TEST_WITH(others_pass_the_first_only_if_they_leave_room_for_it, set_up, tear_dow
     budget_account_wait_for(&first, 600 * KIB);
     budget_account_wait_for(&second, 100 * KIB);
     assert_int_equal(budget_wanted(budget), 600 * KIB);
-    assert_false(budget_account_has_turn(&first, false));
-    assert_false(budget_account_has_turn(&second, false));
+    assert_false(budget_account_is_served(&first, false));
+    assert_false(budget_account_is_served(&second, false));
     assert_false(budget_take(budget, 1));
     budget_give(budget, 500 * KIB);
-    assert_true(budget_account_has_turn(&second, false));
-    assert_true(budget_account_has_turn(&first, false));
+    assert_true(budget_account_is_served(&second, false));
+    assert_true(budget_account_is_served(&first, false));
     assert_int_equal(budget_used(budget), 700 * KIB);
     budget_account_settle(&first);
     budget_account_settle(&second);
@@ -132,8 +132,8 @@ TEST_WITH(a_modest_request_takes_what_there_is, set_up, tear_down)
     assert_false(budget_account_take(&account, 100 * KIB));
     assert_true(budget_account_wait(&account));
     budget_give(*test_state, 150 * KIB);
-    assert_false(budget_account_has_turn(&account, false));
-    assert_true(budget_account_has_turn(&account, true));
+    assert_false(budget_account_is_served(&account, false));
+    assert_true(budget_account_is_served(&account, true));
     assert_true(budget_account_take(&account, 100 * KIB));
     budget_account_give(&account, 100 * KIB);
     budget_account_settle(&account);

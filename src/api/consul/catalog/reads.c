@@ -80,8 +80,8 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
 /* Sends a response that had to wait for free memory. The body is built from the current catalog,
  * but X-Consul-Index has its value from before the wait. If the catalog has changed meanwhile, the
  * only effect is that the client's next blocking query may return at once. */
-static void room_found(void *own, h2o_req_t *req, struct loop *loop,
-                       struct reservation *reservation)
+static void reservation_ended(void *own, h2o_req_t *req, struct loop *loop,
+                              struct reservation *reservation)
 {
     struct reading *reading = own;
     struct catalog catalog;
@@ -114,7 +114,7 @@ static void json_send(h2o_req_t *req, struct loop *loop, struct blob *json)
 }
 
 /* Renders the result, and sends it with `index` as X-Consul-Index. If the memory budget has no
- * room, waits for memory once, and continues in room_found(). */
+ * room, waits for memory once, and continues in reservation_ended(). */
 static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *loop,
                         const struct catalog *catalog, uint64_t revision, uint64_t index)
 {
@@ -139,7 +139,7 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
         bytes > RENDER_BYTES_MAX || bytes > reservation_bytes_max(loop->server);
     if (json == NULL && bytes > 0 && !is_too_large && reading->reservation == NULL) {
         reading->index = index;
-        request_room_await(req, loop, bytes, room_found, reading);
+        request_reserve(req, loop, bytes, reservation_ended, reading);
         return;
     }
     answer_add_index(req, loop, index);

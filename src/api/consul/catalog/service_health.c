@@ -54,9 +54,9 @@ static bool wants_text(h2o_req_t *req)
             preferences_choose(req, "text/plain"));
 }
 
-static request_room_go_on room_found;
+static request_reserved reservation_ended;
 
-/* Sends the JSON response, or drops it and waits if the memory budget is exhausted. `room` is the
+/* Sends the JSON response, or drops it and waits if the memory budget is exhausted. `reservation` is the
  * memory reserved by such a wait, or NULL at the first attempt. */
 static void json_send(struct health_request *verdict, h2o_req_t *req, struct loop *loop,
                       struct reservation *reservation, struct text *json)
@@ -71,7 +71,7 @@ static void json_send(struct health_request *verdict, h2o_req_t *req, struct loo
         reservation_leave(reservation);
     } else if (!answer_has_room(loop, json->n)) {
         free(json->bytes);
-        request_room_await(req, loop, json->n, room_found, verdict);
+        request_reserve(req, loop, json->n, reservation_ended, verdict);
         return;
     }
     answer_json_status(req, loop, verdict->status, json);
@@ -108,8 +108,8 @@ static void verdict_send(struct health_request *verdict, h2o_req_t *req, struct 
     }
 }
 
-static void room_found(void *own, h2o_req_t *req, struct loop *loop,
-                       struct reservation *reservation)
+static void reservation_ended(void *own, h2o_req_t *req, struct loop *loop,
+                              struct reservation *reservation)
 {
     if (reservation == NULL) {
         respond_no_room(req, loop);

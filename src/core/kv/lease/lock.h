@@ -39,8 +39,8 @@ struct kv_lock {
 /* Tries to acquire the lock. Sets lock->outcome and, on success, the fencing token lock->token. May
  * fail with KV_LEASE_DENIED. */
 void kv_lock(struct kv_call *call, struct kv_lock *lock);
-/* Checks the caller's right again, if kv_lock() waits for its turn with a lease that it has created.
- * After a refusal, call->farewell revokes that lease, and the call ends without a result.
+/* Checks the caller's right again, if kv_lock() waits for the lock with a lease that it has
+ * created. After a refusal, call->farewell revokes that lease, and the call ends without a result.
  *
  * A caller with a lease of its own is refused only when its wait is over. If it were told earlier,
  * it might ask again with that lease. The first call would then release the second one's lock. */

@@ -208,7 +208,7 @@ static inline void step_do(void)
         call->status = tiers_reader_get_wait(rig.reader, TIERS_SPACE_USER, call->key.at,
                                              call->key.n, &call->record);
     } else if (rig.step == KV_STEP_ROOM) {
-        assert_true(budget_account_has_turn(&call->account, true));
+        assert_true(budget_account_is_served(&call->account, true));
     } else if (operation != NULL) {
         call->status = operation_do(operation);
         call->reply = operation;
