@@ -97,7 +97,7 @@ void range_stream_sent(struct grpc_call *call)
 {
     struct rpc *rpc = call->own;
 
-    if (rpc->has_answered && rpc->runner.request->waits && grpc_has_room(call)) {
+    if (rpc->has_answered && request_waits(rpc->runner.request) && grpc_has_room(call)) {
         rpc->has_answered = false;
         request_restart(rpc->runner.request);
         runner_run(&rpc->runner);

@@ -95,7 +95,7 @@ static void lock_look(struct request *request)
 {
     struct loop *loop = request->loop;
 
-    if (request->req == NULL) {
+    if (request->state == REQUEST_ORPHANED) {
         return;
     }
     const enum grants_verdict verdict = kv_lock_check_waiter(&request->runner->call);

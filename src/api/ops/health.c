@@ -143,9 +143,9 @@ static void waiting_answer(struct loop *loop, int error)
     loop->health.waiting = NULL;
     while (request != NULL) {
         struct request *next = request->next;
-        if (request->waits && error != 0) {
+        if (request_waits(request) && error != 0) {
             respond_replica_error(request, error, false);
-        } else if (request->waits) {
+        } else if (request_waits(request)) {
             report_send(request_take(request), loop);
         }
         request_let_go(request);

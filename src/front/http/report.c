@@ -63,7 +63,7 @@ static void question_answer(struct loop *loop, struct replica_operation *questio
 
 static void waiting_end(const struct report *report)
 {
-    if (report->request != NULL && report->request->waits) {
+    if (report->request != NULL && request_waits(report->request)) {
         request_take(report->request);
     }
 }
@@ -355,7 +355,7 @@ static void round_end(struct request *request, int error)
 {
     struct report_round *round = request->own;
 
-    if (request->waits) {
+    if (request_waits(request)) {
         request_take(request);
     }
     request_leave(request);

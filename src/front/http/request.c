@@ -84,18 +84,24 @@ static void refused(struct request *request, int status)
     }
 }
 
+/* Makes the request's call its owner, and drops the pointers into libh2o's memory pool. */
+static void orphan(struct request *request)
+{
+    request_move(request, REQUEST_ORPHANED);
+    request->req = NULL;
+    request->id = NULL;
+}
+
 static void pool_disposed(void *pointer)
 {
     struct request *request = *(struct request **)pointer;
 
-    if (request->is_detached) {
-        request_release(request);
-    } else if (request->outlasts && request->waits && request->no_timeout &&
+    if (request->state == REQUEST_ORPHANED || request->state == REQUEST_CLOSED) {
+        request_release(request); /* The pool's reference from request_runner_make_orphan() */
+    } else if (request->outlasts && request->state == REQUEST_WAITING && request->no_timeout &&
                request->vanished == NULL) {
         metrics_add(METRIC_REQUESTS_VANISHED, 1);
-        request->req = NULL;
-        /* The id was allocated in libh2o's memory pool for the request, which is being freed. */
-        request->id = NULL;
+        orphan(request);
         /* The client may ask again with a renewed token. The expiry of this one must not make the
          * call release the lock that both requests wait for. */
         ((struct lasting *)request->lent)->caller.identity.session_end_ms = 0;
@@ -181,10 +187,8 @@ h2o_req_t *request_runner_make_orphan(struct runner *runner)
     h2o_req_t *req = request->req;
 
     runner_clean_up(runner);
-    request->req = NULL;
-    request->id = NULL;
+    orphan(request);
     /* The call may end before libh2o frees the pool, so the pool needs a reference of its own. */
-    request->is_detached = true;
     request_retain(request);
     return req;
 }
@@ -193,7 +197,7 @@ bool request_runner_is_orphan(struct runner *runner)
 {
     struct request *request = runner->request;
 
-    if (request->req != NULL) {
+    if (request->state != REQUEST_ORPHANED) {
         return false;
     }
     (void)request_take(request);

@@ -80,7 +80,7 @@ void id_token_replies(struct loop *loop)
         struct job *job = (struct job *)item;
         item = item->next;
         refusal_record(loop, &job->sign_in);
-        if (job->request->waits) {
+        if (request_waits(job->request)) {
             request_restart(job->request);
             job->done(job->request, &job->sign_in);
         }

@@ -86,7 +86,7 @@ void runner_key_tickets_serve(struct runners *runners)
     for (h2o_linklist_t *at = runners->key_tickets.next; at != &runners->key_tickets;) {
         struct key_ticket *ticket = H2O_STRUCT_FROM_MEMBER(struct key_ticket, in_loop, at);
         at = at->next;
-        if (!ticket->runner->request->waits) {
+        if (!request_waits(ticket->runner->request)) {
             ticket_leave(ticket);
         } else if (!ticket->has_begun) {
             ticket->has_begun = true;

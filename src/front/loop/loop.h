@@ -189,9 +189,8 @@ struct loop {
     size_t n_waiting;
     struct loop_busy_reads {
         struct request *first, *last;
-    } busy_warm, busy_cold;         /* For each disk: reads to retry because the engine was busy */
-    struct request *waiting_oldest; /* List of waiting requests by age, for timeouts */
-    struct request *waiting_newest;
+    } busy_warm, busy_cold;   /* For each disk: reads to retry because the engine was busy */
+    h2o_linklist_t waiting;   /* The waiting requests, oldest first, for timeouts */
     uint64_t look_us;         /* When to check next for disconnected clients */
     uint64_t cut_off_look_us; /* When to check next whether the node is cut off from the leader */
     /* Operations to send to the replica at the end of this loop iteration. */

@@ -106,7 +106,7 @@ void password_replies(struct loop *loop)
                               : (struct grants_identity){.kind = GRANTS_IDENTITY_WRONG,
                                                          .trusted = job->identity.trusted};
         record_check(loop, job);
-        if (job->request->waits) {
+        if (request_waits(job->request)) {
             job->done(job->request, &answer);
         }
         request_let_go(job->request);

@@ -32,47 +32,16 @@ struct read_batch {
     struct request *requests;
 };
 
-static void request_unlist(struct request *request)
+void request_move(struct request *request, enum request_state state)
 {
-    struct loop *loop = request->loop;
-
-    if (!request->listed) {
-        return;
+    assert((request_moves[request->state] & 1u << state) != 0);
+    assert(request_waits(request) == h2o_linklist_is_linked(&request->in_loop));
+    request->state = state;
+    if (state == REQUEST_WAITING) {
+        h2o_linklist_insert(&request->loop->waiting, &request->in_loop);
+    } else if (state != REQUEST_ORPHANED && h2o_linklist_is_linked(&request->in_loop)) {
+        h2o_linklist_unlink(&request->in_loop);
     }
-    request->listed = false;
-    if (request->older != NULL) {
-        request->older->newer = request->newer;
-    } else {
-        loop->waiting_oldest = request->newer;
-    }
-    if (request->newer != NULL) {
-        request->newer->older = request->older;
-    } else {
-        loop->waiting_newest = request->older;
-    }
-}
-
-static void request_list(struct request *request)
-{
-    struct loop *loop = request->loop;
-
-    request->listed = true;
-    request->older = loop->waiting_newest;
-    request->newer = NULL;
-    if (loop->waiting_newest != NULL) {
-        loop->waiting_newest->newer = request;
-    } else {
-        loop->waiting_oldest = request;
-    }
-    loop->waiting_newest = request;
-}
-
-void request_restart(struct request *request)
-{
-    request_unlist(request);
-    request->no_timeout = false;
-    request->began_us = clock_now_us();
-    request_list(request);
 }
 
 void request_retain(struct request *request)
@@ -86,7 +55,8 @@ void request_release(struct request *request)
     if (--request->references > 0) {
         return;
     }
-    assert(!request->listed && !request->reading);
+    assert((request->state == REQUEST_IDLE || request->state == REQUEST_CLOSED) &&
+           !request->reading);
     free(request->refusal);
     free(request->lent);
     free(request);
@@ -115,16 +85,15 @@ static void write_give_up(struct request *request)
 
 void request_leave(struct request *request)
 {
-    if (request->waits) {
+    if (request_waits(request)) {
         metrics_add(METRIC_REQUESTS_VANISHED, 1);
         if (request->vanished != NULL) {
             request->vanished(request);
         }
     }
     write_give_up(request);
-    request->waits = false;
+    request_move(request, REQUEST_CLOSED);
     request->req = NULL;
-    request_unlist(request);
     if (request->reading) {
         tiers_reader_cancel(request->loop->reader, &request->read);
         request->reading = false;
@@ -153,11 +122,10 @@ static struct request *request_allocate(struct loop *loop)
 
 static void request_begin(struct request *request)
 {
-    request->waits = true;
     request->references = 1;
     request->outcome_known = true;
     request->began_us = clock_now_us();
-    request_list(request);
+    request_move(request, REQUEST_WAITING);
 }
 
 struct request *request_new_call(struct loop *loop, void (*refused)(struct request *, int status),
@@ -177,18 +145,11 @@ struct request *request_new_call(struct loop *loop, void (*refused)(struct reque
     return request;
 }
 
-static void request_stop(struct request *request)
-{
-    assert(request->waits);
-    request->waits = false;
-    request_unlist(request);
-}
-
 h2o_req_t *request_take(struct request *request)
 {
     h2o_req_t *req = request->req;
 
-    request_stop(request);
+    request_move(request, REQUEST_ANSWERED);
     request->req = NULL;
     return req;
 }
@@ -196,7 +157,7 @@ h2o_req_t *request_take(struct request *request)
 static void give_up(struct request *request, int status, const char *cause)
 {
     write_give_up(request);
-    request_stop(request);
+    request_move(request, REQUEST_ANSWERED);
     request->cause = cause;
     request->refused(request, status);
 }
@@ -343,7 +304,7 @@ static const struct request *prefetch_keys(struct loop *loop, const struct reque
     size_t n = 0;
 
     for (; request != NULL && n < TIERS_PREFETCH_MAX; request = request->next) {
-        if (request->waits) {
+        if (request_waits(request)) {
             keys[n++] = (struct tiers_key){.bytes = request->key, .len = request->key_len};
         }
     }
@@ -387,14 +348,14 @@ static void batch_replied(struct loop *loop, struct read_batch *batch,
     free(batch);
     while (request != NULL) {
         struct request *next = request->next;
-        if (unsent != NULL && request->waits) {
+        if (unsent != NULL && request_waits(request)) {
             unsent_add(unsent, request);
         }
         if (request == announced && next != NULL && operation->status == 0) {
             announced = prefetch_keys(loop, request);
         }
         loop->n_waiting--;
-        if (request->waits) {
+        if (request_waits(request)) {
             metrics_observe(METRIC_CONSISTENT_READ_LATENCY, loop->replies_us - request->began_us);
             request->replied(request, operation);
         }
@@ -471,7 +432,7 @@ static void replies_deliver(struct loop *loop, struct unsent *unsent)
                 continue;
             }
             loop->n_waiting--;
-            if (request->waits) {
+            if (request_waits(request)) {
                 operation_replied(request, operation);
             }
             request_release(request);
@@ -569,7 +530,7 @@ static void read_done(struct tiers_read *read, int status, const struct tiers_re
 
     request->reading = false;
     request->loop->n_waiting--;
-    if (request->waits) {
+    if (request_waits(request)) {
         if (status == 0 && is_access(request, record)) {
             metrics_observe(latency_of(request->loop), clock_now_us() - request->read_us);
         }
@@ -635,7 +596,7 @@ static void busy_retry(struct loop *loop, struct loop_busy_reads *busy)
     for (struct request *request; (request = busy->first) != NULL; request_let_go(request)) {
         const struct tiers_record *record = NULL;
         int status = 0;
-        if (request->waits) {
+        if (request_waits(request)) {
             status = read_start(request, &record);
         }
         if (status == TIERS_BUSY && busy_of(loop) == busy) {
@@ -644,7 +605,7 @@ static void busy_retry(struct loop *loop, struct loop_busy_reads *busy)
         busy->first = request->next;
         if (status == TIERS_PENDING) {
             began_reading(request);
-        } else if (request->waits) {
+        } else if (request_waits(request)) {
             read_end(request, status, record);
         }
     }
@@ -711,69 +672,54 @@ void request_abandon(struct request *request)
     give_up(request, REPLICA_UNKNOWN, "the client has ended its side of the connection");
 }
 
-/* Returns the request after this one in the list, or NULL, and keeps it alive until next_release():
- * a response may end other requests of the connection. */
-static struct request *next_retain(const struct request *request)
+/* Returns the request that `link` in loop->waiting belongs to, or NULL for the end of the list. */
+static struct request *waiting_at(struct loop *loop, h2o_linklist_t *link)
 {
-    if (request->newer != NULL) {
-        request_retain(request->newer);
-    }
-    return request->newer;
+    return link != &loop->waiting ? H2O_STRUCT_FROM_MEMBER(struct request, in_loop, link) : NULL;
 }
 
-/* Returns `next` if it still waits, and else NULL. */
-static struct request *next_release(struct request *next)
+/* Calls `visit` for the waiting requests, oldest first, until it returns false. A response may end
+ * other requests of its connection. If it ends the next one, the rest wait for the next call. */
+static void waiting_visit(struct loop *loop, bool (*visit)(struct request *, const void *context),
+                          const void *context)
 {
-    if (next == NULL) {
-        return NULL;
-    }
-    if (!next->listed) {
-        request_release(next);
-        return NULL;
-    }
-    assert(next->references > 1); /* Its protocol still has a reference */
-    next->references--;
-    return next;
-}
+    struct request *request = waiting_at(loop, loop->waiting.next);
 
-/* Ends each request whose client has disconnected, if the request has a `vanished` callback. Calls
- * `look` for the others. */
-static void look_at_all(struct loop *loop)
-{
-    struct request *request = loop->waiting_oldest, *next;
-
-    for (; request != NULL; request = next) {
-        next = request->newer;
-        const bool is_gone = request->vanished != NULL && request_is_abandoned(request);
-        if (!is_gone && request->look == NULL) {
-            continue;
+    while (request != NULL) {
+        struct request *next = waiting_at(loop, request->in_loop.next);
+        if (next == NULL) {
+            (void)visit(request, context);
+            return;
         }
-        next = next_retain(request);
-        if (is_gone) {
-            request_abandon(request);
-        } else {
-            request->look(request);
-        }
-        next = next_release(next);
+        request_retain(next);
+        request = visit(request, context) && request_waits(next) ? next : NULL;
+        request_release(next); /* If it waits, its owner still has a reference */
     }
 }
 
-/* Ends the slow writes whose clients have disconnected, unless this node leads. Such a write could
- * otherwise reach the next leader after its client's later writes. */
-static void deserted_writes_end(struct loop *loop, uint64_t now_us)
+/* Ends the request if its client has disconnected and it has a `vanished` callback. Otherwise calls
+ * `look`. */
+static bool look_at(struct request *request, const void *)
 {
-    if (replica_is_leader(loop->server->options.replica)) {
-        return;
+    if (request->vanished != NULL && request_is_abandoned(request)) {
+        request_abandon(request);
+    } else if (request->look != NULL) {
+        request->look(request);
     }
-    for (struct request *request = loop->waiting_oldest, *next;
-         request != NULL && request->began_us + CUT_OFF_LOOK_US <= now_us; request = next) {
-        next = request->newer;
-        if (request->write != NULL && !request->no_timeout && request_is_abandoned(request)) {
-            next = next_retain(request);
-            request_abandon(request);
-            next = next_release(next);
-        }
+    return true;
+}
+
+/* Ends a slow write whose client has disconnected. On a follower such a write could otherwise reach
+ * the next leader after its client's later writes. */
+static bool deserted_write_end(struct request *request, const void *now_us)
+{
+    if (request->began_us + CUT_OFF_LOOK_US > *(const uint64_t *)now_us) {
+        return false;
     }
+    if (request->write != NULL && !request->no_timeout && request_is_abandoned(request)) {
+        request_abandon(request);
+    }
+    return true;
 }
 
 /* Fails a request that has timed out. The error names the checks of its values or a hanging cold
@@ -810,6 +756,13 @@ static const char *cut_off_cause(const struct loop *loop)
     return "this node lags behind the leader";
 }
 
+/* Why this node cannot serve: it is cut off from the leader, or else lags behind it. */
+struct hindrance {
+    bool is_cut_off;
+    const char *cause;
+    uint64_t now_us;
+};
+
 /* Fails some waiting requests before their timeout, so that their clients can try another node.
  *
  * - If this node has lost contact with the leader, it fails lease renewals, and the requests whose
@@ -820,30 +773,34 @@ static const char *cut_off_cause(const struct loop *loop)
  * It is harmless if a failed renewal is still applied. Requests that watch keys are skipped here,
  * and end with their watches.
  */
-static void fail_if_cut_off(struct loop *loop, uint64_t now_us)
+static bool fail_early(struct request *request, const void *context)
 {
-    const bool is_cut_off = waiting_is_cut_off(loop, now_us / 1000);
+    const struct hindrance *hindrance = context;
 
-    if (!is_cut_off && waiting_has_leader(loop)) {
-        return;
+    if (!hindrance->is_cut_off) {
+        if (request->renews &&
+            request->began_us + 1000 * waiting_lag_ms_max(request->loop) <= hindrance->now_us) {
+            give_up(request, REPLICA_UNKNOWN, hindrance->cause);
+        }
+    } else if (request->renews ||
+               (request->needs_leader && !request->no_timeout && request->outcome_known)) {
+        give_up(request, REPLICA_NO_LEADER, hindrance->cause);
+    } else if (request->needs_leader && !request->no_timeout) {
+        give_up(request, REPLICA_UNKNOWN, NULL);
     }
-    const char *cause = cut_off_cause(loop);
-    for (struct request *request = loop->waiting_oldest, *next; request != NULL; request = next) {
-        next = request->newer;
-        const bool is_late = request->began_us + 1000 * waiting_lag_ms_max(loop) <= now_us;
-        if (request->renews ? !is_cut_off && !is_late
-                            : !is_cut_off || !request->needs_leader || request->no_timeout) {
-            continue;
-        }
-        next = next_retain(request);
-        if (!is_cut_off) {
-            give_up(request, REPLICA_UNKNOWN, cause);
-        } else if (request->renews || request->outcome_known) {
-            give_up(request, REPLICA_NO_LEADER, cause);
-        } else {
-            give_up(request, REPLICA_UNKNOWN, NULL);
-        }
-        next = next_release(next);
+    return true;
+}
+
+/* Ends the requests that should not wait for a leader. */
+static void leader_look(struct loop *loop, uint64_t now_us)
+{
+    if (!replica_is_leader(loop->server->options.replica)) {
+        waiting_visit(loop, deserted_write_end, &now_us);
+    }
+    const bool is_cut_off = waiting_is_cut_off(loop, now_us / 1000);
+    if (is_cut_off || !waiting_has_leader(loop)) {
+        waiting_visit(loop, fail_early,
+                      &(struct hindrance){is_cut_off, cut_off_cause(loop), now_us});
     }
 }
 
@@ -853,38 +810,49 @@ static bool waits_behind_answers(const struct request *request)
            request->reader->reading_ms > request->began_us / 1000;
 }
 
+/* Moves the request to the end of loop->waiting. */
+static void timeout_begin(struct request *request, uint64_t now_us)
+{
+    assert(request_waits(request));
+    request->began_us = now_us;
+    h2o_linklist_unlink(&request->in_loop);
+    h2o_linklist_insert(&request->loop->waiting, &request->in_loop);
+}
+
+void request_restart(struct request *request)
+{
+    request->no_timeout = false;
+    timeout_begin(request, clock_now_us());
+}
+
 void request_expire(struct loop *loop)
 {
-    uint64_t limit = (uint64_t)loop->server->options.request_timeout_ms * 1000;
-    uint64_t now = loop->waiting_oldest != NULL ? clock_now_us() : 0;
-    struct request *request;
-
+    if (h2o_linklist_is_empty(&loop->waiting)) {
+        return;
+    }
+    const uint64_t limit = (uint64_t)loop->server->options.request_timeout_ms * 1000;
+    const uint64_t now = clock_now_us();
     if (now >= loop->look_us) {
         loop->look_us = now + LOOK_US;
-        look_at_all(loop);
+        waiting_visit(loop, look_at, NULL);
     }
-    if (now >= loop->cut_off_look_us && loop->waiting_oldest != NULL) {
+    if (now >= loop->cut_off_look_us && !h2o_linklist_is_empty(&loop->waiting)) {
         loop->cut_off_look_us = now + CUT_OFF_LOOK_US;
-        deserted_writes_end(loop, now);
-        fail_if_cut_off(loop, now);
+        leader_look(loop, now);
     }
-    for (request = loop->waiting_oldest; request != NULL && now - request->began_us >= limit;
-         request = loop->waiting_oldest) {
+    for (struct request *request; (request = waiting_at(loop, loop->waiting.next)) != NULL &&
+                                  request->began_us + limit <= now;) {
         if (request->no_timeout || waits_behind_answers(request)) {
-            /* Restart the timeout. The request moves to the end of the list, so that younger
-             * requests are checked too. */
-            request_unlist(request);
-            request->began_us = now;
-            request_list(request);
-            continue;
+            timeout_begin(request, now);
+        } else {
+            time_out(request);
         }
-        time_out(request);
     }
 }
 
 void request_end_all(struct loop *loop)
 {
-    while (loop->waiting_oldest != NULL) {
-        give_up(loop->waiting_oldest, REPLICA_SHUTDOWN, replica_strerror(REPLICA_SHUTDOWN));
+    for (struct request *request; (request = waiting_at(loop, loop->waiting.next)) != NULL;) {
+        give_up(request, REPLICA_SHUTDOWN, replica_strerror(REPLICA_SHUTDOWN));
     }
 }

@@ -1,32 +1,61 @@
-/* A request that waits for Raft or for a disk.
+/* A request that waits for Raft or for a disk. loop.h shows the way of two requests.
  *
  * A client may disconnect at any time. So a waiting request has a struct of its own, independent of
  * the protocol. http/request.h ties it to a request of libh2o.
  *
- * The struct is reference-counted. Its creator (or libh2o's memory pool) holds one reference, and
- * each unfinished operation or read holds another. Do not touch the h2o_req_t after a response is
- * sent, because sending may free it.
+ * The struct is reference-counted. Its owner, which is its creator or libh2o's memory pool, holds
+ * one reference, and each unfinished operation or read holds another. Do not touch the h2o_req_t
+ * after a response is sent, because sending may free it.
  *
- * States:
- *
- * - waiting -> answered (after a reply or a timeout) -> freed
- * - waiting -> vanished (the client has disconnected) -> freed when the operation returns; its
- *   result is dropped
- *
- * At shutdown, an operation may return after the loop's thread has ended.
+ * An operation may return in any state, and at shutdown even after the loop's thread has ended. Its
+ * result is dropped unless request_waits().
  */
 #ifndef TIERKV_FRONT_LOOP_REQUEST_H
 #define TIERKV_FRONT_LOOP_REQUEST_H
 
 #include "front/loop/loop.h"
 
+enum request_state {
+    /* Nobody waits: the request is loop->spare, or carries an operation of request_send_off(). */
+    REQUEST_IDLE,
+    REQUEST_WAITING, /* The client waits for a response. The request is in loop->waiting */
+    /* The client is gone or was refused, but the request's call still waits for a lock. The request
+     * is in loop->waiting, has no `req`, and its call is the owner (http/request.h). */
+    REQUEST_ORPHANED,
+    /* A result, an error or a timeout has ended the wait. The response may still be on its way. */
+    REQUEST_ANSWERED,
+    REQUEST_CLOSED, /* The owner has left. The last reference frees the request */
+};
+
+/* For each state, the states that may follow it. */
+static constexpr unsigned request_moves[] = {
+    [REQUEST_IDLE] = 1 << REQUEST_WAITING,
+    [REQUEST_WAITING] = 1 << REQUEST_ANSWERED | 1 << REQUEST_ORPHANED | 1 << REQUEST_CLOSED,
+    [REQUEST_ORPHANED] = 1 << REQUEST_ANSWERED,
+    [REQUEST_ANSWERED] = 1 << REQUEST_CLOSED,
+    [REQUEST_CLOSED] = 0,
+};
+
 struct request {
-    bool waits; /* The request is not answered yet, and its client is still connected */
+    enum request_state state; /* Only request_move() changes it */
+    unsigned references;
+    struct loop *loop;
+
+    /* ---- The client. The protocol sets these fields ---- */
     /* libh2o's HTTP request. NULL for other protocols, and once the request has stopped waiting.
      * write_gate.c reads the header tierkv-values from it. */
     h2o_req_t *req;
+    /* The sender, who is recorded as the author of writes; may be NULL. The protocol sets it. Valid
+     * while the request waits. */
+    const struct caller *caller;
+    /* The client's request id, which makes the writes idempotent; or NULL. Valid while `req` is not
+     * NULL. */
+    const unsigned char *id;
+    /* Identifies the connection, to keep its writes in order and to count connections. Never
+     * dereferenced. May be NULL. */
+    const void *client;
     /* Callback that sends an error response when the server gives the request up. `status` is a
-     * REPLICA_ code. `waits` is already false. */
+     * REPLICA_ code. The state is already REQUEST_ANSWERED. */
     void (*refused)(struct request *request, int status);
     /* An error message, valid during `refused`. NULL if `status` is the only explanation, as when
      * the replica did not admit the operation. */
@@ -37,13 +66,38 @@ struct request {
     /* Returns whether the client has disconnected, for protocols that do not report this by
      * themselves. If it returns true, the connection closes after the response. May be NULL. */
     bool (*is_abandoned)(struct request *request);
-    struct loop *loop;
-    /* The sender, who is recorded as the author of writes; may be NULL. The protocol sets it. Valid
-     * while the request waits. */
-    const struct caller *caller;
-    /* The client's request id, which makes the writes idempotent; or NULL. Valid while `req` is not
-     * NULL. */
-    const unsigned char *id;
+
+    /* ---- The request's handler ---- */
+    /* The runner, which executes the steps of this request (runner.h), or did so last. */
+    struct runner *runner;
+    void *own; /* Private data of the request's handler, in libh2o's memory pool */
+    /* Called when the client has disconnected, while `own` is still valid. May be NULL. */
+    void (*vanished)(struct request *request);
+    /* Called about once a second while the request waits. It may respond, and may be NULL. */
+    void (*look)(struct request *request);
+    void *lent; /* Memory from malloc that an operation points to; freed with the request */
+    /* The request may become REQUEST_ORPHANED. request_runner_new_lasting() sets this. */
+    bool outlasts;
+    struct request *next; /* Link in a batch of consistent reads, or in a queue of reads to retry */
+
+    /* ---- The timeout (request_expire.c) ---- */
+    h2o_linklist_t in_loop; /* Link in loop->waiting */
+    uint64_t began_us;
+    /* A timeout would mean that the request had no effect: nothing has been submitted that could
+     * still be applied later. */
+    bool outcome_known;
+    /* The client's connection, set once the request may wait for memory. The timeout restarts for
+     * as long as the client is reading earlier responses. */
+    const struct loop_connection *reader;
+    /* request_timeout does not apply, for example because the replica has its own timeout. */
+    bool no_timeout;
+    /* needs_leader: the client has asked to be served only while there is a leader. renews: the
+     * request renews a lease. With either flag, the request fails as soon as the node is cut off
+     * from the leader, so that the client can try another node in time. */
+    bool needs_leader, renews;
+
+    /* ---- The operation in the replica (request_submit.c) ---- */
+    void (*replied)(struct request *request, const struct replica_operation *operation);
     /* The request's write while the replica has it, or NULL. */
     struct replica_operation *write;
     /* A hash of the first key in the last wait of overdue.h. */
@@ -58,55 +112,30 @@ struct request {
      * connection, have been validated against the configured formats and schemas. Otherwise NULL.
      */
     struct passage *passage;
-    /* Identifies the connection, to keep its writes in order and to count connections. Never
-     * dereferenced. May be NULL. */
-    const void *client;
-    /* If the request waits to acquire the lock on a key, that wait may continue after the client
-     * has disconnected. request_runner_new_lasting() creates such requests. */
-    bool outlasts;
-    bool
-        /* request_runner_make_orphan() has taken `req` from the request, which still waits */
-        is_detached;
-    unsigned references;
-    bool listed;
+
+    /* ---- The read of one key (request_read.c) ---- */
+    /* The key to read. It is in libh2o's memory pool, and valid while `req` is not NULL. */
+    const char *key;
+    size_t key_len;
+    /* Callback for the result of request_read(). It takes over the reference to the record. */
+    void (*read_replied)(struct request *request, int status, const struct tiers_record *record);
     bool reading;   /* The engine has not finished the read in the field `read` */
     bool peeks;     /* `read` does not count as an access, and moves no value between tiers */
     bool describes; /* `read` needs no value: see tiers/description.h */
     /* If the storage engine is busy (TIERS_BUSY), report that to `read_replied` instead of retrying
      * the read. */
     bool takes_busy;
-    /* A timeout would mean that the request had no effect: nothing has been submitted that could
-     * still be applied later. */
-    bool outcome_known;
-    /* The client's connection, set once the request may wait for memory. The timeout restarts for
-     * as long as the client is reading earlier responses. */
-    const struct loop_connection *reader;
-    /* request_timeout does not apply, for example because the replica has its own timeout. */
-    bool no_timeout;
-    /* needs_leader: the client has asked to be served only while there is a leader. renews: the
-     * request renews a lease. With either flag, the request fails as soon as the node is cut off
-     * from the leader, so that the client can try another node in time. */
-    bool needs_leader, renews;
-    uint64_t began_us;
-    uint64_t read_us;              /* When `read` began to wait */
-    struct request *older, *newer; /* Links in the loop's list of waiting requests */
-    struct request *next; /* Link in a batch of consistent reads, or in a queue of reads to retry */
+    uint64_t read_us; /* When `read` began to wait */
     struct tiers_read read;
-    void (*replied)(struct request *request, const struct replica_operation *operation);
-    void *lent; /* Memory from malloc that an operation points to; freed with the request */
-    /* The key to read. It is in libh2o's memory pool, and valid while `req` is not NULL. */
-    const char *key;
-    size_t key_len;
-    /* Callback for the result of request_read(). It takes over the reference to the record. */
-    void (*read_replied)(struct request *request, int status, const struct tiers_record *record);
-    /* The runner, which executes the steps of this request (runner.h), or did so last. */
-    struct runner *runner;
-    void *own; /* Private data of the request's handler, in libh2o's memory pool */
-    /* Called when the client has disconnected, while `own` is still valid. May be NULL. */
-    void (*vanished)(struct request *request);
-    /* Called about once a second while the request waits. It may respond, and may be NULL. */
-    void (*look)(struct request *request);
 };
+
+static inline bool request_waits(const struct request *request)
+{
+    return request->state == REQUEST_WAITING || request->state == REQUEST_ORPHANED;
+}
+
+/* Changes the request's state, which request_moves must allow. */
+void request_move(struct request *request, enum request_state state);
 
 /* Reads a key as tiers_reader_get() does, without a struct request: only a read from a disk needs
  * one. After TIERS_PENDING call request_get_wait() at once. */
@@ -139,7 +168,8 @@ void request_read(struct request *request);
 
 static inline bool request_is_abandoned(struct request *request)
 {
-    return request->waits && request->is_abandoned != NULL && request->is_abandoned(request);
+    return request_waits(request) && request->is_abandoned != NULL &&
+           request->is_abandoned(request);
 }
 
 /* Ends a request whose client has disconnected, as found by request_is_abandoned(). */

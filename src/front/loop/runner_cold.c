@@ -59,7 +59,7 @@ static void ticket_look(struct runner *runner, uint64_t now_ms)
 {
     struct runners *runners = runner->loop->runners;
 
-    if (!runner->request->waits) {
+    if (!request_waits(runner->request)) {
         runner_reading_end(runner);
         runner_shared_range_leave(runner);
     } else if (!runner->cold.ticket.is_granted) {

@@ -43,7 +43,7 @@ static void wake(struct runner_watch *watch, enum kv_watch_end end, uint64_t aft
 {
     struct runner *runner = watch->runner;
 
-    if (!watch->is_woken && runner->request->waits) {
+    if (!watch->is_woken && request_waits(runner->request)) {
         watch->is_woken = true;
         runner->call.watch.end = end;
         runner->call.watch.after = after;

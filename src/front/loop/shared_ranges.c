@@ -141,7 +141,7 @@ bool runner_shared_range_ask(struct runner *runner)
     const uint64_t hash = range_cache_hash(cache, call->question);
     struct shared_range *range = *place_of(runner->loop->runners, hash, call->question);
 
-    if (range != NULL && !range->reader->request->waits) {
+    if (range != NULL && !request_waits(range->reader->request)) {
         /* The reader's request has ended, so replace the reader. */
         runner_shared_range_leave(range->reader);
         range = NULL;
@@ -156,7 +156,8 @@ bool runner_shared_range_ask(struct runner *runner)
         return true;
     }
     if (range != NULL && call->work.bytes > 0) {
-        /* A transaction reads by itself. If it waited, it could hold memory that the reader needs. */
+        /* A transaction reads by itself. If it waited, it could hold memory that the reader needs.
+         */
         return true;
     }
     if (range != NULL) {

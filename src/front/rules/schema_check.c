@@ -83,7 +83,7 @@ static void replies_take(struct inbox *replies)
         struct check *check = H2O_STRUCT_FROM_MEMBER(struct check, item, item);
         item = item->next;
         h2o_linklist_unlink(&check->link);
-        if (check->request->waits) {
+        if (request_waits(check->request)) {
             check->done(check->request, check->result, &check->fault);
         }
         request_let_go(check->request);

@@ -153,7 +153,7 @@ static void passage_advance(struct passage *passage)
     struct replica_operation *operation = passage->job.operation, *recall;
     struct request *request = operation->owner;
 
-    if (!request->waits) {
+    if (!request_waits(request)) {
         passage_end(request);
         replica_operation_free(operation);
         request_let_go(request);
@@ -197,7 +197,7 @@ bool write_gate_returned(struct request *request, struct replica_operation *oper
         line_serve(request->loop->gate, passage->client);
         return false;
     }
-    if (passage->stage == STAGE_TRIED && status == 0 && request->waits) {
+    if (passage->stage == STAGE_TRIED && status == 0 && request_waits(request)) {
         passage_finish(request, operation, 0);
         return false;
     }
