@@ -42,8 +42,13 @@ static void waiting_visit(struct loop *loop, bool (*visit)(struct request *, con
             return;
         }
         request_retain(next);
-        request = visit(request, context) && request_waits(next) ? next : NULL;
-        request_release(next); /* If it waits, its owner still has a reference */
+        if (!visit(request, context) || !request_waits(next)) {
+            request_release(next);
+            return;
+        }
+        assert(next->references > 1); /* Its owner still has a reference */
+        next->references--;
+        request = next;
     }
 }
 
