@@ -102,7 +102,7 @@ static void begin_answer(struct answer *answer)
 
 static void on_timer(h2o_timeout_entry_t *entry)
 {
-    begin_answer(H2O_STRUCT_FROM_MEMBER(struct answer, timer, entry));
+    begin_answer(container_of(entry, struct answer, timer));
 }
 
 static void dispose_answer(void *pointer)
@@ -134,7 +134,7 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *request)
         if (!websocket_is_wanted(request)) {
             break;
         }
-        websocket_accept(request, H2O_STRUCT_FROM_MEMBER(struct loop, context, request->conn->ctx),
+        websocket_accept(request, container_of(request->conn->ctx, struct loop, context),
                          &echo_socket);
         return 0;
     case 'n':
@@ -210,7 +210,7 @@ __attribute__((section("__libfuzzer_extra_counters"))) static uint8_t states[204
 
 static int mark_state(h2o_req_t *request, void *unused)
 {
-    const h2o_http2_stream_t *stream = H2O_STRUCT_FROM_MEMBER(h2o_http2_stream_t, req, request);
+    const h2o_http2_stream_t *stream = container_of(request, h2o_http2_stream_t, req);
     const h2o_http2_conn_t *http2 = (const h2o_http2_conn_t *)request->conn;
     ssize_t window = stream->output_window._avail;
     size_t state = stream->state;

@@ -232,7 +232,7 @@ void rule_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size
 
 /* The state of a request that changes a rule. Allocated in the request's pool. */
 struct changing {
-    struct runner runner; /* Must be first: callbacks cast the runner to this struct */
+    struct runner runner;
     struct rules_change change;
     struct rule *rule; /* The rule of a PUT; NULL for a DELETE */
     bool is_dry;
@@ -241,7 +241,7 @@ struct changing {
 /* Sends the response once the cluster has applied or refused the change. */
 static void changed(struct runner *runner)
 {
-    const struct changing *changing = (struct changing *)runner;
+    const struct changing *changing = container_of(runner, struct changing, runner);
     const struct replica_operation *operation = runner->call.reply;
     struct loop *loop = runner->loop;
     if (runner->call.error != KV_OK && runner->call.cause == REPLICA_REFUSED) {
@@ -367,7 +367,7 @@ static struct changing *changing_new(const struct write_request *write,
     if (request == NULL) {
         return NULL;
     }
-    struct changing *changing = request_runner_new(request, sizeof(*changing), changed);
+    struct changing *changing = request_runner_new(request, RUNNER_OWNER_BYTES(changing), changed);
     changing->change = *change;
     changing->change.match = condition_of(&write->match);
     changing->change.none_match = condition_of(&write->none_match);
@@ -384,11 +384,11 @@ static void schema_checked(struct request *request, enum document_result result,
     struct runner *runner = request->runner;
     struct loop *loop = runner->loop;
     char message[sizeof(*fault) + 32];
-    if (!team_find((struct changing *)runner)) {
+    if (!team_find(container_of(runner, struct changing, runner))) {
         return;
     }
     if (result == DOCUMENT_FITS) {
-        change_submit((struct changing *)runner);
+        change_submit(container_of(runner, struct changing, runner));
     } else if (result == DOCUMENT_BROKEN) {
         const bool has_place = fault->has_pointer && fault->pointer[0] != '\0';
         snprintf(message, sizeof(message), "in the schema%s%s: %s", has_place ? " at " : "",

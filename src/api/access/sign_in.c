@@ -31,7 +31,7 @@
 
 /* The state of a sign-in after step 1. Allocated in the request's pool. */
 struct signing {
-    struct runner runner; /* Must be first: callbacks cast the runner to this struct */
+    struct runner runner;
     char user[GRANTS_NAME_BYTES_MAX + 1];
     json_t *claims;
     const char *user_info_failure; /* Why `claims` may be incomplete, or NULL */
@@ -113,7 +113,7 @@ static void no_trust_answer(struct signing *signing)
 static void leaver_removed(struct runner *runner)
 {
     if (runner->call.error == KV_OK || runner->call.cause == REPLICA_REFUSED) {
-        no_trust_answer((struct signing *)runner);
+        no_trust_answer(container_of(runner, struct signing, runner));
     } else {
         call_error_respond(runner, true);
     }
@@ -222,7 +222,7 @@ static void call_ended(struct runner *runner)
 {
     struct kv_call *call = &runner->call;
     if (call->error == KV_OK) {
-        signing_continue((struct signing *)runner);
+        signing_continue(container_of(runner, struct signing, runner));
     } else if (call->cause != REPLICA_REFUSED) {
         call_error_respond(runner, true);
     } else if (call->reply->present != GRANTS_OUTDATED) {
@@ -246,7 +246,7 @@ static void verified(struct request *request, const struct sign_in *sign_in)
     /* A redirect would lose a redeemed code, and a repeated request must set its user again. */
     request->redirects = NULL;
     request->id = NULL;
-    struct signing *signing = request_runner_new(request, sizeof(*signing), call_ended);
+    struct signing *signing = request_runner_new(request, RUNNER_OWNER_BYTES(signing), call_ended);
     memcpy(signing->user, sign_in->user, sizeof(signing->user));
     signing->is_person = sign_in->input.code != NULL && !sign_in->lacks_user_info;
     signing->claims = form_keep(request->req, json_incref(sign_in->claims));

@@ -21,7 +21,7 @@
 
 /* The state of a request that changes users or roles. Allocated in the request's pool. */
 struct changing {
-    struct runner runner; /* Must be first: callbacks cast the runner to this struct */
+    struct runner runner;
     struct access_submission submission;
     struct grants_token token;
 };
@@ -66,7 +66,8 @@ void access_refuse(h2o_req_t *req, struct loop *loop, enum grants_refusal refusa
 /* Sends the response once the cluster has applied or refused the change. */
 static void changed(struct runner *runner)
 {
-    const struct access_submission *submission = &((struct changing *)runner)->submission;
+    const struct access_submission *submission =
+        &container_of(runner, struct changing, runner)->submission;
     const struct replica_operation *operation = runner->call.reply;
     struct request *request = runner->request;
     struct loop *loop = runner->loop;
@@ -136,7 +137,7 @@ static bool is_still_permitted(struct changing *changing)
 
 static void hashed(struct request *request, const struct password_answer *answer)
 {
-    struct changing *changing = (struct changing *)request->runner;
+    struct changing *changing = container_of(request->runner, struct changing, runner);
     if (!is_still_permitted(changing)) {
         return;
     }
@@ -157,7 +158,7 @@ static void hashed(struct request *request, const struct password_answer *answer
  */
 static void token_find(struct runner *runner)
 {
-    struct changing *changing = (struct changing *)runner;
+    struct changing *changing = container_of(runner, struct changing, runner);
     struct access_submission *submission = &changing->submission;
     if (runner->call.error != KV_OK) {
         call_error_respond(runner, false);
@@ -206,7 +207,8 @@ void access_submit(h2o_req_t *req, struct loop *loop, const struct access_submis
     if (request == NULL) {
         return;
     }
-    struct changing *changing = request_runner_new(request, sizeof(*changing), token_find);
+    struct changing *changing =
+        request_runner_new(request, RUNNER_OWNER_BYTES(changing), token_find);
     changing->submission = *submission;
     if (submission->token_id != NULL) {
         changing->runner.call.freshness.level = KV_CONFIRMED;

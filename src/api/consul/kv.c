@@ -12,7 +12,7 @@
 
 /* The state of a GET of one key. Allocated in the request's pool. */
 struct get {
-    struct runner runner; /* Must be first: callbacks cast the runner to this struct */
+    struct runner runner;
     uint64_t index;
 };
 
@@ -49,7 +49,7 @@ static void entry_send(h2o_req_t *req, struct loop *loop, const struct tiers_rec
 /* Sends the response to a GET once the read of the key has completed. */
 static void found(struct runner *runner)
 {
-    const struct get *get = (struct get *)runner;
+    const struct get *get = container_of(runner, struct get, runner);
     struct kv_call *call = &runner->call;
     const struct tiers_record *record = call->record;
     struct loop *loop = runner->loop;
@@ -85,7 +85,7 @@ void consul_kv_get(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
     struct get *get;
 
     if (query_read_options(req, loop, &options) &&
-        (get = consul_call_new(req, loop, &options, sizeof(*get), found)) != NULL) {
+        (get = consul_call_new(req, loop, &options, RUNNER_OWNER_BYTES(get), found)) != NULL) {
         get->index = options.index;
         kv_get(&get->runner.call, (struct kv_bytes){key.base, key.len}, 0);
         consul_call_run(&get->runner, &options, key, false);

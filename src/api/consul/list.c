@@ -12,7 +12,7 @@
 
 /* The state of a list request. Allocated in the request's pool. */
 struct list {
-    struct runner runner; /* Must be first: callbacks cast the runner to this struct */
+    struct runner runner;
     uint64_t index;
     bool may_be_empty; /* An empty result is sent as [] instead of 404 */
 };
@@ -31,7 +31,7 @@ static void key_encode(struct text *json, const struct kv_row *row, bool is_firs
 
 static void list_answer(struct runner *runner)
 {
-    const struct list *list = (struct list *)runner;
+    const struct list *list = container_of(runner, struct list, runner);
     const struct kv_call *call = &runner->call;
     h2o_req_t *req = runner->request->req;
 
@@ -57,7 +57,8 @@ void consul_kv_list(h2o_req_t *req, struct loop *loop, h2o_iovec_t prefix)
     struct list *list;
 
     if (!query_read_options(req, loop, &options) ||
-        (list = consul_call_new(req, loop, &options, sizeof(*list), list_answer)) == NULL) {
+        (list = consul_call_new(req, loop, &options, RUNNER_OWNER_BYTES(list), list_answer)) ==
+            NULL) {
         return;
     }
     if (keys_only) { /* Old clients misspell the parameter as "seperator" */

@@ -15,7 +15,7 @@
 #include "api/consul/call.h"
 #include "front/loop/caller.h"
 
-/* The state of a blocking query. It is the first member of the endpoint's own struct, which is
+/* The state of a blocking query. It is a member of the endpoint's own struct, which is
  * allocated in the request's pool and zeroed. */
 struct poll {
     /* Called once this node's state satisfies the read level. The callback either reads and
@@ -28,6 +28,9 @@ struct poll {
     bool is_over;     /* The wait has timed out without a change */
     uint64_t until_ms;
 };
+
+/* The endpoint's struct `type` whose member `poll` the call belongs to. */
+#define POLL_OWNER(call, type) container_of((struct poll *)(call)->context, type, poll)
 
 /* Parses the query parameters into poll->options, sets the deadline, and calls poll_ask(). */
 void poll_begin(h2o_req_t *req, struct loop *loop, struct poll *poll);

@@ -56,7 +56,6 @@ static void session_write(struct text *json, const struct kv_lease *lease)
 
 /* The state of a request about sessions. Allocated in the request's pool. */
 struct session {
-    /* Must be first: call.context is cast both to struct poll and to struct session. */
     struct poll poll;
     struct loop *loop;
     uint64_t lease;
@@ -87,7 +86,7 @@ static void run(struct runner *runner, runner_done *done)
 
 static void sessions_send(struct runner *runner, const struct kv_lease *leases, size_t n)
 {
-    const struct session *session = runner->call.context;
+    const struct session *session = POLL_OWNER(&runner->call, struct session);
     const struct poll *poll = &session->poll;
     const struct text *node = &session->node;
     struct text json = {.failed = node->failed};
@@ -135,7 +134,7 @@ static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum to
  * of the last relevant change. Returns false if the caller must respond now. */
 static bool wait_if_unchanged(struct runner *runner, uint64_t changed)
 {
-    struct session *session = runner->call.context;
+    struct session *session = POLL_OWNER(&runner->call, struct session);
     struct poll *poll = &session->poll;
     const struct topic_wait wait = {.topic = catalog_topic(CATALOG_OF_SESSIONS, ""),
                                     .after = session->stamp,
@@ -160,7 +159,7 @@ static bool wait_if_unchanged(struct runner *runner, uint64_t changed)
 
 static void not_found(struct runner *runner)
 {
-    const struct session *session = runner->call.context;
+    const struct session *session = POLL_OWNER(&runner->call, struct session);
     char text[128];
 
     snprintf(text, sizeof(text), "Session id '%.64s' not found", session->id);
@@ -169,7 +168,7 @@ static void not_found(struct runner *runner)
 
 static void found(struct runner *runner)
 {
-    const struct session *session = runner->call.context;
+    const struct session *session = POLL_OWNER(&runner->call, struct session);
     const struct kv_lease *lease = &runner->call.lease;
     const uint64_t changed = lease->exists ? lease->revision : session->stamp;
     /* Restoring a backup can bring back a session whose end the client has already seen. This node
@@ -185,7 +184,7 @@ static void found(struct runner *runner)
 
 static void info_read(struct runner *runner)
 {
-    struct session *session = runner->call.context;
+    struct session *session = POLL_OWNER(&runner->call, struct session);
 
     stamp_note(session);
     kv_lease_find(&runner->call, session->lease);
@@ -203,7 +202,7 @@ static void renewed_found(struct runner *runner)
         kv_lease_find(call, call->lease.id);
         runner_run(runner);
     } else {
-        stamp_note(call->context);
+        stamp_note(POLL_OWNER(call, struct session));
         found(runner);
     }
 }
@@ -232,7 +231,7 @@ static void listed(struct runner *runner)
 
 static void list_read(struct runner *runner)
 {
-    struct session *session = runner->call.context;
+    struct session *session = POLL_OWNER(&runner->call, struct session);
 
     stamp_note(session);
     if (wait_if_unchanged(runner, session->stamp)) {
@@ -319,7 +318,7 @@ static void session_create(struct runner *runner)
 
 static void session_renew(struct runner *runner)
 {
-    const struct session *session = runner->call.context;
+    const struct session *session = POLL_OWNER(&runner->call, struct session);
 
     if (session->lease == 0) {
         not_found(runner);
@@ -332,7 +331,7 @@ static void session_renew(struct runner *runner)
 
 static void session_destroy(struct runner *runner)
 {
-    kv_lease_revoke(&runner->call, ((const struct session *)runner->call.context)->lease);
+    kv_lease_revoke(&runner->call, POLL_OWNER(&runner->call, struct session)->lease);
     run(runner, ended);
 }
 
@@ -374,7 +373,7 @@ static void write_start(h2o_req_t *req, struct session *session, runner_done *be
 
     if (session != NULL && query_check(req, session->loop) &&
         (runner = consul_call_new(req, session->loop, NULL, sizeof(*runner), begin)) != NULL) {
-        runner->call.context = session;
+        runner->call.context = &session->poll;
         begin(runner);
     }
 }

@@ -32,7 +32,7 @@
 
 /* The state of a PUT. Allocated in the request's pool. */
 struct put {
-    struct runner runner; /* Must be first: callbacks cast the runner or its call to this struct */
+    struct runner runner;
     struct kv_change change;
     struct kv_span span;
     struct kv_lease_use use;
@@ -60,7 +60,7 @@ static void finish(struct request *request, bool result)
  * something about the key. */
 static enum kv_error permit(struct kv_call *call)
 {
-    const struct put *put = (struct put *)call;
+    const struct put *put = container_of(call, struct put, runner.call);
 
     if (!kv_permit_span(call,
                         put->change.type == KV_CHANGE_PUT ? GRANTS_RIGHT_WRITE : GRANTS_RIGHT_LOCK,
@@ -84,7 +84,7 @@ static bool lock_overwrites_data(const struct put *put)
 
 static struct kv_read *key_ask(struct kv_call *call, bool values)
 {
-    const struct put *put = (struct put *)call;
+    const struct put *put = container_of(call, struct put, runner.call);
 
     return kv_txn_read(call, &(struct kv_read){.span = put->span,
                                                .keep = 1,
@@ -107,7 +107,7 @@ static bool may_be_equal(const struct put *put)
 /* Reads the key if necessary, and decides whether the PUT needs a write. */
 static enum kv_error decide(struct kv_call *call)
 {
-    struct put *put = (struct put *)call;
+    struct put *put = container_of(call, struct put, runner.call);
     struct kv_txn *txn = &call->txn;
     const struct kv_change *change = &put->change;
     const bool locks = change->type == KV_CHANGE_LOCK;
@@ -142,7 +142,7 @@ static enum kv_error decide(struct kv_call *call)
 
 static enum kv_error command(struct kv_call *call)
 {
-    const struct put *put = (struct put *)call;
+    const struct put *put = container_of(call, struct put, runner.call);
     struct kv_change change = put->change;
 
     if (put->has_cas) {
@@ -163,7 +163,7 @@ static enum kv_error command(struct kv_call *call)
 
 static enum kv_error answer(struct kv_call *call)
 {
-    const struct put *put = (struct put *)call;
+    const struct put *put = container_of(call, struct put, runner.call);
 
     if (!lock_overwrites_data(put)) {
         return KV_OK;
@@ -180,7 +180,8 @@ static void session_refuse(struct runner *runner)
 {
     char text[128];
 
-    snprintf(text, sizeof(text), "invalid session \"%.64s\"", ((struct put *)runner)->session.base);
+    snprintf(text, sizeof(text), "invalid session \"%.64s\"",
+             container_of(runner, struct put, runner)->session.base);
     answer_text(request_take(runner->request), runner->loop, 500, text);
 }
 
@@ -198,7 +199,7 @@ static void session_found(struct runner *runner)
 
 static void put_done(struct runner *runner)
 {
-    const struct put *put = (struct put *)runner;
+    const struct put *put = container_of(runner, struct put, runner);
     struct kv_call *call = &runner->call;
 
     if (call->error != KV_REFUSED) {
@@ -286,7 +287,7 @@ void consul_kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
         !query_check(req, loop) || !conditions_agree(req, loop, conditions) ||
         !query_number(req, loop, "flags", &change.flags) || !query_number(req, loop, "cas", &cas) ||
         !value_fits(req, loop) ||
-        (put = consul_call_new(req, loop, NULL, sizeof(*put), put_done)) == NULL) {
+        (put = consul_call_new(req, loop, NULL, RUNNER_OWNER_BYTES(put), put_done)) == NULL) {
         return;
     }
     struct kv_call *call = &put->runner.call;

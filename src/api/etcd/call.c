@@ -135,7 +135,7 @@ enum etcd_error etcd_call_error(const struct kv_call *call)
                                              [KV_TOO_MANY_OPS] = ETCD_TOO_MANY_OPS,
                                              [KV_TOO_LARGE] = ETCD_TOO_LARGE,
                                              [KV_KEY_TOO_LONG] = ETCD_KEY_TOO_LONG};
-    const struct runner *runner = (const struct runner *)call;
+    const struct runner *runner = container_of(call, struct runner, call);
 
     switch (call->error) {
     case KV_REPLICA:
@@ -155,7 +155,7 @@ enum etcd_error etcd_call_error(const struct kv_call *call)
 
 bool etcd_call_refusal(const struct kv_call *call, char ret_text[static ETCD_REFUSAL_BYTES])
 {
-    const struct runner *runner = (const struct runner *)call;
+    const struct runner *runner = container_of(call, struct runner, call);
     const struct rule_refusal *refusal =
         call->error == KV_REPLICA ? refusal_of(runner->request, call->cause) : NULL;
 

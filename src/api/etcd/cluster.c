@@ -78,7 +78,7 @@ const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revi
 static struct kv_bytes url_make(const struct kv_call *call, enum tls_side side, const char *address,
                                 char *url, size_t size)
 {
-    const struct loop *loop = ((const struct runner *)call)->loop;
+    const struct loop *loop = container_of(call, struct runner, call)->loop;
 
     snprintf(url, size, "%s://%s",
              tls_mode(loop->server->options.tls, side) == TLS_REQUIRED ? "https" : "http", address);

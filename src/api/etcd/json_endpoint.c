@@ -23,7 +23,7 @@
 
 /* The state of one request. It is allocated in the request's memory pool. */
 struct run {
-    struct runner runner; /* Must be first: callbacks cast the runner to this struct */
+    struct runner runner;
     const struct etcd_method *method;
     size_t body_at; /* Offset of the next JSON object in the request body */
     struct text *out;
@@ -129,7 +129,7 @@ static void body_begin(struct run *run);
  * has a further request, that request runs before anything is sent. */
 static void done(struct runner *runner)
 {
-    struct run *run = (struct run *)runner;
+    struct run *run = container_of(runner, struct run, runner);
     const struct etcd_method *method = run->method;
     struct kv_call *call = &runner->call;
     union etcd_response room;
@@ -227,7 +227,7 @@ static void call_run(h2o_req_t *req, struct loop *loop, const struct etcd_method
     if (request == NULL) {
         return;
     }
-    run = request_runner_new(request, sizeof(*run), done);
+    run = request_runner_new(request, RUNNER_OWNER_BYTES(run), done);
     etcd_call_open(&run->runner.call);
     run->out = text_new(req);
     run->method = method;

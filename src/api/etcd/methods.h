@@ -43,8 +43,7 @@ struct etcd_asked {
 };
 
 struct etcd_method {
-    /* The method's gRPC path and handlers. The path is NULL if the method is not served over gRPC.
-     * Must be first, because rpc.c casts it to this struct. */
+    /* The method's gRPC path and handlers. The path is NULL if the method is not served over gRPC. */
     struct grpc_method rpc;
     size_t path_length;
     /* The JSON gateway's path after /v3/, where a trailing * is a wildcard. NULL if the method is

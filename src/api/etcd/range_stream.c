@@ -66,7 +66,7 @@ static void chunk_prepare(struct range_stream *stream, struct kv_bytes from)
 
 void range_stream_begin(struct kv_call *call, const struct etcd_asked *asked)
 {
-    struct range_stream *stream = (struct range_stream *)call;
+    struct range_stream *stream = container_of(call, struct range_stream, rpc.runner.call);
 
     stream->request = asked->request.range;
     call->freshness.level = stream->request.serializable ? KV_STALE : KV_CONFIRMED;
@@ -155,7 +155,7 @@ static void last_chunk_send(struct range_stream *stream)
 
 void range_stream_respond(struct rpc *rpc)
 {
-    struct range_stream *stream = (struct range_stream *)rpc;
+    struct range_stream *stream = container_of(rpc, struct range_stream, rpc);
     const struct kv_call *call = &rpc->runner.call;
 
     if (stream->revision == 0) {

@@ -8,7 +8,7 @@
 
 /* The state of the gRPC call. */
 struct range_stream {
-    struct rpc rpc; /* Must be the first field */
+    struct rpc rpc; /* Must be first, because rpc.c takes grpc_call.own for a struct rpc */
     struct kv_range request;
     uint64_t revision; /* The store's revision when the first chunk was read */
     uint64_t count;    /* The number of keys in the range; known only if the request has a limit */

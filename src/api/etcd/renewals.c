@@ -14,7 +14,7 @@
 static _Atomic size_t all_bytes;
 
 struct renewal {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     struct renewals *renewals;
     h2o_linklist_t link;
     bool done; /* Finished; the response may wait for those of earlier renewals */
@@ -41,7 +41,7 @@ static void answers_send(struct renewals *renewals)
 {
     for (h2o_linklist_t *link = renewals->running.next, *next; link != &renewals->running;
          link = next) {
-        struct renewal *renewal = H2O_STRUCT_FROM_MEMBER(struct renewal, link, link);
+        struct renewal *renewal = container_of(link, struct renewal, link);
         if (!renewal->done) {
             return;
         }
@@ -58,7 +58,7 @@ static void answers_send(struct renewals *renewals)
 
 static void renewed(struct runner *runner)
 {
-    struct renewal *renewal = (struct renewal *)runner;
+    struct renewal *renewal = container_of(runner, struct renewal, runner);
     struct renewals *renewals = renewal->renewals;
 
     request_take(runner->request);
@@ -72,7 +72,7 @@ static void renewed(struct runner *runner)
 
 static void renewal_refused(struct request *request, int status)
 {
-    struct renewal *renewal = (struct renewal *)request->runner;
+    struct renewal *renewal = container_of(request->runner, struct renewal, runner);
 
     stream_end(renewal->renewals, etcd_call_error_of_replica(status));
     renewal_free(renewal);
@@ -187,7 +187,7 @@ void renewals_close(struct renewals *renewals)
     for (h2o_linklist_t *link = renewals->running.next, *next; link != &renewals->running;
          link = next) {
         next = link->next;
-        renewal_free(H2O_STRUCT_FROM_MEMBER(struct renewal, link, link));
+        renewal_free(container_of(link, struct renewal, link));
     }
     all_bytes -= renewals->waiting.n;
     free(renewals->waiting.bytes);

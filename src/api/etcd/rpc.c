@@ -43,7 +43,7 @@ static const struct grpc_method *find(const char *path, size_t length)
  * grpc_method is not embedded in an etcd_method. */
 static const struct etcd_method *method_of(const struct grpc_call *call)
 {
-    return (const struct etcd_method *)call->method;
+    return container_of(call->method, struct etcd_method, rpc);
 }
 
 /* Ends the call with an error unless the caller has the right to use the method. Also lowers the message size limit for methods that need no authentication. */
@@ -134,7 +134,7 @@ static void fields_write(struct rpc *rpc, struct text *out)
  * streams responses, the operation is resumed to produce the next response. */
 static void done(struct runner *runner)
 {
-    struct rpc *rpc = (struct rpc *)runner;
+    struct rpc *rpc = container_of(runner, struct rpc, runner);
     struct kv_call *call = &runner->call;
 
     if (call->error != KV_OK) {
@@ -174,7 +174,7 @@ static void done(struct runner *runner)
 
 static void refused(struct request *request, int status)
 {
-    const struct rpc *rpc = (const struct rpc *)request->runner;
+    const struct rpc *rpc = container_of(request->runner, struct rpc, runner);
 
     rpc_fail(rpc->call, etcd_call_error_of_replica(status));
 }

@@ -16,7 +16,7 @@ const char *etcd_rpc_path(size_t number);
 
 /* The state of a gRPC call that runs through the key-value core (kv/kv.h). */
 struct rpc {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     struct grpc_call *call;
     /* True if a streaming method has sent a response. The method produces its next response when
      * the send buffer has room. */

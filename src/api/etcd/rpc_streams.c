@@ -20,7 +20,7 @@
 #define LEADERLESS_MS_MIN 1000
 
 struct stream {
-    struct watches watches; /* Must be the first field */
+    struct watches watches;
     struct waiting_client client;
     struct grpc_call *call; /* NULL until the first request arrives */
     uint64_t began_ms;
@@ -54,7 +54,7 @@ static const struct watch_events_form events_form = {.event_write = event_write,
 
 static bool has_room(struct watches *watches)
 {
-    return grpc_has_room(((const struct stream *)watches)->call);
+    return grpc_has_room(container_of(watches, struct stream, watches)->call);
 }
 
 static struct text *answer_begin(struct grpc_call *call, const struct etcd_watch_answer *answer,
@@ -85,7 +85,7 @@ static void revisions_send(struct grpc_call *call, const struct etcd_watch_answe
 
 static bool answer_send(struct watches *watches, const struct etcd_watch_answer *answer)
 {
-    struct grpc_call *call = ((struct stream *)watches)->call;
+    struct grpc_call *call = container_of(watches, struct stream, watches)->call;
 
     if (answer->events != NULL && answer->events->n_cuts > 0) {
         revisions_send(call, answer);
@@ -110,19 +110,19 @@ static void stream_end(struct stream *stream, const char *reason)
 
 static void stream_fail(struct watches *watches, enum etcd_error error)
 {
-    stream_end((struct stream *)watches, etcd_error_text(error));
+    stream_end(container_of(watches, struct stream, watches), etcd_error_text(error));
 }
 
 static void stream_sent(struct grpc_call *call)
 {
-    watches_go_on(call->own);
+    watches_go_on(&((struct stream *)call->own)->watches);
 }
 
 /* ---- Opening, periodically checking and ending a watch stream ---- */
 
 static void client_look(struct waiting_client *client, uint64_t now_ms)
 {
-    watches_look(&H2O_STRUCT_FROM_MEMBER(struct stream, client, client)->watches, now_ms);
+    watches_look(&container_of(client, struct stream, client)->watches, now_ms);
 }
 
 /* Ends a watch stream because the server stops or has no leader. Returns false if the stream must
@@ -133,7 +133,7 @@ static void client_look(struct waiting_client *client, uint64_t now_ms)
  */
 static bool client_end(struct waiting_client *client, enum waiting_end end)
 {
-    struct stream *stream = H2O_STRUCT_FROM_MEMBER(struct stream, client, client);
+    struct stream *stream = container_of(client, struct stream, client);
 
     if (end == WAITING_STOPPING) {
         stream_fail(&stream->watches, ETCD_STOPPED);
@@ -206,20 +206,20 @@ const struct grpc_method rpc_watch = {.path = RPC_WATCH_PATH,
 /* ---- LeaseKeepAlive ---- */
 
 struct keep_alive {
-    struct renewals renewals; /* Must be the first field */
+    struct renewals renewals;
     struct waiting_client client;
     struct grpc_call *call; /* NULL until `renewals` is initialized */
 };
 
 static bool renewal_has_room(struct renewals *renewals)
 {
-    return grpc_has_room(((struct keep_alive *)renewals)->call);
+    return grpc_has_room(container_of(renewals, struct keep_alive, renewals)->call);
 }
 
 static void renewal_send(struct renewals *renewals, const struct etcd_header *header,
                          const struct etcd_lease_answer *lease)
 {
-    struct grpc_call *call = ((struct keep_alive *)renewals)->call;
+    struct grpc_call *call = container_of(renewals, struct keep_alive, renewals)->call;
     struct text *text = grpc_message_begin(call);
 
     proto_write_header(text, header);
@@ -229,7 +229,7 @@ static void renewal_send(struct renewals *renewals, const struct etcd_header *he
 
 static void renewals_end(struct renewals *renewals, enum etcd_error error)
 {
-    struct grpc_call *call = ((struct keep_alive *)renewals)->call;
+    struct grpc_call *call = container_of(renewals, struct keep_alive, renewals)->call;
 
     if (error == ETCD_OK) {
         grpc_end(call, GRPC_OK, NULL);
@@ -241,7 +241,7 @@ static void renewals_end(struct renewals *renewals, enum etcd_error error)
 static void keep_alive_look(struct waiting_client *client, uint64_t now_ms)
 {
     (void)now_ms;
-    renewals_look(&H2O_STRUCT_FROM_MEMBER(struct keep_alive, client, client)->renewals);
+    renewals_look(&container_of(client, struct keep_alive, client)->renewals);
 }
 
 /* Leaves the stream open without a leader, because each renewal finds that out by itself. A server
@@ -312,8 +312,8 @@ const struct grpc_method rpc_keep_alive = {.path = RPC_KEEP_ALIVE_PATH,
 /* ---- The stream that reports changes of this node's health ---- */
 
 struct health {
-    struct waiting_client client; /* Must be the first field */
-    struct grpc_call *call;       /* NULL until the request arrives */
+    struct waiting_client client;
+    struct grpc_call *call; /* NULL until the request arrives */
     enum cluster_health last_sent;
 };
 
@@ -330,7 +330,7 @@ static void health_send(struct health *health, enum cluster_health status)
 
 static void health_look(struct waiting_client *client, uint64_t now_ms)
 {
-    struct health *health = (struct health *)client;
+    struct health *health = container_of(client, struct health, client);
 
     (void)now_ms;
     health_send(health, cluster_health(health->call->loop));
@@ -344,7 +344,7 @@ static bool health_end(struct waiting_client *client, enum waiting_end end)
         health_look(client, 0);
         return false;
     }
-    rpc_fail(((struct health *)client)->call, ETCD_STOPPED);
+    rpc_fail(container_of(client, struct health, client)->call, ETCD_STOPPED);
     waiting_client_end(client);
     return true;
 }
@@ -382,7 +382,7 @@ static void health_finished(struct grpc_call *call)
 
 static void health_closed(struct grpc_call *call)
 {
-    waiting_client_end(call->own);
+    waiting_client_end(&((struct health *)call->own)->client);
 }
 
 const struct grpc_method rpc_health = {.path = RPC_HEALTH_PATH,

@@ -20,7 +20,7 @@
 
 /* The state of one watch response. It is allocated in the request's memory pool. */
 struct stream {
-    struct waiter waiter; /* Must be the first field */
+    struct waiter waiter;
     struct watches watches;
     h2o_generator_t generator;
     bool answers;          /* The response has begun */
@@ -31,7 +31,7 @@ struct stream {
 
 static struct stream *of_watches(struct watches *watches)
 {
-    return H2O_STRUCT_FROM_MEMBER(struct stream, watches, watches);
+    return container_of(watches, struct stream, watches);
 }
 
 static void events_release(struct stream *stream)
@@ -160,7 +160,7 @@ static bool message_send(struct watches *watches, const struct etcd_watch_answer
 
 static void message_sent(h2o_generator_t *generator, h2o_req_t *req)
 {
-    struct stream *stream = H2O_STRUCT_FROM_MEMBER(struct stream, generator, generator);
+    struct stream *stream = container_of(generator, struct stream, generator);
 
     (void)req;
     events_release(stream);
@@ -176,7 +176,7 @@ static void message_sent(h2o_generator_t *generator, h2o_req_t *req)
 
 static void stream_end(struct waiter *waiter, enum waiting_end end)
 {
-    struct stream *stream = (struct stream *)waiter;
+    struct stream *stream = container_of(waiter, struct stream, waiter);
 
     if (end == WAITING_NO_LEADER) {
         fail(&stream->watches, ETCD_NO_LEADER);
@@ -187,12 +187,12 @@ static void stream_end(struct waiter *waiter, enum waiting_end end)
 
 static void stream_look(struct waiter *waiter, uint64_t now)
 {
-    watches_look(&((struct stream *)waiter)->watches, now);
+    watches_look(&container_of(waiter, struct stream, waiter)->watches, now);
 }
 
 static void stream_disposed(struct waiter *waiter)
 {
-    struct stream *stream = (struct stream *)waiter;
+    struct stream *stream = container_of(waiter, struct stream, waiter);
 
     watches_close(&stream->watches);
     events_release(stream);
@@ -241,7 +241,7 @@ void etcd_watch(h2o_req_t *req, struct loop *loop)
         .end = stream_end, .look = stream_look, .disposed = stream_disposed};
     struct arena arena = {0};
     struct json_reader reader = {.arena = &arena};
-    struct stream *stream = waiter_new(req, loop, sizeof(*stream));
+    struct stream *stream = waiter_new(req, loop, WAITER_OWNER_BYTES(stream));
 
     if (stream == NULL) {
         return;

@@ -30,7 +30,7 @@
 #define REASON_NO_IDENTITY "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"
 
 struct watch {
-    struct subscriber subscriber; /* Must be the first field */
+    struct subscriber subscriber;
     struct watches *watches;
     struct watch *next; /* Next watch in the same hash bucket */
     h2o_linklist_t turn;
@@ -435,7 +435,7 @@ void watches_go_on(struct watches *watches)
         if (h2o_linklist_is_empty(&watches->turns)) {
             return;
         }
-        struct watch *watch = H2O_STRUCT_FROM_MEMBER(struct watch, turn, watches->turns.next);
+        struct watch *watch = container_of(watches->turns.next, struct watch, turn);
         if ((watch->page_dropped && watches->n_rereading >= REREADING_MAX) || !turn_take(watch)) {
             return;
         }
@@ -495,7 +495,7 @@ static void failed(struct subscriber *subscriber, int reason, uint64_t oldest);
 static void delivered(struct subscriber *subscriber, struct watch_page *page,
                       const struct watch_event *previous)
 {
-    struct watch *watch = (struct watch *)subscriber;
+    struct watch *watch = container_of(subscriber, struct watch, subscriber);
     struct watches *watches = watch->watches;
     struct page_text *text;
 
@@ -538,7 +538,7 @@ static void delivered(struct subscriber *subscriber, struct watch_page *page,
 
 static void failed(struct subscriber *subscriber, int reason, uint64_t oldest)
 {
-    struct watch *watch = (struct watch *)subscriber;
+    struct watch *watch = container_of(subscriber, struct watch, subscriber);
     struct watches *watches = watch->watches;
 
     if (reason == HUB_COMPACTED) {
@@ -760,7 +760,7 @@ void watches_close(struct watches *watches)
 {
     for (h2o_linklist_t *link = watches->turns.next, *next; link != &watches->turns; link = next) {
         next = link->next;
-        watch_free(H2O_STRUCT_FROM_MEMBER(struct watch, turn, link));
+        watch_free(container_of(link, struct watch, turn));
     }
     for (size_t i = 0; i < watches->n_buckets; i++) {
         for (struct watch *watch = watches->buckets[i], *next; watch != NULL; watch = next) {

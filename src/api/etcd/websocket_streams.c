@@ -35,7 +35,7 @@ struct stream {
     bool renews, ended;
 };
 
-#define STREAM_OF(member) H2O_STRUCT_FROM_MEMBER(struct stream, member, member)
+#define STREAM_OF(member) container_of(member, struct stream, member)
 
 /* ---- Responses ---- */
 

@@ -185,7 +185,7 @@ static void dry_run_mark(struct replica_operation *operation, const struct write
 /* The state of a PUT that must first check its lease, or read an earlier value of its key for a
  * rollback. It is allocated in the request's memory pool. */
 struct put {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     struct change change;
     struct kv_change op;
     enum { ASKED_LEASE, ASKED_PRESENT, ASKED_PAST } asked;
@@ -202,7 +202,7 @@ struct put {
  * sent. */
 static void put_done(struct runner *runner)
 {
-    const struct put *put = (struct put *)runner;
+    const struct put *put = container_of(runner, struct put, runner);
     const struct kv_call *call = &runner->call;
     struct loop *loop = runner->loop;
     const bool is_lock_lost =
@@ -289,7 +289,7 @@ static void rollback_prepare(struct put *put, const struct kv_row *former)
 
 static void earlier_result_fetched(struct runner *runner)
 {
-    const struct put *put = (struct put *)runner;
+    const struct put *put = container_of(runner, struct put, runner);
 
     if (kv_saved_result_is_given_up(&runner->call, &put->change.write)) {
         runner->call.error = KV_COMPACTED;
@@ -319,7 +319,7 @@ static enum kv_step present_found(struct kv_call *call)
  * rollback must still be able to replace it. */
 static enum kv_step present_read(struct kv_call *call)
 {
-    const struct put *put = (struct put *)call;
+    const struct put *put = container_of(call, struct put, runner.call);
 
     kv_attempt(call, NULL);
     call->fetch = (struct fetch){.avoids_value = true};
@@ -339,7 +339,7 @@ static enum kv_step present_begin(struct kv_call *call)
  * reads. */
 static void put_continue(struct runner *runner)
 {
-    struct put *put = (struct put *)runner;
+    struct put *put = container_of(runner, struct put, runner);
     const struct tiers_record *record = runner->call.record;
 
     if (runner->call.error == KV_COMPACTED && runner->call.cause != REPLICA_HISTORY_FAILED &&
@@ -413,7 +413,8 @@ void change_submit(h2o_req_t *req, struct loop *loop, const struct change *chang
         respond_error(req, loop, 400, "invalid_body",
                       "with `from` the value comes from the history: send no body",
                       RESPOND_OUTCOME_NOT_APPLIED);
-    } else if ((put = native_call_new(req, loop, NULL, sizeof(*put), put_continue)) != NULL) {
+    } else if ((put = native_call_new(req, loop, NULL, RUNNER_OWNER_BYTES(put), put_continue)) !=
+               NULL) {
         put->change = *change;
         put->op = op;
         revival_guard_add(put);

@@ -130,7 +130,7 @@ static void answer_measure(struct answer *answer, h2o_mem_pool_t *pool)
  * response's end. */
 static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *req, h2o_iovec_t *buffer)
 {
-    struct answer *answer = H2O_STRUCT_FROM_MEMBER(struct answer, generator, generator);
+    struct answer *answer = container_of(generator, struct answer, generator);
     size_t room = buffer->len < answer->left ? buffer->len : answer->left, done = 0;
 
     (void)req;
@@ -199,7 +199,7 @@ static void answer_send(struct runner *runner, struct answer *answer)
 static void done(struct runner *runner)
 {
     struct kv_versions *versions = runner->call.context;
-    struct answer *answer = H2O_STRUCT_FROM_MEMBER(struct answer, versions, versions);
+    struct answer *answer = container_of(versions, struct answer, versions);
     const bool is_found = versions->is_known || versions->before != 0;
     char text[160];
 

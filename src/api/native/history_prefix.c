@@ -15,7 +15,7 @@
 
 /* The state of one request. It is allocated in the request's memory pool. */
 struct run {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     struct kv_revisions asked;
     bool lacks_values; /* A HEAD asks for values, which are not read */
 };
@@ -72,7 +72,7 @@ static void done(struct runner *runner)
     if (native_call_failed(runner, false)) {
         return;
     }
-    if (((struct run *)runner)->lacks_values) {
+    if (container_of(runner, struct run, runner)->lacks_values) {
         native_call_answer_headers(runner);
     } else {
         native_call_answer(runner, h2o_iovec_init("", 0), blob_retain(runner->call.page.blob),
@@ -147,7 +147,7 @@ void history_prefix_endpoint(h2o_req_t *req, struct loop *loop)
         versions_serve(req, loop, &query);
         return;
     }
-    struct run *run = native_call_new(req, loop, &query.usual, sizeof(*run), done);
+    struct run *run = native_call_new(req, loop, &query.usual, RUNNER_OWNER_BYTES(run), done);
     if (run != NULL) {
         run->lacks_values = query.values && native_method_is(req, "HEAD");
         run->asked =

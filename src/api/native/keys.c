@@ -29,19 +29,19 @@ __attribute__((always_inline)) inline bool native_method_is(const h2o_req_t *req
 /* The state of a GET for an earlier revision of a key. It is allocated in the request's memory
  * pool. */
 struct past {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     struct uri_query query;
     struct kv_bytes key;
 };
 
 static bool past_needs_value(struct kv_call *call, uint64_t revision)
 {
-    return value_answer_needs_value(((struct runner *)call)->request->req, revision);
+    return value_answer_needs_value(runner_of(call)->request->req, revision);
 }
 
 static void past_found(struct runner *runner)
 {
-    const struct past *past = (struct past *)runner;
+    const struct past *past = container_of(runner, struct past, runner);
     const struct tiers_record *record = runner->call.record;
 
     if (native_call_failed(runner, false)) {
@@ -57,7 +57,7 @@ static void past_found(struct runner *runner)
 static void past_get(h2o_req_t *req, struct loop *loop, const struct uri_query *query,
                      struct kv_bytes key)
 {
-    struct past *past = native_call_new(req, loop, query, sizeof(*past), past_found);
+    struct past *past = native_call_new(req, loop, query, RUNNER_OWNER_BYTES(past), past_found);
 
     if (past != NULL) {
         past->query = *query;

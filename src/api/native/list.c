@@ -144,7 +144,7 @@ static bool cursor_of(h2o_req_t *req, struct loop *loop, const struct list_query
 
 /* The state of one list request. It is allocated in the request's memory pool. */
 struct list {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     struct list_cursor cursor;
     bool counts;       /* The response has only the number of keys */
     bool lacks_values; /* A HEAD asks for values, which are not read */
@@ -220,7 +220,7 @@ static void count_answer(struct runner *runner)
 
 static void list_answer(struct runner *runner)
 {
-    struct list_cursor *cursor = &((struct list *)runner)->cursor;
+    struct list_cursor *cursor = &container_of(runner, struct list, runner)->cursor;
     const struct kv_call *call = &runner->call;
     const struct kv_page *page = &call->page;
     char before[64], after[LIST_CURSOR_TEXT_BYTES + 64];
@@ -243,11 +243,11 @@ static void list_answer(struct runner *runner)
     if (native_call_failed(runner, false)) {
         return;
     }
-    if (((struct list *)runner)->counts) {
+    if (container_of(runner, struct list, runner)->counts) {
         count_answer(runner);
         return;
     }
-    if (((struct list *)runner)->lacks_values) {
+    if (container_of(runner, struct list, runner)->lacks_values) {
         native_call_answer_headers(runner);
         return;
     }
@@ -289,7 +289,8 @@ void list_endpoint(h2o_req_t *req, struct loop *loop)
         return;
     }
     if (!cursor_of(req, loop, &query, given, &read) ||
-        (list = native_call_new(req, loop, &query.usual, sizeof(*list), list_answer)) == NULL) {
+        (list = native_call_new(req, loop, &query.usual, RUNNER_OWNER_BYTES(list), list_answer)) ==
+            NULL) {
         return;
     }
     list->lacks_values = read.values && native_method_is(req, "HEAD");

@@ -11,7 +11,7 @@
 
 /* The state of one request. It is allocated in the request's memory pool. */
 struct list {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     union {
         struct kv_leases leases;
         struct kv_locks locks;
@@ -50,7 +50,7 @@ static void members_send(struct runner *runner, struct text *text)
 static void leases_answer(struct runner *runner)
 {
     const struct kv_call *call = &runner->call;
-    const uint64_t next = ((struct list *)runner)->leases.next;
+    const uint64_t next = container_of(runner, struct list, runner)->leases.next;
     struct text text = {0};
 
     if (native_call_failed(runner, false)) {
@@ -87,7 +87,8 @@ void list_leases_endpoint(h2o_req_t *req, struct loop *loop)
     struct list *list;
 
     if (list_query_read(&parameters, req, loop, &query, NULL) &&
-        (list = native_call_new(req, loop, &query.usual, sizeof(*list), leases_answer)) != NULL) {
+        (list = native_call_new(req, loop, &query.usual, RUNNER_OWNER_BYTES(list),
+                                leases_answer)) != NULL) {
         list->leases.from = query.lease;
         list->leases.limit = query.limit > 0 ? query.limit : LIST_SCAN_LIMIT_DEFAULT;
         kv_leases(&list->runner.call, &list->leases);
@@ -100,7 +101,7 @@ void list_leases_endpoint(h2o_req_t *req, struct loop *loop)
 static void locks_answer(struct runner *runner)
 {
     const struct kv_call *call = &runner->call;
-    const struct kv_scan *scan = &((struct list *)runner)->locks.scan;
+    const struct kv_scan *scan = &container_of(runner, struct list, runner)->locks.scan;
     struct text text = {0};
 
     if (native_call_failed(runner, false)) {
@@ -137,8 +138,8 @@ void list_locks_endpoint(h2o_req_t *req, struct loop *loop)
     }
     if (!list_query_scan(&query, h2o_mem_alloc_pool(&req->pool, query.next.n + 1), &scan)) {
         respond_error(req, loop, 400, "invalid_query", LIST_NEXT_WRONG, RESPOND_OUTCOME_NONE);
-    } else if ((list = native_call_new(req, loop, &query.usual, sizeof(*list), locks_answer)) !=
-               NULL) {
+    } else if ((list = native_call_new(req, loop, &query.usual, RUNNER_OWNER_BYTES(list),
+                                       locks_answer)) != NULL) {
         list->locks.scan = scan;
         kv_locks(&list->runner.call, &list->locks);
         runner_run(&list->runner);

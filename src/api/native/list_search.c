@@ -10,14 +10,14 @@
 
 /* The state of one search. It is allocated in the request's memory pool. */
 struct search {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     struct kv_scan scan;
     bool details;
 };
 
 static void search_answer(struct runner *runner)
 {
-    const struct search *search = (struct search *)runner;
+    const struct search *search = container_of(runner, struct search, runner);
     const struct kv_found *found = &search->scan.found;
     struct text text = {0};
 
@@ -85,7 +85,7 @@ void list_search(h2o_req_t *req, struct loop *loop, const struct list_query *que
         return;
     }
     struct search *search =
-        native_call_new(req, loop, &query->usual, sizeof(*search), search_answer);
+        native_call_new(req, loop, &query->usual, RUNNER_OWNER_BYTES(search), search_answer);
     if (search == NULL) {
         return;
     }

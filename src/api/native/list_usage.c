@@ -9,7 +9,7 @@
 /* The state of one request, allocated in report->pool. `report` holds the request's query, and is
  * used to send the response. */
 struct usage {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     struct report *report;
     struct kv_scan scan;
 };
@@ -30,12 +30,12 @@ static void usage_write(struct text *text, const struct kv_scan *scan)
 static void usage_answer(struct runner *runner)
 {
     const struct kv_call *call = &runner->call;
-    struct report *report = ((struct usage *)runner)->report;
+    struct report *report = container_of(runner, struct usage, runner)->report;
     struct text text = {0};
 
     switch (call->error) {
     case KV_OK:
-        usage_write(&text, &((struct usage *)runner)->scan);
+        usage_write(&text, &container_of(runner, struct usage, runner)->scan);
         kv_call_answered(&runner->call);
         report_text(report, &text);
         break;
@@ -72,7 +72,7 @@ void list_usage_report(struct report *report)
         report_error(report, 400, "invalid_query", LIST_NEXT_WRONG);
         return;
     }
-    struct usage *usage = report_runner_new(report, sizeof(*usage), usage_answer);
+    struct usage *usage = report_runner_new(report, RUNNER_OWNER_BYTES(usage), usage_answer);
     if (usage == NULL) {
         return;
     }

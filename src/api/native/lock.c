@@ -32,7 +32,7 @@
 #define EXPIRED_MS 100
 
 struct locking {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     struct kv_lock lock;
     char key[];
 };
@@ -68,7 +68,7 @@ static void locked_answer(h2o_req_t *req, struct loop *loop, const struct tiers_
 
 static void lock_done(struct runner *runner)
 {
-    const struct kv_lock *lock = &((struct locking *)runner)->lock;
+    const struct kv_lock *lock = &container_of(runner, struct locking, runner)->lock;
     struct loop *loop = runner->loop;
     char text[96];
 
@@ -111,7 +111,7 @@ static void unlock_done(struct runner *runner)
         return;
     }
     h2o_req_t *req = request_take(runner->request);
-    if (((struct locking *)runner)->lock.outcome == KV_LOCK_DONE) {
+    if (container_of(runner, struct locking, runner)->lock.outcome == KV_LOCK_DONE) {
         change_answer(req, runner->loop, runner->call.revision);
     } else {
         respond_error(req, runner->loop, 409, "lock_lost", "the lease does not hold the lock",
@@ -238,8 +238,8 @@ void lock_endpoint(const struct write_request *write)
     if (!key_read(write, &lock.key) || !body_read(req, loop, &lock) ||
         !waited_read(req, loop, &lock) || !wait_admit(req, loop, &lock) ||
         (request = request_new(req, loop)) == NULL ||
-        (locking = request_runner_new_lasting(request, sizeof(*locking) + lock.key.n, lock_done)) ==
-            NULL) {
+        (locking = request_runner_new_lasting(request, RUNNER_OWNER_BYTES(locking) + lock.key.n,
+                                              lock_done)) == NULL) {
         return;
     }
     lock.key.at = memcpy(locking->key, lock.key.at, lock.key.n);
@@ -265,8 +265,8 @@ void lock_release_endpoint(const struct write_request *write)
         respond_error(write->req, write->loop, 400, "invalid_query",
                       "the parameter lease is missing: who gives the lock back?",
                       RESPOND_OUTCOME_NOT_APPLIED);
-    } else if ((locking = native_call_new(write->req, write->loop, NULL, sizeof(*locking),
-                                          unlock_done)) != NULL) {
+    } else if ((locking = native_call_new(write->req, write->loop, NULL,
+                                          RUNNER_OWNER_BYTES(locking), unlock_done)) != NULL) {
         locking->lock = lock;
         kv_unlock(&locking->runner.call, &locking->lock);
         runner_run(&locking->runner);

@@ -14,7 +14,7 @@
 
 /* The state of one PATCH. It is allocated in the request's memory pool. */
 struct patching {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     struct key_ticket *ticket;
     struct kv_update update;
     struct body_range patch;
@@ -24,7 +24,8 @@ struct patching {
 
 static enum kv_update_outcome patch_edit(struct kv_call *call, struct kv_bytes *value)
 {
-    struct patching *patching = H2O_STRUCT_FROM_MEMBER(struct patching, update, call->context);
+    struct patching *patching =
+        container_of((struct kv_update *)call->context, struct patching, update);
     const char *at = value->n > 0 ? value->at : "";
     const struct kv_bytes key = patching->update.key;
     const size_t mark = write_gate_mark_bytes(patching->runner.loop, key.at, key.n, at, value->n);
@@ -54,7 +55,7 @@ static void guard_refuse(h2o_req_t *req, struct loop *loop, const struct kv_upda
 
 static void patch_done(struct runner *runner)
 {
-    const struct patching *patching = (struct patching *)runner;
+    const struct patching *patching = container_of(runner, struct patching, runner);
     /* This error may be unset if the outcome is the stored result of an earlier request with the
      * same Idempotency-Key. */
     const struct body_error *error = &patching->error;
@@ -106,7 +107,8 @@ void patch_submit(h2o_req_t *req, struct loop *loop, const struct change *change
                       RESPOND_OUTCOME_NOT_APPLIED);
         return;
     }
-    struct patching *patching = native_call_new(req, loop, NULL, sizeof(*patching), patch_done);
+    struct patching *patching =
+        native_call_new(req, loop, NULL, RUNNER_OWNER_BYTES(patching), patch_done);
     if (patching != NULL) {
         patching->patch = patch;
         patching->update = (struct kv_update){.key = key,

@@ -12,7 +12,7 @@
 
 /* The state of one request. It is allocated in the request's memory pool. */
 struct pointing {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     struct body_range pointer;
 };
 
@@ -55,7 +55,7 @@ static void pointer_done(struct runner *runner)
         value_answer_error(request_take(runner->request), runner->loop, TIERS_NOT_FOUND);
     } else {
         part_answer(runner, row_of_record(runner->call.record),
-                    ((struct pointing *)runner)->pointer);
+                    container_of(runner, struct pointing, runner)->pointer);
     }
 }
 
@@ -70,8 +70,8 @@ void pointer_endpoint(h2o_req_t *req, struct loop *loop, const struct uri_query 
                       "pointer must begin with a slash, as in /db/port; in a name, write ~0 for ~ "
                       "and ~1 for /",
                       RESPOND_OUTCOME_NONE);
-    } else if ((pointing = native_call_new(req, loop, query, sizeof(*pointing), pointer_done)) !=
-               NULL) {
+    } else if ((pointing = native_call_new(req, loop, query, RUNNER_OWNER_BYTES(pointing),
+                                           pointer_done)) != NULL) {
         pointing->pointer = pointer;
         kv_get(&pointing->runner.call, key, query->revision);
         runner_run(&pointing->runner);

@@ -19,7 +19,7 @@
 
 /* The state of one request. It is allocated in the request's memory pool. */
 struct rollouts {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     /* The keys to read: all of DOCUMENT_STAGE, or those of the rollout to abort. */
     struct kv_bytes staged;
     const struct kv_read *keys;
@@ -207,7 +207,7 @@ static void outline_write(struct kv_call *call, struct text *text, const struct 
 
 static void list_done(struct runner *runner)
 {
-    const struct kv_rows *plans = &((struct rollouts *)runner)->plans;
+    const struct kv_rows *plans = &container_of(runner, struct rollouts, runner)->plans;
     struct kv_call *call = &runner->call;
     struct text text = {0};
 
@@ -241,7 +241,7 @@ void rollouts_endpoint(h2o_req_t *req, struct loop *loop)
         return;
     }
     struct rollouts *rollouts =
-        native_call_new(req, loop, &query.usual, sizeof(*rollouts), list_done);
+        native_call_new(req, loop, &query.usual, RUNNER_OWNER_BYTES(rollouts), list_done);
     if (rollouts == NULL) {
         return;
     }
@@ -316,7 +316,7 @@ static void abort_done(struct runner *runner)
     }
     kv_call_answered(&runner->call);
     h2o_req_t *req = request_take(runner->request);
-    if (((struct rollouts *)runner)->is_found) {
+    if (container_of(runner, struct rollouts, runner)->is_found) {
         change_answer(req, runner->loop, runner->call.revision);
     } else {
         respond_error(req, runner->loop, 412, "changed", "this rollout does not run",
@@ -338,7 +338,7 @@ void rollouts_abort_endpoint(const struct write_request *write)
         return;
     }
     struct rollouts *rollouts =
-        native_call_new(write->req, write->loop, NULL, sizeof(*rollouts), abort_done);
+        native_call_new(write->req, write->loop, NULL, RUNNER_OWNER_BYTES(rollouts), abort_done);
     if (rollouts == NULL) {
         return;
     }

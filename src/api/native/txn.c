@@ -27,7 +27,7 @@ enum mode {
 
 /* The state of one transaction. It is allocated in the request's memory pool. */
 struct run {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     enum mode mode;
     bool is_read_only;
 };
@@ -101,7 +101,7 @@ static void done(struct runner *runner)
 
     if (call->error == KV_REFUSED && call->cause == REPLICA_REFUSED) {
         call->result = (struct kv_result){.type = KV_BRANCH};
-        answer((struct run *)runner);
+        answer(container_of(runner, struct run, runner));
     } else if (call->error == KV_ANSWER_TOO_LARGE) {
         kv_call_answered(call);
         respond_error(request_take(runner->request), runner->loop, 413, "too_large",
@@ -116,8 +116,9 @@ static void done(struct runner *runner)
         respond_error(request_take(runner->request), runner->loop, 413, "too_many_operations",
                       "the conditions and gets of a transaction name at most 4096 different keys",
                       RESPOND_OUTCOME_NOT_APPLIED);
-    } else if (!native_call_failed(runner, !((struct run *)runner)->is_read_only)) {
-        answer((struct run *)runner);
+    } else if (!native_call_failed(runner,
+                                   !container_of(runner, struct run, runner)->is_read_only)) {
+        answer(container_of(runner, struct run, runner));
     }
 }
 
@@ -244,7 +245,7 @@ static void run_new(const struct write_request *write, enum mode mode, struct tx
         respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NOT_APPLIED);
         return;
     }
-    struct run *run = native_call_new(req, loop, &read, sizeof(*run), done);
+    struct run *run = native_call_new(req, loop, &read, RUNNER_OWNER_BYTES(run), done);
     if (run == NULL) {
         return;
     }

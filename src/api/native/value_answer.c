@@ -226,7 +226,7 @@ static void large_disposed(void *pointer)
  * response's end. */
 static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *req, h2o_iovec_t *buffer)
 {
-    struct large *large = H2O_STRUCT_FROM_MEMBER(struct large, generator, generator);
+    struct large *large = container_of(generator, struct large, generator);
     size_t n = buffer->len < large->stream.left ? buffer->len : large->stream.left;
 
     (void)req;
@@ -237,7 +237,7 @@ static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *req, 
 /* Starts a large response, after the event loop has read all input of this iteration. */
 static void on_turn_end(h2o_timeout_entry_t *entry)
 {
-    struct large *large = H2O_STRUCT_FROM_MEMBER(struct large, turn_end, entry);
+    struct large *large = container_of(entry, struct large, turn_end);
     h2o_req_t *req = large->req;
     const struct tiers_record *record = large->record;
 

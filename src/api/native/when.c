@@ -23,7 +23,7 @@ struct pending {
 
 /* One look-up. It is allocated in the request's memory pool. */
 struct lookup {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     struct when when;
     const char *name;
     bool is_exclusive_end; /* The result is the first revision after the time */
@@ -108,7 +108,7 @@ static void value_refuse(h2o_req_t *req, struct loop *loop, const char *name)
 
 static void looked_up(struct runner *runner)
 {
-    const struct lookup *lookup = (struct lookup *)runner;
+    const struct lookup *lookup = container_of(runner, struct lookup, runner);
 
     runner->call.stale.index = 0; /* The handler's own read tells the age of its data */
     if (native_call_failed(runner, false)) {
@@ -129,7 +129,8 @@ static void lookup_begin(h2o_req_t *req, struct loop *loop, const char *name, st
                          bool is_exclusive_end, when_found *found, void *context)
 {
     const struct uri_query level = level_of(req);
-    struct lookup *lookup = native_call_new(req, loop, &level, sizeof(*lookup), looked_up);
+    struct lookup *lookup =
+        native_call_new(req, loop, &level, RUNNER_OWNER_BYTES(lookup), looked_up);
 
     if (lookup == NULL) {
         return;
@@ -255,7 +256,8 @@ void when_endpoint(h2o_req_t *req, struct loop *loop)
         value_refuse(req, loop, "at");
         return;
     }
-    struct lookup *lookup = native_call_new(req, loop, &query.usual, sizeof(*lookup), named);
+    struct lookup *lookup =
+        native_call_new(req, loop, &query.usual, RUNNER_OWNER_BYTES(lookup), named);
     if (lookup != NULL) {
         lookup->when = when;
         kv_when(&lookup->runner.call, &lookup->when);

@@ -184,7 +184,7 @@ static void on_wakeup(h2o_socket_t *socket, const char *error)
 
 static void on_proceed(h2o_generator_t *generator, h2o_req_t *req)
 {
-    struct download *download = H2O_STRUCT_FROM_MEMBER(struct download, generator, generator);
+    struct download *download = container_of(generator, struct download, generator);
 
     (void)req;
     download->wanted = true;

@@ -12,7 +12,7 @@
 #include <jansson.h>
 
 struct defragment {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     struct defragment_usage before;
     uint64_t began_ms;
 };
@@ -53,7 +53,7 @@ static struct failure failure_of(int error)
 
 static void done(struct runner *runner)
 {
-    const struct defragment *defragment = (const struct defragment *)runner;
+    const struct defragment *defragment = container_of(runner, struct defragment, runner);
     struct loop *loop = runner->loop;
 
     if (runner->call.error != KV_OK) {
@@ -84,7 +84,8 @@ void defragment_endpoint(const struct write_request *write)
     struct request *request = request_new(write->req, write->loop);
 
     if (request != NULL) {
-        struct defragment *defragment = request_runner_new(request, sizeof(*defragment), done);
+        struct defragment *defragment =
+            request_runner_new(request, RUNNER_OWNER_BYTES(defragment), done);
         defragment->before = defragment_usage_of(write->loop->server->options.tiers);
         defragment->began_ms = clock_now_ms();
         defragment_begin(&defragment->runner.call, ended);

@@ -26,7 +26,7 @@
 enum { STATUS, MEMBERS, QUESTIONS };
 
 struct survey {
-    struct report_round round; /* Must be the first field */
+    struct report_round round;
     struct replica_status own;
     /* QUESTIONS for each of own.members, in their order. This node fills in its own answers. */
     struct report_question questions[];
@@ -155,7 +155,7 @@ static void waiting_answer(struct loop *loop, int error)
 
 static void survey_done(struct report_round *round, int error)
 {
-    struct survey *survey = (struct survey *)round;
+    struct survey *survey = container_of(round, struct survey, round);
     struct loop *loop = round->loop;
 
     if (error == 0) {

@@ -129,7 +129,8 @@ void hub_free(struct hub *hub);
  * before watcher_ready(). Returns false if out of memory. */
 bool watcher_add(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
                  const struct range_keys *keys, uint64_t after);
-/* Like watcher_add(), for any number of ranges. If there are several, they are borrowed until watcher_remove(). */
+/* Like watcher_add(), for any number of ranges. If there are several, they are borrowed until
+ * watcher_remove(). */
 bool watcher_add_set(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
                      const struct range_set *keys, uint64_t after);
 void watcher_remove(struct hub *hub, struct watcher *watcher);

@@ -72,8 +72,7 @@ static int sockets_bind(struct dns_server *server, const char *listen, char *err
 
 static void changes_ready(struct dns_watch *watch, uint32_t events)
 {
-    const struct dns_server *server =
-        (struct dns_server *)((char *)watch - offsetof(struct dns_server, changes));
+    const struct dns_server *server = container_of(watch, struct dns_server, changes);
     (void)events;
     server->names->changed(server->names->context);
 }

@@ -158,7 +158,7 @@ static void connection_go_on(struct dns_connection *connection)
 
 static void on_connection(struct dns_watch *watch, uint32_t events)
 {
-    struct dns_connection *connection = (struct dns_connection *)watch;
+    struct dns_connection *connection = container_of(watch, struct dns_connection, watch);
     if ((events & (EPOLLERR | EPOLLHUP)) != 0) {
         connection_close(connection);
         return;
@@ -206,7 +206,7 @@ static void listeners_watch(struct dns_tcp *tcp, uint32_t events)
 
 static void on_client(struct dns_watch *watch, uint32_t events)
 {
-    struct dns_tcp *tcp = ((struct dns_tcp_listener *)watch)->tcp;
+    struct dns_tcp *tcp = container_of(watch, struct dns_tcp_listener, watch)->tcp;
     const int fd = accept4(watch->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     (void)events;
     if (fd >= 0) {

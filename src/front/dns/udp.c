@@ -81,7 +81,9 @@ static bool datagram_answer(const struct dns_udp_socket *socket)
 static void on_readable(struct dns_watch *watch, uint32_t events)
 {
     (void)events;
-    for (int i = 0; i < QUERIES_AT_ONCE && datagram_answer((struct dns_udp_socket *)watch); i++) {
+    for (int i = 0;
+         i < QUERIES_AT_ONCE && datagram_answer(container_of(watch, struct dns_udp_socket, watch));
+         i++) {
     }
 }
 

@@ -2,6 +2,8 @@
 #ifndef TIERKV_FRONT_DNS_WATCH_H
 #define TIERKV_FRONT_DNS_WATCH_H
 
+#include "base/container.h"
+
 #include <stdint.h>
 #include <sys/epoll.h>
 

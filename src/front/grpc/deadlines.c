@@ -3,6 +3,7 @@
  * revolution. */
 #include "front/grpc/deadlines.h"
 
+#include "base/container.h"
 #define SLOT_MS 16
 
 void deadlines_open(struct deadlines *deadlines, uint64_t now_ms)
@@ -38,7 +39,7 @@ static void slot_run(struct deadlines *deadlines, h2o_linklist_t *slot, uint64_t
 
     h2o_linklist_init_anchor(&looked_at);
     while (!h2o_linklist_is_empty(slot)) {
-        struct deadline *deadline = H2O_STRUCT_FROM_MEMBER(struct deadline, link, slot->next);
+        struct deadline *deadline = container_of(slot->next, struct deadline, link);
         h2o_linklist_unlink(&deadline->link);
         if (deadline->at_ms > now_ms) {
             h2o_linklist_insert(&looked_at, &deadline->link);

@@ -107,7 +107,7 @@ void grpc_turn(struct loop *loop)
     h2o_linklist_init_anchor(&due);
     h2o_linklist_insert_list(&due, &front->awake);
     while (!h2o_linklist_is_empty(&due)) {
-        struct grpc_session *session = H2O_STRUCT_FROM_MEMBER(struct grpc_session, awake, due.next);
+        struct grpc_session *session = container_of(due.next, struct grpc_session, awake);
         h2o_linklist_unlink(&session->awake);
         grpc_session_serve(session);
     }
@@ -130,7 +130,7 @@ static void unserved_end(struct grpc_session *session, uint64_t now_ms)
     }
     for (h2o_linklist_t *link = session->streams.next; link != &session->streams;
          link = link->next) {
-        struct grpc_stream *stream = H2O_STRUCT_FROM_MEMBER(struct grpc_stream, all, link);
+        struct grpc_stream *stream = container_of(link, struct grpc_stream, all);
         if (!stream->begun || stream->ended || stream->call.method->unary) {
             continue;
         }
@@ -212,7 +212,7 @@ static void calls_end(struct grpc_session *session, bool unary)
 {
     for (h2o_linklist_t *link = session->streams.next; link != &session->streams;
          link = link->next) {
-        struct grpc_stream *stream = H2O_STRUCT_FROM_MEMBER(struct grpc_stream, all, link);
+        struct grpc_stream *stream = container_of(link, struct grpc_stream, all);
         if (stream->begun && !stream->ended && (unary || !stream->call.method->unary)) {
             grpc_end(&stream->call, GRPC_UNAVAILABLE, "the server is shutting down");
         }

@@ -41,7 +41,7 @@ struct relay {
 
 static struct grpc_stream *stream_of(struct grpc_call *call)
 {
-    return H2O_STRUCT_FROM_MEMBER(struct grpc_stream, call, call);
+    return container_of(call, struct grpc_stream, call);
 }
 
 /* Ends the request with this HTTP status. If the response has already begun, the stream is reset

@@ -41,7 +41,7 @@ void grpc_session_close(struct grpc_session *session)
     session->is_closing = true;
     nghttp2_session_del(session->http2);
     while (!h2o_linklist_is_empty(&session->streams)) {
-        grpc_stream_close(H2O_STRUCT_FROM_MEMBER(struct grpc_stream, all, session->streams.next));
+        grpc_stream_close(container_of(session->streams.next, struct grpc_stream, all));
     }
     if (h2o_linklist_is_linked(&session->awake)) {
         h2o_linklist_unlink(&session->awake);
@@ -225,8 +225,7 @@ static void submit_pending_work(struct grpc_session *session)
                               NULL, 0);
     }
     while (!h2o_linklist_is_empty(&session->ready)) {
-        struct grpc_stream *stream =
-            H2O_STRUCT_FROM_MEMBER(struct grpc_stream, noted, session->ready.next);
+        struct grpc_stream *stream = container_of(session->ready.next, struct grpc_stream, noted);
         h2o_linklist_unlink(&stream->noted);
         frames_answer(stream);
     }
@@ -241,8 +240,7 @@ static void notify_drained_streams(struct grpc_session *session)
     h2o_linklist_init_anchor(&emptied);
     h2o_linklist_insert_list(&emptied, &session->emptied);
     while (!h2o_linklist_is_empty(&emptied)) {
-        struct grpc_stream *stream =
-            H2O_STRUCT_FROM_MEMBER(struct grpc_stream, noted, emptied.next);
+        struct grpc_stream *stream = container_of(emptied.next, struct grpc_stream, noted);
         h2o_linklist_unlink(&stream->noted);
         stream->wants_room = false;
         stream->call.method->sent(&stream->call);

@@ -157,7 +157,7 @@ void grpc_stream_count(struct grpc_stream *stream)
 
 static struct grpc_stream *stream_of(struct grpc_call *call)
 {
-    return H2O_STRUCT_FROM_MEMBER(struct grpc_stream, call, call);
+    return container_of(call, struct grpc_stream, call);
 }
 
 /* Queues the stream, so that its session submits the new output or the status to libnghttp2. */
@@ -596,8 +596,7 @@ static void window_open(struct grpc_stream *stream)
  * send the rest if the reservation was granted, and otherwise ends the call. */
 static void message_wait_ended(struct reservation *reservation, bool is_granted)
 {
-    struct grpc_stream *stream =
-        H2O_STRUCT_FROM_MEMBER(struct grpc_stream, in_reservation, reservation);
+    struct grpc_stream *stream = container_of(reservation, struct grpc_stream, in_reservation);
 
     /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `reservation` is part of a stream */
     if (stream->ended || envelope_is_complete(&stream->in)) {
@@ -680,7 +679,7 @@ void grpc_stream_finish(struct grpc_stream *stream)
 
 void grpc_stream_time_over(struct deadline *deadline)
 {
-    struct grpc_stream *stream = H2O_STRUCT_FROM_MEMBER(struct grpc_stream, deadline, deadline);
+    struct grpc_stream *stream = container_of(deadline, struct grpc_stream, deadline);
 
     grpc_end(&stream->call, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
 }

@@ -9,7 +9,7 @@
 struct password_answer;
 
 struct http_caller {
-    struct caller caller; /* Must be the first field */
+    struct caller caller;
     /* The id that the client gave the request so that its writes happen only once; or NULL. */
     const unsigned char *request_id;
 };
@@ -34,7 +34,7 @@ static inline struct http_caller *http_caller_of(const h2o_req_t *req)
 
 static inline const struct caller *caller_of(const h2o_req_t *req)
 {
-    return (const struct caller *)(const void *)req->env.entries;
+    return http_caller_of(req) != NULL ? &http_caller_of(req)->caller : NULL;
 }
 
 /* Checks that the request's caller has the rights on `scope`, as caller_check() does. If not,

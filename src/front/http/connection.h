@@ -11,7 +11,7 @@
 /* Every connection, even one for gRPC, is allocated as this struct, because the protocol is unknown
  * until the first bytes arrive. */
 struct http_connection {
-    struct loop_connection connection; /* Must be the first field */
+    struct loop_connection connection;
     struct guard guard;
     struct intake intake;
     struct hpack_encoder answer_fields;
@@ -19,7 +19,8 @@ struct http_connection {
 
 static inline struct http_connection *http_of(const struct loop_connection *connection)
 {
-    return (struct http_connection *)(uintptr_t)connection;
+    return container_of((struct loop_connection *)(uintptr_t)connection, struct http_connection,
+                        connection);
 }
 
 static inline struct loop_connection *connection_of(const h2o_req_t *req)

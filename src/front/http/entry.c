@@ -212,7 +212,7 @@ static void handle_large_body(h2o_req_t *req, struct loop *loop)
  * it, without normalization: dots and double slashes are ordinary bytes of a key. */
 static int on_request(h2o_handler_t *handler, h2o_req_t *req)
 {
-    struct loop *loop = H2O_STRUCT_FROM_MEMBER(struct loop, context, req->conn->ctx);
+    struct loop *loop = container_of(req->conn->ctx, struct loop, context);
 
     (void)handler;
     count_method(req);

@@ -88,7 +88,7 @@ static struct deflation *deflation_join(const struct loop *loop, const struct bl
     for (h2o_linklist_t *link = loop->compressing.prev;
          (blob->n_parts > 1 || blob->bytes > SLICE_BYTES) && link != &loop->compressing;
          link = link->prev) {
-        const struct response *other = H2O_STRUCT_FROM_MEMBER(struct response, link, link);
+        const struct response *other = container_of(link, struct response, link);
         if (other->blob == blob && other->deflation != NULL) {
             other->deflation->references++;
             return other->deflation;
@@ -244,8 +244,7 @@ void gzip_respond(h2o_req_t *req, struct loop *loop, h2o_iovec_t before, struct 
 static void all_send_plain(struct loop *loop)
 {
     while (gzip_is_due(loop)) {
-        struct response *response =
-            H2O_STRUCT_FROM_MEMBER(struct response, link, loop->compressing.next);
+        struct response *response = container_of(loop->compressing.next, struct response, link);
         struct blob *blob = response_leave(response);
         respond_blob(response->req, loop, response->before, blob, response->after, response->head);
         blob_release(blob);
@@ -257,8 +256,7 @@ static void all_send_plain(struct loop *loop)
 void gzip_turn(struct loop *loop)
 {
     for (size_t done_bytes = 0; gzip_is_due(loop);) {
-        struct response *response =
-            H2O_STRUCT_FROM_MEMBER(struct response, link, loop->compressing.next);
+        struct response *response = container_of(loop->compressing.next, struct response, link);
         if (!is_deflated(response->blob)) {
             if (done_bytes >= SLICE_BYTES) {
                 return;

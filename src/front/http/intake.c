@@ -32,14 +32,14 @@ void intake_buffer_fit(h2o_buffer_t **buffer, size_t capacity)
     h2o_buffer_t *fitted = h2o_mem_alloc(sizeof(*fitted) + capacity);
 
     assert(capacity >= old->size && capacity > 0);
-    *fitted = (h2o_buffer_t){
-        .capacity = capacity,
-        .size = old->size,
-        .bytes = fitted->_buf,
-        ._prototype = old->bytes != NULL
-                          ? old->_prototype
-                          : H2O_STRUCT_FROM_MEMBER(h2o_buffer_prototype_t, _initial_buf, *buffer),
-        ._fd = -1};
+    *fitted = (h2o_buffer_t){.capacity = capacity,
+                             .size = old->size,
+                             .bytes = fitted->_buf,
+                             ._prototype =
+                                 old->bytes != NULL
+                                     ? old->_prototype
+                                     : container_of(*buffer, h2o_buffer_prototype_t, _initial_buf),
+                             ._fd = -1};
     if (old->bytes != NULL) {
         memcpy(fitted->bytes, old->bytes, old->size);
     }

@@ -33,7 +33,7 @@ static_assert(sizeof(struct asker) == 26 + GRANTS_NAME_BYTES_MAX + 1, "it has no
 
 /* A report that another member has asked for. */
 struct remote {
-    struct report report; /* Must be the first field */
+    struct report report;
     struct replica_operation *question;
     struct caller caller;
     h2o_mem_pool_t pool;
@@ -72,7 +72,7 @@ static void report_end(struct report *report, int status, const char *code, h2o_
 {
     waiting_end(report);
     if (report->req == NULL) {
-        struct remote *remote = (struct remote *)report;
+        struct remote *remote = container_of(report, struct remote, report);
         question_answer(report->loop, remote->question, status, code, rest);
         h2o_mem_clear_pool(&remote->pool);
         if (report->request != NULL) {
@@ -490,7 +490,7 @@ void report_questions_take(struct loop *loop)
     struct inbox_item *item = inbox_take(replica_questions(loop->server->options.replica));
 
     while (item != NULL) {
-        struct replica_operation *question = (struct replica_operation *)item;
+        struct replica_operation *question = container_of(item, struct replica_operation, item);
         struct remote *remote = malloc(sizeof(*remote));
         item = item->next;
         if (remote == NULL) {

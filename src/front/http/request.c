@@ -208,7 +208,7 @@ bool request_runner_is_orphan(struct runner *runner)
 /* ---- Waiting for memory ---- */
 
 struct awaiting {
-    struct reservation reservation; /* Must be the first field */
+    struct reservation reservation;
     h2o_req_t *req;
     request_reserved *go_on;
     void *own;
@@ -216,12 +216,12 @@ struct awaiting {
 
 static void awaiting_disposed(void *pointer)
 {
-    reservation_leave(pointer);
+    reservation_leave(&((struct awaiting *)pointer)->reservation);
 }
 
 static void awaiting_ended(struct reservation *reservation, bool is_granted)
 {
-    const struct awaiting *awaiting = (struct awaiting *)reservation;
+    const struct awaiting *awaiting = container_of(reservation, struct awaiting, reservation);
 
     awaiting->go_on(awaiting->own, awaiting->req, reservation->loop,
                     is_granted ? reservation : NULL);

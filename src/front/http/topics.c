@@ -25,7 +25,7 @@ struct topics {
 };
 
 struct topic_waiter {
-    struct waiter waiter; /* Must be the first field */
+    struct waiter waiter;
     h2o_linklist_t link;
     struct topic_wait wait;
     /* Version of the users and roles against which this request's rights were last checked. */
@@ -34,7 +34,7 @@ struct topic_waiter {
 
 static void waiter_unlink(struct waiter *waiter)
 {
-    h2o_linklist_t *link = &((struct topic_waiter *)waiter)->link;
+    h2o_linklist_t *link = &container_of(waiter, struct topic_waiter, waiter)->link;
     if (h2o_linklist_is_linked(link)) {
         h2o_linklist_unlink(link);
         waiter->loop->n_keyless_waiters--;
@@ -73,7 +73,7 @@ static bool has_news(struct topic_waiter *own)
 
 static void waiter_ended(struct waiter *waiter, enum waiting_end end)
 {
-    struct topic_waiter *own = (struct topic_waiter *)waiter;
+    struct topic_waiter *own = container_of(waiter, struct topic_waiter, waiter);
     if (end == WAITING_NO_LEADER) {
         waiter_finish(own, TOPIC_NO_LEADER);
     } else if (has_news(own)) {
@@ -85,7 +85,7 @@ static void waiter_ended(struct waiter *waiter, enum waiting_end end)
 
 static void rights_look(struct waiter *waiter, uint64_t now_ms)
 {
-    struct topic_waiter *own = (struct topic_waiter *)waiter;
+    struct topic_waiter *own = container_of(waiter, struct topic_waiter, waiter);
     const uint64_t version = loop_grants(waiter->loop)->version;
     (void)now_ms;
     if (caller_has_expired(waiter->loop, caller_of(waiter->req))) {
@@ -112,7 +112,7 @@ void topic_wait(h2o_req_t *req, struct loop *loop, const struct topic_wait *wait
         wait->ended(wait->context, req, loop, TOPIC_NO_LEADER);
         return;
     }
-    struct topic_waiter *own = waiter_new(req, loop, sizeof(*own));
+    struct topic_waiter *own = waiter_new(req, loop, WAITER_OWNER_BYTES(own));
     if (own == NULL) {
         return;
     }
@@ -147,8 +147,7 @@ void topics_turn(struct loop *loop)
     struct topics *topics = loop->topics;
     const uint64_t until_ms = topics_are_due(loop) ? clock_now_ms() + TURN_MS_MAX : 0;
     while (topics_are_due(loop) && clock_now_ms() < until_ms) {
-        struct topic_waiter *own =
-            H2O_STRUCT_FROM_MEMBER(struct topic_waiter, link, topics->due.next);
+        struct topic_waiter *own = container_of(topics->due.next, struct topic_waiter, link);
         h2o_linklist_unlink(&own->link);
         h2o_linklist_insert(&topics->waiters[own->wait.topic % CATALOG_GROUPS], &own->link);
         if (has_news(own)) {

@@ -74,7 +74,7 @@ bool uri_history_query_parse(const char *text, size_t n, char *buffer, struct ur
                              char error_text[URI_ERROR_BYTES])
 {
     struct values {
-        struct uri_query query; /* Must be the first field */
+        struct uri_query query; /* Must be first, because MEMBER() gives offsets within it */
         struct parameter_text author;
     } values = {.query.values = true};
     static const struct parameter list[] = {
@@ -124,7 +124,7 @@ bool uri_key_query_parse(const char *text, size_t n, char *buffer, struct uri_qu
                          char error_text[URI_ERROR_BYTES])
 {
     struct values {
-        struct uri_query query; /* Must be the first field */
+        struct uri_query query; /* Must be first, because MEMBER() gives offsets within it */
         struct parameter_text pointer;
     } values = {.query.wait_ms = WAIT_MS};
     static const struct parameter list[] = {

@@ -113,7 +113,7 @@ void *waiter_new(h2o_req_t *req, struct loop *loop, size_t bytes)
 static void delivered(struct subscriber *subscriber, struct watch_page *page,
                       const struct watch_event *previous)
 {
-    struct waiter *waiter = (struct waiter *)subscriber;
+    struct waiter *waiter = container_of(subscriber, struct waiter, subscriber);
 
     (void)previous;
     waiter->type->deliver(waiter, page);
@@ -121,7 +121,7 @@ static void delivered(struct subscriber *subscriber, struct watch_page *page,
 
 static void failed(struct subscriber *subscriber, int reason, uint64_t oldest)
 {
-    struct waiter *waiter = (struct waiter *)subscriber;
+    struct waiter *waiter = container_of(subscriber, struct waiter, subscriber);
 
     waiter->oldest = oldest;
     waiter->status = reason;
@@ -209,7 +209,7 @@ void waiter_sent(struct waiter *waiter)
  * over. */
 static void look(struct waiting_client *client, uint64_t now)
 {
-    struct waiter *waiter = H2O_STRUCT_FROM_MEMBER(struct waiter, client, client);
+    struct waiter *waiter = container_of(client, struct waiter, client);
 
     if (waiter->watches && !waiter->sending) {
         const int refusal = subscriber_check(&waiter->subscriber);
@@ -249,7 +249,7 @@ static void look(struct waiting_client *client, uint64_t now)
 
 static bool end(struct waiting_client *client, enum waiting_end end)
 {
-    struct waiter *waiter = H2O_STRUCT_FROM_MEMBER(struct waiter, client, client);
+    struct waiter *waiter = container_of(client, struct waiter, client);
 
     if (waiter->sending) {
         return false; /* A part of the streamed response is being sent, and must finish first */

@@ -29,7 +29,7 @@ struct waiter_type {
 };
 
 struct waiter {
-    struct subscriber subscriber; /* Must be the first field */
+    struct subscriber subscriber;
     struct waiting_client client;
     const struct waiter_type *type;
     h2o_req_t *req; /* NULL once the request is answered or its client is gone */
@@ -55,6 +55,11 @@ struct waiter {
 void waiter_hold(h2o_req_t *req, struct loop *loop, size_t bytes);
 /* Responds that too many requests wait. */
 void waiter_refuse_crowded(h2o_req_t *req, struct loop *loop);
+
+/* The size of the struct that `owner` points to, for waiter_new(). Does not compile unless the
+ * struct begins with its member `waiter`. */
+#define WAITER_OWNER_BYTES(owner)                                                                  \
+    sizeof(char[offsetof(typeof(*(owner)), waiter) == 0 ? (int)sizeof(*(owner)) : -1])
 
 /* Allocates the endpoint's struct of `bytes` bytes in the request's pool. Initializes the struct
  * waiter at its start, and zeroes the rest. If there are too many waiters, there is no leader, or

@@ -222,7 +222,7 @@ static void socket_close(struct websocket *socket)
 
 static void on_flush(h2o_timeout_entry_t *entry)
 {
-    struct websocket *socket = H2O_STRUCT_FROM_MEMBER(struct websocket, flush, entry);
+    struct websocket *socket = container_of(entry, struct websocket, flush);
 
     if (socket->broken || (socket->ended && socket->gathered.n + socket->written.n == 0)) {
         socket_close(socket);

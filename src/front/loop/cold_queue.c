@@ -4,6 +4,8 @@
  * the policy. */
 #include "front/loop/cold_queue.h"
 
+#include "base/container.h"
+
 #include <pthread.h>
 #include <stdlib.h>
 
@@ -55,7 +57,7 @@ void cold_queue_free(struct cold_queue *queue)
 
 static struct cold_ticket *ticket_at(h2o_linklist_t *link)
 {
-    return (void *)((char *)link - offsetof(struct cold_ticket, in_lane));
+    return container_of(link, struct cold_ticket, in_lane);
 }
 
 /* Moves the newest waiting ticket to the front of the lane. */

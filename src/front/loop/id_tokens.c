@@ -8,7 +8,7 @@
 #include <openssl/crypto.h>
 
 struct job {
-    struct sign_in sign_in; /* Must be the first field, for casts */
+    struct sign_in sign_in;
     struct request *request;
     id_token_done done;
     struct grants *grants;
@@ -77,7 +77,7 @@ static void refusal_record(struct loop *loop, const struct sign_in *sign_in)
 void id_token_replies(struct loop *loop)
 {
     for (struct inbox_item *item = inbox_take(loop->sign_ins); item != NULL;) {
-        struct job *job = (struct job *)item;
+        struct job *job = container_of(item, struct job, sign_in.item);
         item = item->next;
         refusal_record(loop, &job->sign_in);
         if (request_waits(job->request)) {

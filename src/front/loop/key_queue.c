@@ -36,7 +36,7 @@ static void ticket_grant(uint64_t hash)
     const h2o_linklist_t *line = line_of(hash);
 
     for (h2o_linklist_t *at = line->next; at != line; at = at->next) {
-        struct key_ticket *ticket = H2O_STRUCT_FROM_MEMBER(struct key_ticket, in_line, at);
+        struct key_ticket *ticket = container_of(at, struct key_ticket, in_line);
         if (ticket->hash != hash) {
             continue;
         }
@@ -84,7 +84,7 @@ void runner_key_tickets_serve(struct runners *runners)
 {
     pthread_mutex_lock(&mutex);
     for (h2o_linklist_t *at = runners->key_tickets.next; at != &runners->key_tickets;) {
-        struct key_ticket *ticket = H2O_STRUCT_FROM_MEMBER(struct key_ticket, in_loop, at);
+        struct key_ticket *ticket = container_of(at, struct key_ticket, in_loop);
         at = at->next;
         if (!request_waits(ticket->runner->request)) {
             ticket_leave(ticket);

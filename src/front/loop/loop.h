@@ -12,6 +12,7 @@
 #include <h2o/http1.h>
 #include <h2o/http2.h>
 
+#include "base/container.h"
 #include "base/thread.h"
 #include "cluster/replica/replica.h"
 #include "front/loop/options.h"

@@ -10,7 +10,7 @@
 #include <assert.h>
 
 struct job {
-    struct login login; /* Must be the first field, for casts */
+    struct login login;
     struct request *request;
     password_done done;
     /* The identity that the caller gets if the password is correct. */
@@ -97,7 +97,7 @@ static void record_check(struct loop *loop, const struct job *job)
 void password_replies(struct loop *loop)
 {
     for (struct inbox_item *item = inbox_take(loop->passwords); item != NULL;) {
-        struct job *job = (struct job *)item;
+        struct job *job = container_of(item, struct job, login.item);
         item = item->next;
         struct password_answer answer = {
             .result = job->login.result, .wait_ms = job->login.wait_ms, .hash = job->login.hash};

@@ -17,6 +17,7 @@
  */
 #include "front/loop/range_cache.h"
 
+#include "base/container.h"
 #include "base/number.h"
 #include "core/kv/kv.h"
 #include "core/watch/ranges.h"
@@ -68,7 +69,7 @@ struct share {
 };
 
 struct cached_range {
-    h2o_linklist_t link; /* Link in share->entries; must be the first field, for casts */
+    h2o_linklist_t link; /* Link in share->entries */
     struct share *share;
     struct range range; /* The key range; registered in cache->tracked until the entry is stale */
     struct cached_range *next, *next_stale;
@@ -130,7 +131,7 @@ struct range_cache {
 static void stale_collect(void *context, struct range *range)
 {
     struct cached_range **first = context;
-    struct cached_range *entry = (void *)((char *)range - offsetof(struct cached_range, range));
+    struct cached_range *entry = container_of(range, struct cached_range, range);
 
     entry->next_stale = *first;
     *first = entry;
@@ -338,7 +339,7 @@ static void entry_drop(struct range_cache *cache, struct cached_range *entry)
 
 static struct cached_range *first_of(const struct share *share)
 {
-    return share->bytes > 0 ? (struct cached_range *)share->entries.next : NULL;
+    return share->bytes > 0 ? container_of(share->entries.next, struct cached_range, link) : NULL;
 }
 
 /* Returns the oldest entry that was used only once, or NULL. Older entries that were used again

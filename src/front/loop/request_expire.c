@@ -25,7 +25,7 @@ void request_abandon(struct request *request)
 /* Returns the request that `link` in loop->waiting belongs to, or NULL for the end of the list. */
 static struct request *waiting_at(struct loop *loop, h2o_linklist_t *link)
 {
-    return link != &loop->waiting ? H2O_STRUCT_FROM_MEMBER(struct request, in_loop, link) : NULL;
+    return link != &loop->waiting ? container_of(link, struct request, in_loop) : NULL;
 }
 
 /* Calls `visit` for the waiting requests, oldest first, until it returns false. A response may end

@@ -278,7 +278,7 @@ static void replies_deliver(struct loop *loop, struct unsent *unsent)
 
     loop->replies_us = clock_now_us();
     while (item != NULL) {
-        struct replica_operation *operation = (struct replica_operation *)item;
+        struct replica_operation *operation = container_of(item, struct replica_operation, item);
         item = item->next;
         if (operation->type == REPLICA_READ_INDEX) {
             batch_replied(loop, operation->owner, operation, unsent);

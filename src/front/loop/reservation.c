@@ -93,7 +93,7 @@ static size_t clamp_to_budget(const struct budget *budget, size_t bytes)
 
 static struct reservation *reservation_at(h2o_linklist_t *link)
 {
-    return H2O_STRUCT_FROM_MEMBER(struct reservation, link, link);
+    return container_of(link, struct reservation, link);
 }
 
 static struct reservation_queue *share_queue_of(const struct reservation *reservation)

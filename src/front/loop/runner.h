@@ -19,7 +19,7 @@ typedef void runner_done(struct runner *runner);
 
 /* The owner embeds this struct and initializes it with zeros. */
 struct runner {
-    struct kv_call call;     /* Must be the first field, for runner_of() */
+    struct kv_call call;
     struct request *request; /* The request that the call serves; the runner holds a reference */
     struct loop *loop;
     runner_done *done;
@@ -57,6 +57,11 @@ struct runner {
     h2o_timeout_entry_t timer;
 };
 
+/* The size of the struct that `owner` points to, for the functions that allocate such a struct and
+ * open a runner at its start. Does not compile unless the member `runner` is there. */
+#define RUNNER_OWNER_BYTES(owner)                                                                  \
+    sizeof(char[offsetof(typeof(*(owner)), runner) == 0 ? (int)sizeof(*(owner)) : -1])
+
 /* Initializes a runner for a request, whose `caller` must be set. Call runner_close() before
  * request_leave(). */
 void runner_open(struct runner *runner, struct request *request, runner_done *done);
@@ -89,7 +94,7 @@ bool runner_scan_admit(struct runner *runner);
 
 static inline struct runner *runner_of(struct kv_call *call)
 {
-    return (struct runner *)call;
+    return container_of(call, struct runner, call);
 }
 
 /* The callback for cold_queue_new(): wakes the loop of a runner that may now read the cold disk. */

@@ -15,7 +15,7 @@
 
 void runner_cold_granted(struct cold_ticket *ticket)
 {
-    struct loop *loop = H2O_STRUCT_FROM_MEMBER(struct runner, cold.ticket, ticket)->loop;
+    struct loop *loop = container_of(ticket, struct runner, cold.ticket)->loop;
 
     loop->runners->has_cold_grant = true;
     inbox_wake(loop->inbox);
@@ -84,6 +84,6 @@ void runners_cold_serve(struct runners *runners)
     runners->cold_looked_ms = now_ms;
     for (h2o_linklist_t *at = runners->cold.next, *next; at != &runners->cold; at = next) {
         next = at->next;
-        ticket_look(H2O_STRUCT_FROM_MEMBER(struct runner, cold.in_loop, at), now_ms);
+        ticket_look(container_of(at, struct runner, cold.in_loop), now_ms);
     }
 }

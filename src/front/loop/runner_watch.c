@@ -14,7 +14,7 @@
 #define HISTORY_WAIT_MS 2000
 
 struct runner_watch {
-    struct subscriber subscriber; /* Must be the first field, for casts */
+    struct subscriber subscriber;
     struct waiting_client client;
     struct runner *runner;
     /* Since this time, the client has been waiting at a revision that this node has not applied
@@ -69,7 +69,7 @@ static bool rights_have_changed(const struct runner_watch *watch)
 static void delivered(struct subscriber *subscriber, struct watch_page *page,
                       const struct watch_event *previous)
 {
-    struct runner_watch *watch = (struct runner_watch *)subscriber;
+    struct runner_watch *watch = container_of(subscriber, struct runner_watch, subscriber);
 
     (void)previous;
     if (rights_have_changed(watch)) {
@@ -89,7 +89,7 @@ static void delivered(struct subscriber *subscriber, struct watch_page *page,
 
 static void failed(struct subscriber *subscriber, int reason, uint64_t oldest)
 {
-    struct runner_watch *watch = (struct runner_watch *)subscriber;
+    struct runner_watch *watch = container_of(subscriber, struct runner_watch, subscriber);
 
     (void)oldest;
     if (reason == HUB_COMPACTED || reason == REPLICA_COLD_DISK ||
@@ -104,7 +104,7 @@ static void failed(struct subscriber *subscriber, int reason, uint64_t oldest)
  * gone, the history is too slow, the node lags, or the deadline has passed. */
 static void look(struct waiting_client *client, uint64_t now_ms)
 {
-    struct runner_watch *watch = H2O_STRUCT_FROM_MEMBER(struct runner_watch, client, client);
+    struct runner_watch *watch = container_of(client, struct runner_watch, client);
     struct request *request = watch->runner->request;
 
     watch->reading_ms = watch->subscriber.watcher.reading == NULL ? 0
@@ -131,7 +131,7 @@ static void look(struct waiting_client *client, uint64_t now_ms)
 
 static bool end(struct waiting_client *client, enum waiting_end why)
 {
-    struct runner_watch *watch = H2O_STRUCT_FROM_MEMBER(struct runner_watch, client, client);
+    struct runner_watch *watch = container_of(client, struct runner_watch, client);
 
     if (why == WAITING_STOPPING) {
         wake(watch, KV_WATCH_STOPPING, 0);

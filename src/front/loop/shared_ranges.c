@@ -184,7 +184,7 @@ static void reading_end(struct runner *reader, const struct kv_page *page)
     }
     const uint64_t now_ms = clock_now_ms();
     while (!h2o_linklist_is_empty(&range->waiting)) {
-        struct runner *runner = H2O_STRUCT_FROM_MEMBER(struct runner, queued, range->waiting.next);
+        struct runner *runner = container_of(range->waiting.next, struct runner, queued);
         runner->call.error = fails_all ? error : KV_OK;
         const bool is_done =
             runner->call.error != KV_OK || (page != NULL && page_give(&runner->call, page, now_ms));

@@ -25,7 +25,7 @@ struct schema_checks {
 };
 
 struct check {
-    struct worker_job job; /* Must be the first field, for casts */
+    struct worker_job job;
     struct inbox_item item;
     h2o_linklist_t link; /* Link in schema_checks.open */
     struct rule_team team;
@@ -70,7 +70,7 @@ static enum document_result compile_in_time(struct check *check)
 
 static int check_run(struct worker_job *job)
 {
-    struct check *check = (struct check *)job;
+    struct check *check = container_of(job, struct check, job);
 
     check->result = clock_now_ms() < check->until_ms ? compile_in_time(check) : DOCUMENT_NO_MEMORY;
     inbox_put_chain(check->reply, &check->item, &check->item);
@@ -80,7 +80,7 @@ static int check_run(struct worker_job *job)
 static void replies_take(struct inbox *replies)
 {
     for (struct inbox_item *item = inbox_take(replies); item != NULL;) {
-        struct check *check = H2O_STRUCT_FROM_MEMBER(struct check, item, item);
+        struct check *check = container_of(item, struct check, item);
         item = item->next;
         h2o_linklist_unlink(&check->link);
         if (request_waits(check->request)) {
@@ -128,7 +128,7 @@ static bool team_must_wait(const struct schema_checks *checks, const struct rule
     size_t n = 0;
 
     for (h2o_linklist_t *link = checks->open.next; link != &checks->open; link = link->next) {
-        const struct check *check = H2O_STRUCT_FROM_MEMBER(struct check, link, link);
+        const struct check *check = container_of(link, struct check, link);
         n += strcmp(check->team.role, team->role) == 0;
     }
     return rule_team_is_set(team) && n >= TEAM_WAITING_MAX;

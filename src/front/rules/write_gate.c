@@ -64,7 +64,7 @@ static struct passage *line_first(struct gate *gate, const void *client)
     h2o_linklist_t *line = line_of(gate, client);
 
     for (h2o_linklist_t *link = line->next; link != line; link = link->next) {
-        struct passage *passage = H2O_STRUCT_FROM_MEMBER(struct passage, link, link);
+        struct passage *passage = container_of(link, struct passage, link);
         if (passage->client == client) {
             return passage;
         }

@@ -89,7 +89,7 @@ static size_t fields_bytes(const h2o_headers_t *fields)
 
 static struct node_set held_http2(h2o_req_t *req)
 {
-    const h2o_http2_stream_t *stream = H2O_STRUCT_FROM_MEMBER(h2o_http2_stream_t, req, req);
+    const h2o_http2_stream_t *stream = container_of(req, h2o_http2_stream_t, req);
     struct node_set held = {.bytes = REQUEST_BYTES + fields_bytes(&req->headers),
                             .receiving = stream->state == H2O_HTTP2_STREAM_STATE_RECV_HEADERS ||
                                          stream->state == H2O_HTTP2_STREAM_STATE_RECV_BODY,
@@ -152,7 +152,7 @@ static void measure_frames(const h2o_context_t *context)
     const h2o_linklist_t *anchor = &context->http2._conns;
 
     for (h2o_linklist_t *link = anchor->next; link != anchor; link = link->next) {
-        const h2o_http2_conn_t *http2 = H2O_STRUCT_FROM_MEMBER(h2o_http2_conn_t, _conns, link);
+        const h2o_http2_conn_t *http2 = container_of(link, h2o_http2_conn_t, _conns);
         const h2o_buffer_t *sending = http2->_write.buf_in_flight;
         struct loop_connection *connection = http2->sock->on_close.data;
         connection->held_bytes += http2->sock->input->size + http2->_write.buf->size +
@@ -390,8 +390,8 @@ static void connection_cut(struct loop_connection *connection, const char *reaso
     connection_abort(connection, reason);
 }
 
-/* Aborts connections whose sockets are stuck, the newest first, while all sockets together hold more
- * memory than the node has for them. */
+/* Aborts connections whose sockets are stuck, the newest first, while all sockets together hold
+ * more memory than the node has for them. */
 static void stuck_cut(struct loop *loop)
 {
     const struct front_server *server = loop->server;

@@ -78,7 +78,7 @@ static void connection_closed(void *pointer)
     caller_forget(connection);
     auth_header_cache_forget(connection);
     free(connection->certificate);
-    free(connection);
+    free(http_of(connection));
 }
 
 static void report_surplus(struct loop *loop)
@@ -154,7 +154,7 @@ static struct loop_connection *connection_new(struct loop *loop, h2o_socket_t *s
 
     if (connection_fits(loop, open)) {
         struct http_connection *whole = calloc(1, sizeof(*whole));
-        connection = (struct loop_connection *)whole;
+        connection = whole != NULL ? &whole->connection : NULL;
     }
     if (connection == NULL) {
         atomic_fetch_sub_explicit(&loop->server->connections, 1, memory_order_relaxed);

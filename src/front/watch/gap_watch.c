@@ -12,7 +12,7 @@
 #include <string.h>
 
 struct crossing {
-    struct runner runner; /* Must be the first field, for casts */
+    struct runner runner;
     struct kv_gap gap;
     struct hub_reading *reading;
     uint64_t oldest;
@@ -38,13 +38,13 @@ static void crossing_fail(struct crossing *crossing, int status)
 
 static void refused(struct request *request, int status)
 {
-    crossing_fail((struct crossing *)request->runner, status);
+    crossing_fail(container_of(request->runner, struct crossing, runner), status);
 }
 
 /* Completion callback of kv_gap(): passes the reconstructed events to the watch, or fails it. */
 static void on_gap_checked(struct runner *runner)
 {
-    struct crossing *crossing = (struct crossing *)runner;
+    struct crossing *crossing = container_of(runner, struct crossing, runner);
     const struct kv_rows *changes = &crossing->gap.changes;
     struct watch_event *events = NULL;
 

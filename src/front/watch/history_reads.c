@@ -109,9 +109,9 @@ static void free_page(struct told *told)
 
 /* ---- Reserving memory for a history query, and sending it ---- */
 
-/* The state that both kinds of query share. Each kind embeds it as its first field. */
+/* The state that both kinds of query share. */
 struct query {
-    struct watching_question question; /* Must be the first field, for casts */
+    struct watching_question question;
     struct reservation reservation;
     struct watching *watching;
     struct replica_operation *operation; /* The operation to send; NULL once it has been sent */
@@ -192,7 +192,7 @@ static void query_end(struct query *query, int status, const struct history_chan
  * refused or no watcher is left. */
 static void reservation_ended(struct reservation *reservation, bool is_granted)
 {
-    struct query *query = H2O_STRUCT_FROM_MEMBER(struct query, reservation, reservation);
+    struct query *query = container_of(reservation, struct query, reservation);
     /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `reservation` is part of a query */
     if (!is_granted || !query->is_wanted(query)) {
         query_end(query, REPLICA_BUSY, NULL);
@@ -225,7 +225,7 @@ static void query_send(struct query *query)
 static void query_answered(struct watching *watching, struct watching_question *question,
                            const struct replica_operation *operation)
 {
-    struct query *query = (struct query *)question;
+    struct query *query = container_of(question, struct query, question);
     const struct history_changes *changes = operation->changes;
     const struct range_keys keys = {.from = changes->from,
                                     .from_len = changes->from_len,
@@ -256,13 +256,13 @@ static void query_answered(struct watching *watching, struct watching_question *
 /* ---- Reading changes that the hub no longer has in memory ---- */
 
 struct reading_question {
-    struct query query; /* Must be the first field, for casts */
+    struct query query;
     struct hub_reading *reading;
 };
 
 static bool reading_is_wanted(struct query *query)
 {
-    return ((struct reading_question *)query)->reading->watcher != NULL;
+    return container_of(query, struct reading_question, query)->reading->watcher != NULL;
 }
 
 /* Passes the result of a query to the hub. If the history has dropped revisions that the watcher
@@ -270,11 +270,11 @@ static bool reading_is_wanted(struct query *query)
  * change. */
 static void reading_done(struct query *query, int status, const struct history_changes *changes)
 {
-    struct hub_reading *reading = ((struct reading_question *)query)->reading;
+    struct hub_reading *reading = container_of(query, struct reading_question, query)->reading;
     struct watching *watching = query->watching;
     struct told told;
 
-    free(query);
+    free(container_of(query, struct reading_question, query));
     if (status == REPLICA_NO_HISTORY) {
         hub_read_failed(reading, HUB_COMPACTED, 0);
     } else if (status != 0) {
@@ -323,7 +323,7 @@ void watching_history_read(struct watching *watching, struct hub_reading *readin
 
 /* A query that reads the changes of a page again, with the previous version of each key. */
 struct former {
-    struct query query;  /* Must be the first field, for casts */
+    struct query query;
     h2o_linklist_t link; /* Link in watching->formers, which has the oldest query first */
     const struct subject *subject;
     uint64_t after, upto;
@@ -333,7 +333,7 @@ struct former {
 
 static struct former *former_at(h2o_linklist_t *link)
 {
-    return H2O_STRUCT_FROM_MEMBER(struct former, link, link);
+    return container_of(link, struct former, link);
 }
 
 static void former_free(struct former *former)
@@ -348,8 +348,7 @@ static struct subscriber *waiting_next(struct former *former)
     if (h2o_linklist_is_empty(&former->waiting)) {
         return NULL;
     }
-    struct subscriber *subscriber =
-        H2O_STRUCT_FROM_MEMBER(struct subscriber, former, former->waiting.next);
+    struct subscriber *subscriber = container_of(former->waiting.next, struct subscriber, former);
     h2o_linklist_unlink(&subscriber->former);
     return subscriber;
 }
@@ -396,12 +395,12 @@ static void former_deliver(struct watching *watching, struct former *former,
 
 static bool former_is_wanted(struct query *query)
 {
-    return !h2o_linklist_is_empty(&((struct former *)query)->waiting);
+    return !h2o_linklist_is_empty(&container_of(query, struct former, query)->waiting);
 }
 
 static void former_done(struct query *query, int status, const struct history_changes *changes)
 {
-    struct former *former = (struct former *)query;
+    struct former *former = container_of(query, struct former, query);
 
     query->watching->n_formers_sent--;
     if (status != 0) {

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 
 struct kept_question {
-    struct watching_question question; /* Must be the first field, for casts */
+    struct watching_question question;
     struct hub_reading *reading;
     uint64_t kept;
     bool is_repeated;
@@ -62,7 +62,8 @@ static uint64_t revision_found(const struct history_versions *found, uint64_t ke
 static void answered(struct watching *watching, struct watching_question *question,
                      const struct replica_operation *operation)
 {
-    const struct kept_question asked = *(struct kept_question *)question;
+    struct kept_question *own = container_of(question, struct kept_question, question);
+    const struct kept_question asked = *own;
     struct hub_reading *reading = asked.reading;
     const int status = operation->status;
     uint64_t revision = 0;
@@ -70,7 +71,7 @@ static void answered(struct watching *watching, struct watching_question *questi
     if (status == 0) {
         revision = revision_found(&operation->history->versions, asked.kept);
     }
-    free(question);
+    free(own);
     if (status != 0 && status != REPLICA_NO_HISTORY) {
         hub_read_failed(reading, status, 0);
     } else if (revision != 0 && revision <= reading->after) {

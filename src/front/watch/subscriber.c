@@ -61,8 +61,7 @@ int subscriber_check(struct subscriber *subscriber)
 
 static void reservation_ended(struct reservation *reservation, bool is_granted)
 {
-    struct subscriber *subscriber =
-        H2O_STRUCT_FROM_MEMBER(struct subscriber, reservation, reservation);
+    struct subscriber *subscriber = container_of(reservation, struct subscriber, reservation);
 
     if (is_granted) {
         /* Release the reservation, and charge the same bytes to the memory budget only until the
@@ -140,7 +139,7 @@ void watching_deliver(struct subscriber *subscriber, struct watch_page *page,
  * previous versions must first be read from the history. */
 static void delivered(struct watcher *watcher, struct watch_page *page)
 {
-    struct subscriber *subscriber = (struct subscriber *)watcher;
+    struct subscriber *subscriber = container_of(watcher, struct subscriber, watcher);
     const struct watching *watching = subscriber->loop->watching;
     bool is_told = watching->told == page;
 
@@ -163,7 +162,7 @@ static void delivered(struct watcher *watcher, struct watch_page *page)
 
 static void failed(struct watcher *watcher, int reason, uint64_t oldest)
 {
-    struct subscriber *subscriber = (struct subscriber *)watcher;
+    struct subscriber *subscriber = container_of(watcher, struct subscriber, watcher);
 
     subscriber->type->failed(subscriber, reason, oldest);
 }
@@ -172,17 +171,20 @@ static const struct watcher_type watcher_type = {.deliver = delivered, .failed =
 
 bool watching_wants_previous(const struct watcher *watcher)
 {
-    return watcher->type == &watcher_type && ((const struct subscriber *)watcher)->wants_previous;
+    return watcher->type == &watcher_type &&
+           container_of(watcher, struct subscriber, watcher)->wants_previous;
 }
 
 bool watching_crosses_gaps(const struct watcher *watcher)
 {
-    return watcher->type == &watcher_type && ((const struct subscriber *)watcher)->crosses_gaps;
+    return watcher->type == &watcher_type &&
+           container_of(watcher, struct subscriber, watcher)->crosses_gaps;
 }
 
 uint64_t watching_kept(const struct watcher *watcher)
 {
-    return watcher->type == &watcher_type ? ((const struct subscriber *)watcher)->kept : 0;
+    return watcher->type == &watcher_type ? container_of(watcher, struct subscriber, watcher)->kept
+                                          : 0;
 }
 
 static void ignore_reply(struct watching *watching, struct watching_question *question,
@@ -334,7 +336,7 @@ uint64_t subscriber_applied(const struct loop *loop)
 /* ---- Waiting until subscribers have seen all applied changes ---- */
 
 struct catch_up {
-    struct watching_question question; /* Must be the first field, for casts */
+    struct watching_question question;
     h2o_linklist_t link; /* Link in watching->catch_ups, once the replica has replied */
     bool (*look)(void *owner, uint64_t revision);
     void *owner; /* NULL after subscriber_catch_up_cancel() */
@@ -347,7 +349,7 @@ struct catch_up {
 static void catch_up_answered(struct watching *watching, struct watching_question *question,
                               const struct replica_operation *operation)
 {
-    struct catch_up *catch_up = (struct catch_up *)question;
+    struct catch_up *catch_up = container_of(question, struct catch_up, question);
 
     if (catch_up->owner == NULL) {
         free(catch_up);
@@ -389,7 +391,7 @@ void watching_catch_ups_look(struct watching *watching)
     h2o_linklist_t *link = watching->catch_ups.next, *next;
 
     for (; link != &watching->catch_ups; link = next) {
-        struct catch_up *catch_up = H2O_STRUCT_FROM_MEMBER(struct catch_up, link, link);
+        struct catch_up *catch_up = container_of(link, struct catch_up, link);
         next = link->next;
         if (catch_up->look(catch_up->owner, catch_up->revision)) {
             h2o_linklist_unlink(link);

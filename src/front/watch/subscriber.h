@@ -33,7 +33,7 @@ struct subscriber_type {
 /* The owner embeds this struct and initializes it with zeros. It sets the fields from
  * `wants_previous` to `kept` before subscriber_add(). */
 struct subscriber {
-    struct watcher watcher; /* Must be the first field, for casts */
+    struct watcher watcher;
     const struct subscriber_type *type;
     struct loop *loop;
     bool wants_previous; /* Deliver the key's previous version with each event */

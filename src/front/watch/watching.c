@@ -126,7 +126,7 @@ static void inboxes_take(struct watching *watching, bool has_replies)
     watching->woken = watching->has_replies = false;
     feed_drain(watching);
     while (item != NULL) {
-        struct replica_operation *operation = (struct replica_operation *)item;
+        struct replica_operation *operation = container_of(item, struct replica_operation, item);
         struct watching_question *question = operation->owner;
         item = item->next;
         question->answered(watching, question, operation);

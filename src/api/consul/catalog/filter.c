@@ -9,6 +9,7 @@
 #include "api/consul/catalog/filter.h"
 
 #include "api/consul/catalog/expression.h"
+#include "base/container.h"
 #include "base/number.h"
 
 #include <string.h>
@@ -26,7 +27,7 @@ struct element {
 };
 
 struct filter {
-    struct catalog_condition condition; /* Must be first: callbacks cast it to this struct */
+    struct catalog_condition condition;
     const struct expression *expression;
     struct regexes *regexes;
     const char *datacenter;
@@ -263,7 +264,7 @@ static bool expression_holds(struct filter *filter, const struct expression *exp
 static bool filter_holds(struct catalog_condition *condition, const struct catalog *catalog,
                          const struct catalog_match *match)
 {
-    struct filter *filter = (struct filter *)condition;
+    struct filter *filter = container_of(condition, struct filter, condition);
     return expression_holds(filter, filter->expression, catalog, match) && filter->steps_left > 0;
 }
 
@@ -297,7 +298,8 @@ struct catalog_condition *filter_new(struct form *form, h2o_iovec_t text, enum r
 
 size_t filter_bytes(const struct catalog_condition *condition)
 {
-    const struct filter *filter = (const struct filter *)condition;
+    const struct filter *filter =
+        condition != NULL ? container_of(condition, struct filter, condition) : NULL;
     return filter != NULL
                ? sizeof(*filter) + regexes_bytes(filter->regexes) + filter->n_bytes * PARSED_GROWTH
                : 0;
@@ -305,8 +307,8 @@ size_t filter_bytes(const struct catalog_condition *condition)
 
 bool filter_pass_end(struct catalog_condition *condition)
 {
-    struct filter *filter = (struct filter *)condition;
-    if (filter != NULL) {
+    if (condition != NULL) {
+        struct filter *filter = container_of(condition, struct filter, condition);
         regexes_rest(filter->regexes);
         filter->steps_left = filter->steps_left > 0 ? FILTER_STEPS_MAX : 0;
     }
@@ -315,5 +317,5 @@ bool filter_pass_end(struct catalog_condition *condition)
 
 bool filter_is_exhausted(const struct catalog_condition *condition)
 {
-    return condition != NULL && ((const struct filter *)condition)->steps_left == 0;
+    return condition != NULL && container_of(condition, struct filter, condition)->steps_left == 0;
 }

@@ -31,7 +31,6 @@
 
 /* The state of one read of the catalog. Allocated in the request's pool. */
 struct reading {
-    /* Must be first: one pointer is cast both to struct poll and to this struct. */
     struct poll poll;
     struct form form;
     struct response_cache_question asked;
@@ -194,7 +193,7 @@ static void waited_answer(struct reading *reading, h2o_req_t *req)
 
 static void waited_read(struct runner *runner)
 {
-    waited_answer(runner->call.context, request_take(runner->request));
+    waited_answer(POLL_OWNER(&runner->call, struct reading), request_take(runner->request));
 }
 
 /* Responds when a blocking query's wait has ended. Whether this node's state is current enough was
@@ -242,7 +241,7 @@ static bool save_hashes(struct reading *reading, const struct catalog *catalog, 
 
 static void catalog_read(struct runner *runner)
 {
-    struct reading *reading = runner->call.context;
+    struct reading *reading = POLL_OWNER(&runner->call, struct reading);
     struct request *request = runner->request;
     struct loop *loop = runner->loop;
     const struct query_read *options = &reading->poll.options;

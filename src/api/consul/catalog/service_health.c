@@ -17,7 +17,6 @@
 
 /* The state of one request. Allocated in the request's pool. */
 struct health_request {
-    /* Must be first: one pointer is cast both to struct poll and to this struct. */
     struct poll poll;
     const char *service;
     bool is_id;
@@ -120,7 +119,8 @@ static void reservation_ended(void *own, h2o_req_t *req, struct loop *loop,
 
 static void verdict_read(struct runner *runner)
 {
-    verdict_send(runner->call.context, request_take(runner->request), runner->loop, NULL);
+    verdict_send(POLL_OWNER(&runner->call, struct health_request), request_take(runner->request),
+                 runner->loop, NULL);
 }
 
 void service_health_respond(h2o_req_t *req, struct loop *loop, const char *service, bool is_id)

@@ -10,20 +10,19 @@
 
 /* The state of one long poll. It is allocated in the request's memory pool. */
 struct key_wait {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     struct uri_query query;
     struct kv_bytes key;
 };
 
 static bool needs_value(struct kv_call *call, uint64_t revision)
 {
-    return !call->is_over &&
-           value_answer_needs_value(((struct runner *)call)->request->req, revision);
+    return !call->is_over && value_answer_needs_value(runner_of(call)->request->req, revision);
 }
 
 static void done(struct runner *runner)
 {
-    const struct key_wait *wait = (struct key_wait *)runner;
+    const struct key_wait *wait = container_of(runner, struct key_wait, runner);
     const struct kv_call *call = &runner->call;
 
     if (native_call_failed(runner, false)) {
@@ -54,7 +53,7 @@ void key_wait_endpoint(h2o_req_t *req, struct loop *loop, const struct uri_query
                       RESPOND_OUTCOME_NONE);
         return;
     }
-    struct key_wait *wait = native_call_new(req, loop, query, sizeof(*wait), done);
+    struct key_wait *wait = native_call_new(req, loop, query, RUNNER_OWNER_BYTES(wait), done);
     if (wait == NULL) {
         return;
     }

@@ -176,7 +176,7 @@ static const struct range_set *keys_read(h2o_req_t *req, struct loop *loop,
 /* ---- Long polls ---- */
 
 struct long_poll {
-    struct waiter waiter; /* Must be the first field */
+    struct waiter waiter;
     const struct range_set *keys;
     uint64_t after, until_ms;
     bool values;
@@ -207,7 +207,8 @@ static void poll_deliver(struct waiter *waiter, struct watch_page *page)
     struct loop *loop = waiter->loop;
 
     watcher_seat_wake(waiter->subscriber.seat);
-    poll_answer(waiter_take(waiter), loop, page, ((struct long_poll *)waiter)->values);
+    poll_answer(waiter_take(waiter), loop, page,
+                container_of(waiter, struct long_poll, waiter)->values);
 }
 
 static void poll_refuse(h2o_req_t *req, struct loop *loop, uint64_t revision, uint64_t oldest)
@@ -223,7 +224,7 @@ static void poll_refuse(h2o_req_t *req, struct loop *loop, uint64_t revision, ui
 /* The state of a long poll while this node catches up with the leader. It is allocated in the
  * request's memory pool. */
 struct catching_up {
-    struct runner runner; /* Must be the first field */
+    struct runner runner;
     const struct long_poll *poll;
 };
 
@@ -231,7 +232,7 @@ struct catching_up {
  * still in the future, the cluster has never reached it, and the response is 410. */
 static void caught_up(struct runner *runner)
 {
-    const struct long_poll *poll = ((struct catching_up *)runner)->poll;
+    const struct long_poll *poll = container_of(runner, struct catching_up, runner)->poll;
     struct loop *loop = runner->loop;
     uint64_t now = clock_now_ms();
 
@@ -253,7 +254,7 @@ static void leader_ask(struct long_poll *poll)
     struct loop *loop = poll->waiter.loop;
     struct catching_up *catching = native_call_new(
         waiter_take(&poll->waiter), loop, &(struct uri_query){.level = URI_LEVEL_CONSISTENT},
-        sizeof(*catching), caught_up);
+        RUNNER_OWNER_BYTES(catching), caught_up);
 
     if (catching != NULL) {
         catching->poll = poll;
@@ -278,7 +279,7 @@ static void poll_end(struct waiter *waiter, enum waiting_end end)
     } else if (end == WAITING_DENIED) {
         waiter_refuse(waiter);
     } else if (end == WAITING_AHEAD) {
-        leader_ask((struct long_poll *)waiter);
+        leader_ask(container_of(waiter, struct long_poll, waiter));
     } else {
         waiter_error(waiter, end, &code, &message);
         respond_unavailable(waiter_take(waiter), loop, code, message, RESPOND_OUTCOME_NONE);
@@ -296,7 +297,7 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_set
     if (delivery != NULL && delivery->is_last && delivery->run != 0) {
         watchers_sign_off(req, loop, delivery);
     }
-    struct long_poll *poll = waiter_new(req, loop, sizeof(*poll));
+    struct long_poll *poll = waiter_new(req, loop, WAITER_OWNER_BYTES(poll));
     if (poll == NULL) {
         return;
     }

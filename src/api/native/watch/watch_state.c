@@ -21,7 +21,7 @@ struct part {
 };
 
 struct watch_state {
-    /* Runs the kv_range() call for one page. Must be the first field. In use while runner.request
+    /* Runs the kv_range() call for one page. In use while runner.request
      * is not NULL. */
     struct runner runner;
     struct loop *loop;
@@ -84,7 +84,7 @@ static bool part_add(struct watch_state *state, const struct kv_page *page)
  * first. */
 static void page_give(struct runner *runner)
 {
-    struct watch_state *state = (struct watch_state *)runner;
+    struct watch_state *state = container_of(runner, struct watch_state, runner);
     const struct kv_call *call = &runner->call;
     const int failure = call->error == KV_TIERS ? call->cause : TIERS_BUSY;
     struct arena arena = {0};
@@ -110,7 +110,7 @@ static void page_give(struct runner *runner)
 
 static void refused(struct request *request, int status)
 {
-    struct watch_state *state = (struct watch_state *)request->runner;
+    struct watch_state *state = container_of(request->runner, struct watch_state, runner);
 
     (void)status;
     call_end(state);

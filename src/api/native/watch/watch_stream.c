@@ -31,7 +31,7 @@
 #define STATE_BYTES (256u << 10)
 
 struct stream {
-    struct waiter waiter; /* Must be the first field */
+    struct waiter waiter;
     h2o_generator_t generator;
     struct page_text *sending;
     char message[300]; /* Buffer for a progress, compacted or error event */
@@ -65,7 +65,7 @@ static void stream_progress(struct stream *stream)
 
 static void stream_end(struct waiter *waiter, enum waiting_end end)
 {
-    struct stream *stream = (struct stream *)waiter;
+    struct stream *stream = container_of(waiter, struct stream, waiter);
     h2o_iovec_t part = {.base = stream->message};
     const char *code, *message;
     int n = 0;
@@ -131,7 +131,7 @@ static void deliver_unseen_events(struct stream *stream, const struct watch_page
 
 static void stream_deliver(struct waiter *waiter, struct watch_page *page)
 {
-    struct stream *stream = (struct stream *)waiter;
+    struct stream *stream = container_of(waiter, struct stream, waiter);
 
     if (waiter->sending) {
         /* A progress event was sent while this page of changes waited for memory, and is still in
@@ -146,7 +146,7 @@ static void stream_deliver(struct waiter *waiter, struct watch_page *page)
 
 static void stream_look(struct waiter *waiter, uint64_t now)
 {
-    struct stream *stream = (struct stream *)waiter;
+    struct stream *stream = container_of(waiter, struct stream, waiter);
     bool whole = stream->state != NULL && waiter_revision(waiter) >= watch_state_end(stream->state);
 
     if (waiter->sending || (stream->state != NULL && !whole)) {
@@ -160,7 +160,7 @@ static void stream_look(struct waiter *waiter, uint64_t now)
 
 static void stream_disposed(struct waiter *waiter)
 {
-    page_text_release(((struct stream *)waiter)->sending);
+    page_text_release(container_of(waiter, struct stream, waiter)->sending);
 }
 
 static const struct waiter_type stream_type = {
@@ -170,7 +170,7 @@ static const struct waiter_type stream_type = {
 
 static void stream_proceed(h2o_generator_t *generator, h2o_req_t *req)
 {
-    struct stream *stream = H2O_STRUCT_FROM_MEMBER(struct stream, generator, generator);
+    struct stream *stream = container_of(generator, struct stream, generator);
 
     (void)req;
     page_text_release(stream->sending);
@@ -283,7 +283,7 @@ bool watch_stream_is_wanted(const h2o_req_t *req)
 void watch_stream_begin(h2o_req_t *req, struct loop *loop, const struct range_set *keys,
                         uint64_t after, uint64_t wait_ms, bool values)
 {
-    struct stream *stream = waiter_new(req, loop, sizeof(*stream));
+    struct stream *stream = waiter_new(req, loop, WAITER_OWNER_BYTES(stream));
 
     if (stream == NULL) {
         return;
@@ -301,7 +301,7 @@ void watch_stream_begin(h2o_req_t *req, struct loop *loop, const struct range_se
 void watch_stream_begin_with_state(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
                                    uint64_t wait_ms, bool values)
 {
-    struct stream *stream = waiter_new(req, loop, sizeof(*stream));
+    struct stream *stream = waiter_new(req, loop, WAITER_OWNER_BYTES(stream));
 
     if (stream == NULL) {
         return;

@@ -110,7 +110,7 @@ static void settle_windows(h2o_http2_conn_t *http2)
     const h2o_linklist_t *anchor = &http2->_write.streams_to_proceed;
 
     for (h2o_linklist_t *link = anchor->next; link != anchor; link = link->next) {
-        h2o_http2_stream_t *stream = H2O_STRUCT_FROM_MEMBER(h2o_http2_stream_t, _refs.link, link);
+        h2o_http2_stream_t *stream = container_of(link, h2o_http2_stream_t, _refs.link);
         if (stream->state == H2O_HTTP2_STREAM_STATE_END_STREAM &&
             stream->output_window._avail <= 0) {
             stream->output_window._avail = 1;

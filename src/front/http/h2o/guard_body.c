@@ -67,7 +67,7 @@ static void buffer_fit(h2o_http2_stream_t *stream, const h2o_http2_frame_t *fram
 
 /* A request body's reservation in the memory budget. Allocated in the request's pool. */
 struct guard_body {
-    struct reservation reservation; /* Must be the first field */
+    struct reservation reservation;
     h2o_http2_stream_t *stream;
     struct guard_body *next, **link; /* Links in the list guard.bodies */
 };
@@ -103,7 +103,7 @@ bool guard_body_greet(struct st_h2o_http2_conn_t *http2)
  * the reservation was granted, and otherwise refuses the stream. */
 static void body_wait_ended(struct reservation *reservation, bool is_granted)
 {
-    h2o_http2_stream_t *stream = ((struct guard_body *)reservation)->stream;
+    h2o_http2_stream_t *stream = container_of(reservation, struct guard_body, reservation)->stream;
     h2o_http2_conn_t *http2 = (h2o_http2_conn_t *)stream->req.conn;
 
     if (stream->state != H2O_HTTP2_STREAM_STATE_RECV_BODY ||

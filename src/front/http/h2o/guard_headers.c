@@ -129,7 +129,7 @@ int h2o_hpack_parse_headers(h2o_req_t *req, h2o_hpack_header_table_t *header_tab
                             const char **err_desc)
 {
     h2o_http2_conn_t *http2 = (h2o_http2_conn_t *)req->conn;
-    h2o_http2_stream_t *stream = H2O_STRUCT_FROM_MEMBER(h2o_http2_stream_t, req, req);
+    h2o_http2_stream_t *stream = container_of(req, h2o_http2_stream_t, req);
     struct loop_connection *connection = http2->sock->on_close.data;
     const bool is_trailer = pseudo_header_exists_map == NULL;
     (void)digests;

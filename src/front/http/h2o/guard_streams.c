@@ -100,7 +100,7 @@ static void connections_visit(struct loop *loop, bool stops)
     const h2o_linklist_t *anchor = &loop->context.http2._conns;
 
     for (h2o_linklist_t *link = anchor->next; link != anchor; link = link->next) {
-        h2o_http2_conn_t *http2 = H2O_STRUCT_FROM_MEMBER(h2o_http2_conn_t, _conns, link);
+        h2o_http2_conn_t *http2 = container_of(link, h2o_http2_conn_t, _conns);
         if (http2->state != H2O_HTTP2_CONN_STATE_OPEN) {
             continue;
         }

@@ -166,7 +166,7 @@ static uint8_t *field_write_slow(struct hpack_encoder *fields, struct hpack_fiel
     }
     const size_t in_static_table =
         h2o_iovec_is_token(name)
-            ? (size_t)H2O_STRUCT_FROM_MEMBER(h2o_token_t, buf, name)->http2_static_table_name_index
+            ? (size_t)container_of(name, h2o_token_t, buf)->http2_static_table_name_index
             : 0;
     if (kept != NULL && table_add(fields, kept, name, value)) {
         out = number_write(out, ADDED, ADDED_BITS, in_static_table);
@@ -296,7 +296,7 @@ void h2o_hpack_flatten_response(h2o_buffer_t **buf, h2o_hpack_header_table_t *he
                                 size_t content_length)
 {
     const h2o_http2_conn_t *http2 =
-        H2O_STRUCT_FROM_MEMBER(h2o_http2_conn_t, _output_header_table, header_table);
+        container_of(header_table, h2o_http2_conn_t, _output_header_table);
     struct loop_connection *connection = http2->sock->on_close.data;
     struct hpack_encoder *fields = &http_of(connection)->answer_fields;
     h2o_iovec_t date = {ts->str->rfc1123, H2O_TIMESTR_RFC1123_LEN};

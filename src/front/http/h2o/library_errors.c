@@ -34,7 +34,7 @@ struct replaced_body {
  * yet whether the request body is a single value or a JSON object. */
 static h2o_iovec_t too_large_text(h2o_req_t *req)
 {
-    const struct loop *loop = H2O_STRUCT_FROM_MEMBER(struct loop, context, req->conn->ctx);
+    const struct loop *loop = container_of(req->conn->ctx, struct loop, context);
     const struct front_server_options *options = &loop->server->options;
     char *text = h2o_mem_alloc_pool(&req->pool, TOO_LARGE_TEXT_BYTES);
     int n = snprintf(text, TOO_LARGE_TEXT_BYTES,
@@ -67,7 +67,7 @@ static h2o_iovec_t text_of(h2o_req_t *req)
 static void send_replaced(h2o_ostream_t *stream, h2o_req_t *req, h2o_iovec_t *pieces,
                           size_t n_pieces, h2o_send_state_t state)
 {
-    struct replaced_body *body = (struct replaced_body *)stream;
+    struct replaced_body *body = container_of(stream, struct replaced_body, super);
 
     (void)pieces;
     h2o_ostream_send_next(stream, req, &body->text, n_pieces > 0 ? 1 : 0, state);
