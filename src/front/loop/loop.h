@@ -3,6 +3,49 @@
  * A front loop is a thread with a libh2o event loop, its connections, an inbox for the replica's
  * replies, and a reader of the storage engine. Only that thread may touch a loop, except for the
  * fields marked "any thread".
+ *
+ * Terms of the front:
+ * - A turn is one iteration of the loop (server/thread.c). It reads the sockets, delivers the
+ *   replica's replies, resumes the runners, and at last sends its operations to the replica.
+ * - A request (request.h) exists only for a client that has to wait.
+ * - A call is the core's work on a request, in steps that do no I/O. Its runner carries them out
+ *   (runner.h).
+ * - An operation is a request's message to the replica, and returns with the result.
+ *
+ * The first example is `PUT /key/port` with the body "80", on the leader. A plain write needs no
+ * call:
+ *
+ *   turn 1     libh2o reads the connection. http/entry.c checks the headers, and
+ *              http/authenticate.c the caller. The endpoint encodes a command as an operation.
+ *              request_new()              The request is WAITING, and its timeout runs.
+ *              request_submit()           The operation passes the rules (rules/write_gate.h), and
+ *                                         takes a second reference to the request.
+ *              request_outgoing_flush()   All operations of the turn go to the replica together.
+ *   Raft loop  The command is replicated and applied. The operation enters the loop's inbox.
+ *   turn 2     request_replies()          The endpoint gets the operation with the new revision.
+ *              request_take()             The request is ANSWERED, and the endpoint responds.
+ *              request_leave()            libh2o has sent the response. The request is CLOSED.
+ *
+ * If the client is found gone between the turns, the request is closed early. The operation's
+ * reference keeps it alive, and turn 2 only frees both. The write may still be applied.
+ *
+ * The second example is etcd's Range of the key "port", whose value lies on the cold disk:
+ *
+ *   turn 1     grpc/stream.c reads the message. The endpoint creates a request and a runner.
+ *              KV_STEP_CONFIRM            The call needs a read index. All such reads of the turn
+ *                                         share one operation (request_consistent_flush).
+ *   Raft loop  A majority confirms the leader. The operation enters the loop's inbox.
+ *   turn 2     KV_STEP_GET                request_read() misses the hot tier, and finds the
+ *                                         value's place in the warm index. The engine starts the
+ *                                         disk read, and returns TIERS_PENDING.
+ *   ...        The loop serves other connections.
+ *   turn 3     loop->reader_socket signals that the read is complete. The call gets the record.
+ *              KV_STEP_DONE               The endpoint encodes the response, and takes the request.
+ *              grpc_turn()                The response is sent. The stream closes, and with it the
+ *                                         runner and the request.
+ *
+ * A native GET of one key takes the same steps without a call (api/native/short_path.c). If the
+ * read lease holds and the value is in memory, it is answered in turn 1, without a request.
  */
 #ifndef TIERKV_FRONT_LOOP_LOOP_H
 #define TIERKV_FRONT_LOOP_LOOP_H
