@@ -1,8 +1,9 @@
 /* The index of the service catalog for DNS queries.
  *
- * Each instance without a critical check has an *entry*: an item with the fields that its records
- * need. A *group* is a tree of the entries that one DNS name finds. The tree is sorted by the kind
- * of address, and then by a hash of the address. So a query picks its entries by their positions.
+ * Each instance without a critical check has an *entry*, with the fields that its
+ * records need. A *group* is a tree of the entries that one DNS name finds. The tree is sorted by
+ * the kind of address, and then by a hash of the address. So a query picks its entries by their
+ * positions.
  *
  * An update compares the old catalog with the new one. For each instance that a difference affects,
  * it removes the old entry from its groups, and adds the new one.
@@ -39,16 +40,36 @@ struct group {
     struct catalog_tree *members;
 };
 
-/* In an entry, `name` is the address that clients get, and `lease` is its sort key: an enum
- * address_kind in the highest bits, and a hash below. `details` is the node's address. Only a node's
- * metadata, which may be large, is looked up in the catalog. */
-#define ENTRY_NODE_HAS_META 1
 enum address_kind { ADDRESS_IPV4, ADDRESS_IPV6, ADDRESS_HOST };
 #define ADDRESS_HASH_BITS 62
 
-static struct catalog_key by_address(const struct catalog_item *item)
+/* A value from catalog_shared_new(). Its strings are stored behind it. */
+struct dns_entry {
+    const char *node, *node_address;
+    const char *id, *address; /* The instance's own; its address may be empty */
+    const char *place;        /* The address that clients get: one of the two above */
+    /* An enum address_kind in the highest bits, and a hash of `place` below. */
+    uint64_t place_key;
+    uint16_t port, weight;
+    bool node_has_meta; /* The metadata may be large, so it is looked up in the catalog */
+};
+
+static struct catalog_key by_place(const void *member)
 {
-    return (struct catalog_key){.lease = item->lease, .texts = {item->name, item->node, item->id}};
+    const struct dns_entry *entry = member;
+    return (struct catalog_key){.number = entry->place_key,
+                                .texts = {entry->place, entry->node, entry->id}};
+}
+
+static struct catalog_key by_node(const void *member)
+{
+    const struct catalog_item *node = member;
+    return (struct catalog_key){.texts = {node->node}};
+}
+
+static catalog_key_of key_of(enum group_kind kind)
+{
+    return kind == GROUP_NODE_SUFFIX ? by_node : by_place;
 }
 
 static int group_order(const void *first, const void *second)
@@ -93,27 +114,24 @@ static struct group *group_new(struct dns_catalog *index, const struct group_nam
 }
 
 /* Adds a member to a group, or removes it. Returns false if memory runs out. */
-typedef bool group_edit(struct dns_catalog *index, struct group_name wanted,
-                        const struct catalog_item *member);
+typedef bool group_edit(struct dns_catalog *index, struct group_name wanted, const void *member);
 
-static bool member_add(struct dns_catalog *index, struct group_name wanted,
-                       const struct catalog_item *member)
+static bool member_add(struct dns_catalog *index, struct group_name wanted, const void *member)
 {
     struct group *group = group_find(index, &wanted);
     if (group == NULL) {
         group = group_new(index, &wanted);
     }
-    return group != NULL && catalog_tree_put(&group->members, by_address, member);
+    return group != NULL && catalog_tree_put(&group->members, key_of(wanted.kind), member);
 }
 
-static bool member_remove(struct dns_catalog *index, struct group_name wanted,
-                          const struct catalog_item *member)
+static bool member_remove(struct dns_catalog *index, struct group_name wanted, const void *member)
 {
     struct group *group = group_find(index, &wanted);
     if (group == NULL) {
         return true;
     }
-    if (!catalog_tree_remove(&group->members, by_address, member)) {
+    if (!catalog_tree_remove(&group->members, key_of(wanted.kind), member)) {
         return false;
     }
     if (group->members == NULL) {
@@ -124,8 +142,8 @@ static bool member_remove(struct dns_catalog *index, struct group_name wanted,
 }
 
 /* Edits the group of each suffix of name.text that follows a dot. */
-static bool suffixes_edit(struct dns_catalog *index, struct group_name name,
-                          const struct catalog_item *member, group_edit *edit)
+static bool suffixes_edit(struct dns_catalog *index, struct group_name name, const void *member,
+                          group_edit *edit)
 {
     for (const char *dot = strchr(name.text, '.'); dot != NULL; dot = strchr(dot + 1, '.')) {
         name.text = dot + 1;
@@ -138,13 +156,47 @@ static bool suffixes_edit(struct dns_catalog *index, struct group_name name,
 
 /* ---- Following the catalog ---- */
 
-static uint64_t address_key(const struct dns_place *place)
+static uint64_t place_key(const struct dns_place *place)
 {
     const uint64_t kind = place->family == AF_INET    ? ADDRESS_IPV4
                           : place->family == AF_INET6 ? ADDRESS_IPV6
                                                       : ADDRESS_HOST;
     const uint64_t hash = XXH3_64bits(place->text, strlen(place->text));
     return kind << ADDRESS_HASH_BITS | hash >> (64 - ADDRESS_HASH_BITS);
+}
+
+/* Returns the entry of an instance whose address for clients is `place`, or NULL if memory runs
+ * out. */
+static const struct dns_entry *entry_new(const struct catalog_item *node,
+                                         const struct catalog_item *service,
+                                         const struct dns_place *place, uint64_t weight)
+{
+    struct dns_entry entry = {.node = node->node,
+                              .node_address = node->address,
+                              .id = service->id,
+                              .address = service->address,
+                              .place = place->text,
+                              .place_key = place_key(place),
+                              .port = (uint16_t)service->port,
+                              .weight = (uint16_t)weight,
+                              .node_has_meta = node->meta.n > 0};
+    const char **texts[] = {&entry.node, &entry.node_address, &entry.id, &entry.address,
+                            &entry.place};
+    size_t bytes = sizeof(entry);
+    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
+        bytes += strlen(*texts[i]) + 1;
+    }
+    struct dns_entry *copy = catalog_shared_new(bytes);
+    if (copy == NULL) {
+        return NULL;
+    }
+    char *at = (char *)(copy + 1);
+    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
+        *texts[i] = memcpy(at, *texts[i], strlen(*texts[i]) + 1);
+        at += strlen(at) + 1;
+    }
+    *copy = entry;
+    return copy;
 }
 
 /* Edits all groups of an instance of `catalog`. `service` may be NULL. */
@@ -165,17 +217,9 @@ static bool instance_edit(struct dns_catalog *index, const struct catalog *catal
     if (place.family == AF_UNSPEC && !dns_is_host_name(place.text)) {
         return true; /* No record can hold this address */
     }
-    const struct catalog_item *entry = catalog_item_copy(&(struct catalog_item){
-        .node = node->node,
-        .details = node->address,
-        .flags = node->meta.n > 0 ? ENTRY_NODE_HAS_META : 0,
-        .id = service->id,
-        .name = place.text,
-        .lease = address_key(&place),
-        .address = service->address,
-        .port = service->port,
-        .weight_passing =
-            status == CATALOG_PASSING ? service->weight_passing : service->weight_warning});
+    const struct dns_entry *entry =
+        entry_new(node, service, &place,
+                  status == CATALOG_PASSING ? service->weight_passing : service->weight_warning);
     bool is_done =
         entry != NULL && edit(index, (struct group_name){GROUP_SERVICE, service->name, ""}, entry);
     const char *tag = service->tags.first;
@@ -188,7 +232,7 @@ static bool instance_edit(struct dns_catalog *index, const struct catalog *catal
                   suffixes_edit(index, (struct group_name){GROUP_TAG_SUFFIX, service->name, tag},
                                 entry, edit);
     }
-    catalog_item_release(entry);
+    catalog_shared_release(entry);
     return is_done;
 }
 
@@ -286,16 +330,16 @@ static struct dns_instance instance_of_node(const struct catalog_item *node)
 }
 
 static struct dns_instance instance_of_entry(const struct dns_catalog *index,
-                                             const struct catalog_item *entry)
+                                             const struct dns_entry *entry)
 {
-    struct dns_instance instance = {.node = entry->node, .node_address = entry->details};
-    if (entry->flags == ENTRY_NODE_HAS_META) {
+    struct dns_instance instance = {.node = entry->node, .node_address = entry->node_address};
+    if (entry->node_has_meta) {
         instance =
             instance_of_node(catalog_find(&index->catalog, CATALOG_NODES, entry->node, NULL));
     }
     instance.address = entry->address;
-    instance.port = (uint16_t)entry->port;
-    instance.weight = (uint16_t)entry->weight_passing;
+    instance.port = entry->port;
+    instance.weight = entry->weight;
     return instance;
 }
 
@@ -316,25 +360,25 @@ static size_t servers_pick(const struct dns_catalog *index, const struct catalog
 /* Returns the number of entries whose kind of address is at most `kind`. */
 static size_t kind_end(const struct catalog_tree *entries, uint64_t kind)
 {
-    const struct catalog_key last = {.lease = ((kind + 1) << ADDRESS_HASH_BITS) - 1};
-    return catalog_tree_count_upto(entries, by_address, last);
+    const struct catalog_key last = {.number = ((kind + 1) << ADDRESS_HASH_BITS) - 1};
+    return catalog_tree_count_upto(entries, by_place, last);
 }
 
-static bool is_same_address(const struct catalog_item *a, const struct catalog_item *b)
+static bool is_same_address(const struct dns_entry *a, const struct dns_entry *b)
 {
-    return a->lease == b->lease && strcasecmp(a->name, b->name) == 0;
+    return a->place_key == b->place_key && strcasecmp(a->place, b->place) == 0;
 }
 
 /* Returns the position after the last entry that has the same address as the one at `position`. */
 static size_t address_end(const struct catalog_tree *entries, size_t position)
 {
-    const struct catalog_item *entry = catalog_tree_at(entries, position);
+    const struct dns_entry *entry = catalog_tree_at(entries, position);
     if (position + 1 == catalog_tree_size(entries) ||
         !is_same_address(entry, catalog_tree_at(entries, position + 1))) {
         return position + 1;
     }
-    const struct catalog_key address = {.lease = entry->lease, .texts = {entry->name}};
-    return catalog_tree_count_upto(entries, by_address, address);
+    const struct catalog_key address = {.number = entry->place_key, .texts = {entry->place}};
+    return catalog_tree_count_upto(entries, by_place, address);
 }
 
 /* Picks one entry for each of up to `most` addresses among the positions [from, to), starting at a
@@ -343,7 +387,7 @@ static size_t distinct_pick(const struct dns_catalog *index, const struct catalo
                             size_t from, size_t to, size_t most, struct dns_instance *ret_instances)
 {
     size_t position = from + (size_t)random() % (to - from), n = 0;
-    const struct catalog_item *first = catalog_tree_at(entries, position), *entry = first;
+    const struct dns_entry *first = catalog_tree_at(entries, position), *entry = first;
     do {
         if (n == most) {
             return n + 1;

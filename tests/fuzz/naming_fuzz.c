@@ -127,7 +127,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (catalog_item_decode(data, size, &item)) {
         const struct catalog_item *copy = catalog_item_copy(&item);
         assert(catalog_item_equal(&item, copy));
-        catalog_item_release(copy);
+        catalog_shared_release(copy);
     }
     static const struct catalog members;
     uint64_t timer = CATALOG_TIMER_FIRST;

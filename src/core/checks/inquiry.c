@@ -94,7 +94,7 @@ void inquiry_open(struct inquiries *inquiries, struct inquiry *inquiry,
         return;
     }
     update_seats(inquiries);
-    *inquiry = (struct inquiry){.check = catalog_item_retain(check),
+    *inquiry = (struct inquiry){.check = catalog_shared_retain(check),
                                 .result = CATALOG_CRITICAL,
                                 .voter = inquiry->voter,
                                 .previous = inquiries->last,
@@ -109,7 +109,7 @@ void inquiry_close(struct inquiries *inquiries, struct inquiry *inquiry)
     if (inquiry->check != NULL) {
         *(inquiry->previous != NULL ? &inquiry->previous->next : &inquiries->first) = inquiry->next;
         *(inquiry->next != NULL ? &inquiry->next->previous : &inquiries->last) = inquiry->previous;
-        catalog_item_release(inquiry->check);
+        catalog_shared_release(inquiry->check);
         free(inquiry->cause);
         *inquiry = (struct inquiry){.voter = inquiry->voter};
     }

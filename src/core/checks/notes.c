@@ -17,7 +17,7 @@ bool notes_take(const struct catalog_item *check, const struct catalog_item *hea
     pthread_mutex_lock(&mutex);
     const struct catalog_item *before = catalog_find_same(&waiting, check);
     if (before != NULL) {
-        catalog_item_retain(before);
+        catalog_shared_retain(before);
     }
     /* An earlier note may have been written in vain, as into a full catalog. */
     const bool was_tried = before != NULL && before->created == check->created;
@@ -33,8 +33,8 @@ bool notes_take(const struct catalog_item *check, const struct catalog_item *hea
         catalog_free(&waiting);
     }
     pthread_mutex_unlock(&mutex);
-    catalog_item_release(before);
-    catalog_item_release(note);
+    catalog_shared_release(before);
+    catalog_shared_release(note);
     return differs && *check->output == '\0' && !was_tried;
 }
 

@@ -274,7 +274,7 @@ struct task *task_new(struct task_context *context, const struct catalog_item *c
     }
     task->run.ended = task_run_ended;
     task->context = context;
-    task->check = catalog_item_retain(check);
+    task->check = catalog_shared_retain(check);
     if (*check->output == '\0') {
         task->streak = check_streak_first(&task->definition);
         task->due_ms = clock_now_ms();
@@ -288,7 +288,7 @@ void task_drop(struct task *task)
 {
     run_forget(task->context->runs, &task->run);
     task_inquiry_close(task);
-    catalog_item_release(task->check);
+    catalog_shared_release(task->check);
     task->check = NULL;
     if (!task->is_writing) {
         json_decref(task->texts);
@@ -311,8 +311,8 @@ bool task_update(struct task *task, const struct catalog_item *check)
         strcmp(before->details, check->details) != 0) {
         return false;
     }
-    task->check = catalog_item_retain(check);
-    catalog_item_release(before);
+    task->check = catalog_shared_retain(check);
+    catalog_shared_release(before);
     return true;
 }
 

@@ -71,7 +71,7 @@ static struct witness_errand *errand_new(struct witness *witness, json_t *entry,
     if (errand != NULL) {
         *errand = (struct witness_errand){.run.ended = errand_ended,
                                           .ticket = ticket,
-                                          .check = catalog_item_retain(check),
+                                          .check = catalog_shared_retain(check),
                                           .is_urgent = is_urgent != 0,
                                           .waits = true,
                                           .vote = WITNESS_TAKEN};
@@ -84,7 +84,7 @@ static void errand_free(struct witness *witness, struct witness_errand *errand)
 {
     witness->n_waiting -= errand->waits;
     run_forget(witness->runs, &errand->run);
-    catalog_item_release(errand->check);
+    catalog_shared_release(errand->check);
     free(errand);
 }
 

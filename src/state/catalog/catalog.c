@@ -8,39 +8,46 @@
  * refused because the catalog is full, so it must never change. */
 #define ITEM_OVERHEAD_BYTES 320
 
-static struct catalog_key by_node(const struct catalog_item *item)
+static struct catalog_key by_node(const void *value)
 {
+    const struct catalog_item *item = value;
     return (struct catalog_key){.texts = {item->node}};
 }
 
-static struct catalog_key by_id(const struct catalog_item *item)
+static struct catalog_key by_id(const void *value)
 {
+    const struct catalog_item *item = value;
     return (struct catalog_key){.texts = {item->node, item->id}};
 }
 
-static struct catalog_key by_session(const struct catalog_item *item)
+static struct catalog_key by_session(const void *value)
 {
+    const struct catalog_item *item = value;
     return (struct catalog_key){.texts = {item->node, item->id}, .session = item->lease};
 }
 
-static struct catalog_key by_id_first(const struct catalog_item *item)
+static struct catalog_key by_id_first(const void *value)
 {
+    const struct catalog_item *item = value;
     return (struct catalog_key){.texts = {item->id, item->node}};
 }
 
-static struct catalog_key by_name(const struct catalog_item *item)
+static struct catalog_key by_name(const void *value)
 {
+    const struct catalog_item *item = value;
     return (struct catalog_key){.texts = {item->name, item->node, item->id}};
 }
 
-static struct catalog_key by_service(const struct catalog_item *item)
+static struct catalog_key by_service(const void *value)
 {
+    const struct catalog_item *item = value;
     return (struct catalog_key){.texts = {item->node, item->service, item->id}};
 }
 
-static struct catalog_key by_lease(const struct catalog_item *item)
+static struct catalog_key by_lease(const void *value)
 {
-    return (struct catalog_key){.lease = item->lease, .texts = {item->node, item->id}};
+    const struct catalog_item *item = value;
+    return (struct catalog_key){.number = item->lease, .texts = {item->node, item->id}};
 }
 
 static const catalog_key_of keys[CATALOG_INDEXES] = {
@@ -106,7 +113,7 @@ bool catalog_add(struct catalog *catalog, const struct catalog_item *item)
     const struct catalog_item *copy = catalog_item_copy(item);
     const bool done = copy != NULL && (catalog_find_same(catalog, copy) != NULL ||
                                        catalog_replace(catalog, NULL, copy));
-    catalog_item_release(copy);
+    catalog_shared_release(copy);
     return done;
 }
 
@@ -151,5 +158,5 @@ const struct catalog_item *catalog_find_same(const struct catalog *catalog,
 
 const struct catalog_item *catalog_find_lease(const struct catalog *catalog, uint64_t lease)
 {
-    return first_find(catalog, CATALOG_BY_LEASE, (struct catalog_key){.lease = lease});
+    return first_find(catalog, CATALOG_BY_LEASE, (struct catalog_key){.number = lease});
 }

@@ -50,7 +50,7 @@ static void change_make(struct catalog_txn *txn, const struct catalog_item *befo
         txn->failed = true;
         return;
     }
-    txn->changes[txn->n_changes++] = (struct catalog_change){catalog_item_retain(before), copy};
+    txn->changes[txn->n_changes++] = (struct catalog_change){catalog_shared_retain(before), copy};
     txn->failed = !catalog_replace(&txn->catalog, before, copy);
 }
 
@@ -400,8 +400,8 @@ void catalog_txn_end(struct catalog_txn *txn)
 void catalog_txn_free(struct catalog_txn *txn)
 {
     for (size_t i = 0; i < txn->n_changes; i++) {
-        catalog_item_release(txn->changes[i].before);
-        catalog_item_release(txn->changes[i].after);
+        catalog_shared_release(txn->changes[i].before);
+        catalog_shared_release(txn->changes[i].after);
     }
     free(txn->changes);
     catalog_free(&txn->catalog);

@@ -2,11 +2,8 @@
 #include "state/catalog/item.h"
 
 #include "base/bytes.h"
-#include "base/container.h"
 
-#include <stdatomic.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -19,13 +16,6 @@
 #define NUMBERS(X)       SHOWN_NUMBERS(X) X(lease) X(created) X(modified)
 #define TEXTS(X)         X(node) X(id) X(name) X(address) X(details) X(service) X(type) X(notes) X(output)
 /* clang-format on */
-
-struct copy {
-    struct catalog_item item;
-    _Atomic uint32_t references;
-    uint32_t n;
-    unsigned char bytes[];
-};
 
 const char *catalog_text_next(const char *text)
 {
@@ -158,44 +148,21 @@ bool catalog_item_equal(const struct catalog_item *a, const struct catalog_item 
     return equal;
 }
 
-/* ---- Reference-counted copies of items ---- */
-
-static struct copy *copy_of(const struct catalog_item *item)
-{
-    return container_of((struct catalog_item *)(uintptr_t)item, struct copy, item);
-}
+/* ---- Reference-counted copies of items: the struct, followed by its encoding ---- */
 
 const struct catalog_item *catalog_item_copy(const struct catalog_item *item)
 {
     const size_t n = catalog_item_size(item);
-    struct copy *copy = malloc(sizeof(*copy) + n);
-    if (copy == NULL) {
-        return NULL;
+    struct catalog_item *copy = catalog_shared_new(sizeof(*copy) + n);
+    if (copy != NULL) {
+        catalog_item_encode(item, copy + 1);
+        (void)members_get(copy + 1, n, copy);
     }
-    atomic_init(&copy->references, 1);
-    copy->n = (uint32_t)n;
-    catalog_item_encode(item, copy->bytes);
-    (void)members_get(copy->bytes, n, &copy->item);
-    return &copy->item;
-}
-
-const struct catalog_item *catalog_item_retain(const struct catalog_item *item)
-{
-    if (item != NULL) {
-        atomic_fetch_add(&copy_of(item)->references, 1);
-    }
-    return item;
-}
-
-void catalog_item_release(const struct catalog_item *item)
-{
-    if (item != NULL && atomic_fetch_sub(&copy_of(item)->references, 1) == 1) {
-        free(copy_of(item));
-    }
+    return copy;
 }
 
 const void *catalog_item_bytes(const struct catalog_item *item, size_t *ret_n)
 {
-    *ret_n = copy_of(item)->n;
-    return copy_of(item)->bytes;
+    *ret_n = catalog_shared_bytes(item) - sizeof(*item);
+    return item + 1;
 }

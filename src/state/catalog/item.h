@@ -8,6 +8,8 @@
 #ifndef TIERKV_STATE_CATALOG_ITEM_H
 #define TIERKV_STATE_CATALOG_ITEM_H
 
+#include "state/catalog/shared.h"
+
 #include <stddef.h>
 #include <stdint.h>
 
@@ -84,12 +86,9 @@ bool catalog_item_decode(const void *bytes, size_t n, struct catalog_item *ret_i
 /* Whether two items look the same to clients. Revisions and the lease are ignored. */
 bool catalog_item_equal(const struct catalog_item *a, const struct catalog_item *b);
 
-/* Returns an immutable, reference-counted copy, which the caller releases. Returns NULL if memory
+/* Returns an immutable copy, which the caller releases with catalog_shared_release(). Returns NULL if memory
  * runs out. */
 const struct catalog_item *catalog_item_copy(const struct catalog_item *item);
-/* Add or drop a reference to a result of catalog_item_copy. Both functions accept NULL. */
-const struct catalog_item *catalog_item_retain(const struct catalog_item *item);
-void catalog_item_release(const struct catalog_item *item);
 /* Returns the encoded bytes of a result of catalog_item_copy. */
 const void *catalog_item_bytes(const struct catalog_item *item, size_t *ret_n);
 

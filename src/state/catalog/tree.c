@@ -1,4 +1,4 @@
-/* A copy-on-write AVL tree of catalog items. Its nodes ("branches") are reference-counted, and
+/* A copy-on-write AVL tree. Its nodes ("branches") are reference-counted, and
  * shared between copies of the tree.
  *
  * A put or a removal descends recursively, copies each shared node on its path, and rebalances on
@@ -18,14 +18,14 @@ struct catalog_tree {
     _Atomic uint32_t references;
     int height;
     size_t size; /* Number of items in this subtree */
-    const struct catalog_item *item;
+    const void *item;
     struct catalog_tree *sides[2];
 };
 
 static int key_compare(const struct catalog_key *wanted, struct catalog_key key)
 {
-    if (wanted->lease != key.lease) {
-        return wanted->lease < key.lease ? -1 : 1;
+    if (wanted->number != key.number) {
+        return wanted->number < key.number ? -1 : 1;
     }
     for (size_t i = 0; i < 3 && wanted->texts[i] != NULL; i++) {
         const int order = strcasecmp(wanted->texts[i], key.texts[i]);
@@ -50,7 +50,7 @@ struct catalog_tree *catalog_tree_retain(struct catalog_tree *tree)
 void catalog_tree_release(struct catalog_tree *tree)
 {
     if (tree != NULL && atomic_fetch_sub(&tree->references, 1) == 1) {
-        catalog_item_release(tree->item);
+        catalog_shared_release(tree->item);
         catalog_tree_release(tree->sides[LEFT]);
         catalog_tree_release(tree->sides[RIGHT]);
         free(tree);
@@ -75,13 +75,13 @@ static void measures_set(struct catalog_tree *tree)
     tree->size = catalog_tree_size(tree->sides[LEFT]) + 1 + catalog_tree_size(tree->sides[RIGHT]);
 }
 
-static struct catalog_tree *branch_new(const struct catalog_item *item, struct catalog_tree *left,
+static struct catalog_tree *branch_new(const void *item, struct catalog_tree *left,
                                        struct catalog_tree *right)
 {
     struct catalog_tree *tree = malloc(sizeof(*tree));
     if (tree != NULL) {
         atomic_init(&tree->references, 1);
-        tree->item = catalog_item_retain(item);
+        tree->item = catalog_shared_retain(item);
         tree->sides[LEFT] = catalog_tree_retain(left);
         tree->sides[RIGHT] = catalog_tree_retain(right);
         measures_set(tree);
@@ -138,15 +138,14 @@ static bool branch_balance(struct catalog_tree **link)
     return (!is_bent || branch_rotate(&tree->sides[side], !side)) && branch_rotate(link, side);
 }
 
-static void item_replace(struct catalog_tree *tree, const struct catalog_item *item)
+static void item_replace(struct catalog_tree *tree, const void *item)
 {
-    const struct catalog_item *before = tree->item;
-    tree->item = catalog_item_retain(item);
-    catalog_item_release(before);
+    const void *before = tree->item;
+    tree->item = catalog_shared_retain(item);
+    catalog_shared_release(before);
 }
 
-bool catalog_tree_put(struct catalog_tree **tree, catalog_key_of key_of,
-                      const struct catalog_item *item)
+bool catalog_tree_put(struct catalog_tree **tree, catalog_key_of key_of, const void *item)
 {
     if (*tree == NULL) {
         *tree = branch_new(item, NULL, NULL);
@@ -164,8 +163,7 @@ bool catalog_tree_put(struct catalog_tree **tree, catalog_key_of key_of,
     return catalog_tree_put(&(*tree)->sides[order > 0], key_of, item) && branch_balance(tree);
 }
 
-bool catalog_tree_remove(struct catalog_tree **tree, catalog_key_of key_of,
-                         const struct catalog_item *item)
+bool catalog_tree_remove(struct catalog_tree **tree, catalog_key_of key_of, const void *item)
 {
     if (*tree == NULL) {
         return true;
@@ -194,7 +192,7 @@ bool catalog_tree_remove(struct catalog_tree **tree, catalog_key_of key_of,
 
 /* ---- Positions ---- */
 
-const struct catalog_item *catalog_tree_at(const struct catalog_tree *tree, size_t position)
+const void *catalog_tree_at(const struct catalog_tree *tree, size_t position)
 {
     assert(position < catalog_tree_size(tree));
     for (;;) {
@@ -237,12 +235,12 @@ static void rest_descend(struct rest *rest)
 }
 
 /* Returns the next item, or NULL at the end. rest->subtree must be empty. */
-static const struct catalog_item *rest_first(const struct rest *rest)
+static const void *rest_first(const struct rest *rest)
 {
     return rest->n_above > 0 ? rest->above[rest->n_above - 1]->item : NULL;
 }
 
-static const struct catalog_item *rest_take(struct rest *rest)
+static const void *rest_take(struct rest *rest)
 {
     const struct catalog_tree *node = rest->above[--rest->n_above];
     rest->subtree = node->sides[RIGHT];
@@ -250,8 +248,7 @@ static const struct catalog_item *rest_take(struct rest *rest)
 }
 
 /* Compares the keys of two items. NULL comes last. */
-static int item_order(const struct catalog_item *a, const struct catalog_item *b,
-                      catalog_key_of key_of)
+static int item_order(const void *a, const void *b, catalog_key_of key_of)
 {
     if (a == b) {
         return 0;
@@ -277,7 +274,7 @@ bool catalog_tree_differences(const struct catalog_tree *before, const struct ca
             return true;
         }
         const int order = item_order(rest_first(&old), rest_first(&new), key_of);
-        const struct catalog_item *old_item = NULL, *new_item = NULL;
+        const void *old_item = NULL, *new_item = NULL;
         if (order <= 0) {
             old_item = rest_take(&old);
         }

@@ -36,10 +36,10 @@ static int all_free(void **state)
 static void item_set(struct catalog_item item, bool exists)
 {
     const struct catalog_item *copy = catalog_item_copy(&item);
-    const struct catalog_item *old = catalog_item_retain(catalog_find_same(&catalog, copy));
+    const struct catalog_item *old = catalog_shared_retain(catalog_find_same(&catalog, copy));
     assert_true(catalog_replace(&catalog, old, exists ? copy : NULL));
-    catalog_item_release(old);
-    catalog_item_release(copy);
+    catalog_shared_release(old);
+    catalog_shared_release(copy);
 }
 
 static void node_set(const char *node, const char *address)

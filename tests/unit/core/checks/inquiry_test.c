@@ -115,8 +115,8 @@ static int tear_down(void **state)
         replica_operation_free(questions[i]);
         questions[i] = NULL;
     }
-    catalog_item_release(passing);
-    catalog_item_release(critical);
+    catalog_shared_release(passing);
+    catalog_shared_release(critical);
     return 0;
 }
 

@@ -20,7 +20,7 @@ static enum catalog_refusal step(enum catalog_verb verb, struct catalog_item ite
     const struct catalog_item *copy = catalog_item_copy(&item);
     txn.revision++;
     const enum catalog_refusal refusal = catalog_txn_step(&txn, verb, copy);
-    catalog_item_release(copy);
+    catalog_shared_release(copy);
     return refusal;
 }
 

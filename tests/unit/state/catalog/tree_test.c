@@ -9,8 +9,9 @@
 
 #define KEYS 200
 
-static struct catalog_key by_node(const struct catalog_item *item)
+static struct catalog_key by_node(const void *value)
 {
+    const struct catalog_item *item = value;
     return (struct catalog_key){.texts = {item->node}};
 }
 
@@ -22,7 +23,7 @@ static void key_set(struct catalog_tree **tree, unsigned key, uint64_t version)
     const struct catalog_item *item =
         catalog_item_copy(&(struct catalog_item){.node = name, .modified = version});
     assert_true((version != 0 ? catalog_tree_put : catalog_tree_remove)(tree, by_node, item));
-    catalog_item_release(item);
+    catalog_shared_release(item);
 }
 
 struct model {
