@@ -29,8 +29,8 @@ endif()
 
 tierkv_module(document/json tierkv_base PkgConfig::TIERKV_JANSSON)
 tierkv_module(document/flat tierkv_base PkgConfig::TIERKV_YAML)
-tierkv_module(document/schema tierkv_json tierkv_flat_documents PkgConfig::TIERKV_PCRE2)
-tierkv_module(document/tree tierkv_schema)
+tierkv_module(document/tree tierkv_json tierkv_flat_documents)
+tierkv_module(document/schema tierkv_document_tree PkgConfig::TIERKV_PCRE2)
 
 tierkv_module(runtime tierkv_base PRIVATE tierkv_flat_documents)
 tierkv_module(runtime/access_trace tierkv_runtime PkgConfig::TIERKV_OPENSSL)
@@ -62,7 +62,7 @@ tierkv_module(core/monitor tierkv_replica PkgConfig::TIERKV_XXHASH)
 tierkv_module(core/storage tierkv_backup tierkv_damage tierkv_replica)
 
 tierkv_module(front/dns tierkv_runtime resolv)
-tierkv_module(front/loop tierkv_document_tree tierkv_kv tierkv_damage tierkv_replica tierkv_watch PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL)
+tierkv_module(front/loop tierkv_schema tierkv_kv tierkv_damage tierkv_replica tierkv_watch PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL)
 # The loop, its checks of rules and its watches call each other, and so form one library.
 file(GLOB loop_parts CONFIGURE_DEPENDS front/rules/*.c front/watch/*.c)
 target_sources(tierkv_front PRIVATE ${loop_parts})
@@ -115,7 +115,7 @@ target_link_libraries(tierkvd PRIVATE tierkv_node tierkv_storage tierkv_api tier
 target_link_options(tierkvd PRIVATE "LINKER:--export-dynamic-symbol=tiers_policy_*"
                     "LINKER:--export-dynamic-symbol=tiers_rule_find")
 
-tierkv_module(client/cli/overlays tierkv_document_tree)
+tierkv_module(client/cli/overlays tierkv_schema)
 file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS client/cli/*.c)
 list(FILTER cli_sources EXCLUDE REGEX "/client/cli/overlays/")
 add_executable(tierkv ${cli_sources})

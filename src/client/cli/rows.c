@@ -8,7 +8,7 @@
 
 #include "base/array.h"
 #include "base/key.h"
-#include "document/tree/fields.h"
+#include "document/schema/fields.h"
 
 #include "client/cli/changes/patience.h"
 #include "client/cli/history/line_diff.h"

@@ -5,34 +5,16 @@
 #define TIERKV_DOCUMENT_SCHEMA_DOCUMENT_H
 
 #include "base/text.h"
+#include "document/tree/fault.h"
 
 #include <stddef.h>
 
 #define DOCUMENT_NAMES "json, yaml, properties or env"
 
-/* The formats of documents. The numeric values are stored on disk, so they must not change. */
-enum document_syntax {
-    DOCUMENT_NONE,
-    DOCUMENT_JSON,
-    DOCUMENT_YAML,
-    DOCUMENT_PROPERTIES,
-    DOCUMENT_ENV
-};
-
 /* Returns the format with this name, which is one of DOCUMENT_NAMES. Returns DOCUMENT_NONE for any other
  * name. */
 enum document_syntax document_syntax_named(const char *name);
 const char *document_syntax_name(enum document_syntax syntax);
-
-/* The location and message of an error or a warning. Both strings are UTF-8. */
-struct document_fault {
-    size_t line, column; /* Counted from 1; 0 if unknown */
-    bool has_pointer;    /* `pointer` is valid. An empty pointer means the whole document */
-    char pointer[256];   /* A JSON pointer to the error, or to an ancestor if that is too long */
-    char message[256];   /* The description, which never quotes the checked value */
-};
-
-enum document_result { DOCUMENT_FITS, DOCUMENT_BROKEN, DOCUMENT_NO_MEMORY };
 
 /* The violations that a value has before a change. A check accepts these in the value after the
  * change. Begin with zeros, check the first value, set `is_complete`, and check the second value.
@@ -63,7 +45,6 @@ size_t document_schema_bytes(const struct document_schema *schema);
 /* Frees a schema. `schema` may be NULL. */
 void document_schema_free(struct document_schema *schema);
 
-typedef void document_tell(const struct document_fault *doubt);
 /* Calls `tell` with a warning for each part of the schema that is valid, but checks nothing or is
  * probably a mistake for the format `syntax`. */
 void document_schema_doubt(const struct document_schema *schema, enum document_syntax syntax,

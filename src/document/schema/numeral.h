@@ -3,7 +3,7 @@
 #ifndef TIERKV_DOCUMENT_SCHEMA_NUMERAL_H
 #define TIERKV_DOCUMENT_SCHEMA_NUMERAL_H
 
-#include "document/schema/tree.h"
+#include "document/tree/tree.h"
 
 #define NUMERAL_DIVISOR_DIGITS_MAX 18
 

@@ -41,8 +41,8 @@
 #include "document/flat/format_flags.h"
 #include "document/flat/syntax.h"
 #include "document/schema/shorthand.h"
-#include "document/schema/time_limit.h"
 #include "document/schema/value_heuristics.h"
+#include "document/tree/time_limit.h"
 
 #include <stdio.h>
 

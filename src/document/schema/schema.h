@@ -4,6 +4,7 @@
 #ifndef TIERKV_DOCUMENT_SCHEMA_SCHEMA_H
 #define TIERKV_DOCUMENT_SCHEMA_SCHEMA_H
 
+#include "document/schema/document.h"
 #include "document/schema/keywords.h"
 #include "document/schema/numeral.h"
 #include "document/schema/pattern.h"

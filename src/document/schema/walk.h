@@ -4,8 +4,8 @@
 #ifndef TIERKV_DOCUMENT_SCHEMA_WALK_H
 #define TIERKV_DOCUMENT_SCHEMA_WALK_H
 
-#include "document/schema/time_limit.h"
-#include "document/schema/tree.h"
+#include "document/tree/time_limit.h"
+#include "document/tree/tree.h"
 
 #define WALK_STEPS_MAX  1000000
 #define WALK_STEP_BYTES 32  /* Reading this many bytes of a string or number costs one step */

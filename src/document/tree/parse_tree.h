@@ -14,7 +14,6 @@
 
 #include "document/flat/format_flags.h"
 #include "document/flat/syntax.h"
-#include "document/tree/fields.h"
 #include "document/tree/quoting.h"
 
 #define PARSE_TREE_DEPTH_MAX 128
@@ -131,6 +130,9 @@ bool parse_tree_opens_level(const struct setting *setting, size_t offset);
 bool parse_tree_loses_level(const struct setting *setting);
 /* Returns whether the bits that describe the setting's name stay below SETTING_SINGLE_NAMES. */
 bool parse_tree_has_room_for_quoting(const struct setting *setting);
+/* Sets the value's type for JSON and YAML output: a string if `is_string`, and otherwise unquoted.
+ */
+void document_type_set(struct setting *setting, bool is_string);
 /* Parses a file and adds its settings. */
 bool parse_tree_read(parse_tree_parser *parse, struct syntax_cursor *cursor,
                      struct settings *settings);

@@ -2,7 +2,7 @@
 #include "front/rules/rule_overrun.h"
 
 #include "base/clock.h"
-#include "document/schema/time_limit.h"
+#include "document/tree/time_limit.h"
 #include "runtime/log.h"
 #include "runtime/metrics.h"
 

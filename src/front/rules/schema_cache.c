@@ -1,7 +1,7 @@
 /* Keeps the compiled schemas of rules, within a limit on their memory. */
 #include "front/rules/schema_cache.h"
 
-#include "document/schema/time_limit.h"
+#include "document/tree/time_limit.h"
 
 #include <assert.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 
 #include "base/clock.h"
 #include "base/worker.h"
-#include "document/schema/time_limit.h"
+#include "document/tree/time_limit.h"
 #include "front/rules/rule_overrun.h"
 
 #include <stdio.h>

@@ -18,7 +18,7 @@
 #include "client/cli/rules/rulebook.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
-#include "document/schema/time_limit.h"
+#include "document/tree/time_limit.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 #ifndef TIERKV_CLIENT_CLI_OVERLAYS_FORMATS_H
 #define TIERKV_CLIENT_CLI_OVERLAYS_FORMATS_H
 
-#include "document/tree/fields.h"
+#include "document/schema/fields.h"
 
 #define FORMAT_NAMES "env, properties, json or yaml"
 

@@ -5,7 +5,7 @@
 #include "client/cli/rows.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/row.h"
-#include "document/schema/time_limit.h"
+#include "document/tree/time_limit.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Each kind of slow input ends at the time limit, or is refused before it. Without the limit, most
  * take seconds or minutes. */
-#include "document/schema/time_limit.h"
+#include "document/tree/time_limit.h"
 
 #include "base/text.h"
 #include "document/schema/document.h"

@@ -3,7 +3,7 @@
 #include "unit/front/server_fixture.h"
 
 #include "document/schema/rule.h"
-#include "document/schema/time_limit.h"
+#include "document/tree/time_limit.h"
 #include "front/loop/caller.h"
 #include "front/rules/write_gate.h"
 #include "lib/expect.h"

@@ -3,7 +3,7 @@
  * its scalar a string. */
 #include "base/number.h"
 #include "document/flat/syntax.h"
-#include "document/schema/tree.h"
+#include "document/tree/tree.h"
 
 #include <search.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* Assembles the keys that hold the *fields* of a document (document/schema/rule.h) into its text. The
  * command line does so to write a file. It and the server do so to check a whole schema. No I/O; any
  * thread may call. */
-#ifndef TIERKV_DOCUMENT_TREE_FIELDS_H
-#define TIERKV_DOCUMENT_TREE_FIELDS_H
+#ifndef TIERKV_DOCUMENT_SCHEMA_FIELDS_H
+#define TIERKV_DOCUMENT_SCHEMA_FIELDS_H
 
 #include "document/flat/syntax.h"
 #include "document/schema/rule.h"
@@ -13,9 +13,6 @@ struct setting *fields_add(struct settings *settings, const struct document_key 
 /* Gives the key's setting the type and nesting that the rule's schema wants. */
 void fields_type_apply(const struct document_rule *rule, const struct document_key *key,
                        struct setting *setting);
-/* Sets the value's type for JSON and YAML output: a string if `is_string`, and otherwise unquoted.
- */
-void document_type_set(struct setting *setting, bool is_string);
 
 /* Writes sorted settings as text, which the caller frees. Fails if the format cannot express a
  * setting; the error then names the setting. */

@@ -8,7 +8,7 @@
 #include "base/plain_text.h"
 #include "base/utf8.h"
 #include "document/json/body_value.h"
-#include "document/schema/tree.h"
+#include "document/tree/tree.h"
 
 #include <string.h>
 

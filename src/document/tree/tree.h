@@ -5,10 +5,10 @@
  * tree_close() moves the members from the stack into their parent. A YAML alias shares the members
  * of its anchor, so aliases are never expanded in memory.
  */
-#ifndef TIERKV_DOCUMENT_SCHEMA_TREE_H
-#define TIERKV_DOCUMENT_SCHEMA_TREE_H
+#ifndef TIERKV_DOCUMENT_TREE_TREE_H
+#define TIERKV_DOCUMENT_TREE_TREE_H
 
-#include "document/schema/document.h"
+#include "document/tree/fault.h"
 
 #include <stdint.h>
 

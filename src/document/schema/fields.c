@@ -1,5 +1,5 @@
 /* Turns keys into settings, and settings into the text of a document. */
-#include "document/tree/fields.h"
+#include "document/schema/fields.h"
 
 #include "base/utf8.h"
 #include "document/flat/format_flags.h"

@@ -1,13 +1,13 @@
 /* Builds and searches the tree of a parsed document, and manages its memory as an arena. See
  * tree.h. */
-#include "document/schema/tree.h"
+#include "document/tree/tree.h"
 
 #include "base/array.h"
 #include "base/number.h"
 #include "base/plain_text.h"
 #include "base/utf8.h"
 #include "document/flat/settings.h"
-#include "document/schema/time_limit.h"
+#include "document/tree/time_limit.h"
 
 #include <stdarg.h>
 #include <stdio.h>

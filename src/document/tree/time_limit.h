@@ -1,14 +1,14 @@
 /* Limits the processor time that one thread spends on one check or compilation. Waiting for a
  * processor or a disk does not count, so a busy machine exceeds no limit.
  *
- * Once the time is over, the parsers and the validator of this folder give up. Their result then
+ * Once the time is over, the parsers and the validator give up. Their result then
  * means nothing, so the caller must discard it if time_limit_end() returns false.
  *
  * The result depends on the machine. Never use a limit while applying an entry of the log.
  * All functions act on the calling thread. The process must leave SIGURG to this module.
  */
-#ifndef TIERKV_DOCUMENT_SCHEMA_TIME_LIMIT_H
-#define TIERKV_DOCUMENT_SCHEMA_TIME_LIMIT_H
+#ifndef TIERKV_DOCUMENT_TREE_TIME_LIMIT_H
+#define TIERKV_DOCUMENT_TREE_TIME_LIMIT_H
 
 #include <stdatomic.h>
 #include <stdint.h>

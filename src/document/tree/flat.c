@@ -2,7 +2,7 @@
  * "setting" is one name with its value. A .properties file may hold several documents, as in Spring
  * Boot. Each document becomes one object whose members are strings. */
 #include "document/flat/syntax.h"
-#include "document/schema/tree.h"
+#include "document/tree/tree.h"
 
 #include <stdlib.h>
 #include <string.h>

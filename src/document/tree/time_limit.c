@@ -3,7 +3,7 @@
  * A timer on the thread's own processor clock sends it a signal for each tick that it computes. The
  * handler counts the ticks, and sets a flag when the time is over. The work polls that flag.
  */
-#include "document/schema/time_limit.h"
+#include "document/tree/time_limit.h"
 
 #include <signal.h>
 #include <time.h>
