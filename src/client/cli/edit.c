@@ -10,7 +10,7 @@
 #include "client/cli/process/plain_command.h"
 #include "client/cli/rows.h"
 
-#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/overlay_format.h"
 #include "client/cli/rules/rulebook.h"
 
 #include <ctype.h>
@@ -189,8 +189,8 @@ static int draft_write(struct cli *cli, const struct draft *draft, const char *t
     struct settings_format_error error;
     bool is_nested = false;
 
-    if (format_is_json(draft->old, draft->old_len, &is_nested, &error) && is_nested &&
-        !format_is_json(text, n, &is_nested, &error)) {
+    if (overlay_format_is_json(draft->old, draft->old_len, &is_nested, &error) && is_nested &&
+        !overlay_format_is_json(text, n, &is_nested, &error)) {
         fprintf(stderr,
                 "tierkv: after your edit, %s\ntierkv: nothing was written; tierkv put writes any "
                 "text\n",

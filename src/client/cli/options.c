@@ -7,7 +7,7 @@
 #include "client/cli/options.h"
 
 #include "base/duration.h"
-#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/overlay_format.h"
 #include "client/library/call.h"
 #include "document/schema/document.h"
 
@@ -269,7 +269,7 @@ static const struct cli_option options[] = {
     {"into", 0, "PREFIX", KIND_TEXT, OWN(import, into), "import diff",
      "The names of the file or directory lie below PREFIX."},
     {"format", 0, "FORMAT", KIND_FORMAT, AT(format), "import diff export render",
-     FORMAT_NAMES ". Not needed if a file's name tells it."},
+     OVERLAY_FORMAT_NAMES ". Not needed if a file's name tells it."},
     {"dry-run", 0, NULL, KIND_FLAG, AT(dry_run), "import export revert rollback",
      "Print what would change, and write nothing. The server checks rights, limits and rules."},
     {"context", 0, "LINES", KIND_COUNT, AT(items), "diff import revert rollback",
@@ -497,8 +497,8 @@ static int option_take(struct cli *cli, const struct cli_option *option, const c
         return 0;
     case KIND_FORMAT:
         *(const char **)to = text;
-        if (format_named(text) == NULL) {
-            return value_error(option, FORMAT_NAMES, text);
+        if (overlay_format_named(text) == NULL) {
+            return value_error(option, OVERLAY_FORMAT_NAMES, text);
         }
         return 0;
     case KIND_LEVEL:

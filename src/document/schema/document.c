@@ -1,4 +1,4 @@
-/* The entry points for checking a value against a format and a JSON Schema. See form.h. Each format
+/* The entry points for checking a value against a format and a JSON Schema. See document.h. Each format
  * has its own parser, and all parsers build the same kind of tree. */
 #include "document/schema/document.h"
 

@@ -1,6 +1,6 @@
 /* Finds probable mistakes in a valid JSON Schema, and reports them as warnings ("doubts"). For
  * example, JSON Schema ignores unknown keywords, so a typo silently turns a check off. See
- * document_schema_doubt() in form.h. */
+ * document_schema_doubt() in document.h. */
 #include "base/nearest.h"
 #include "base/text.h"
 #include "document/schema/schema.h"

@@ -7,7 +7,7 @@
 #include "client/cli/delivery/variables.h"
 #include "client/cli/options.h"
 #include "client/cli/output_filter.h"
-#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/overlay_format.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -63,7 +63,7 @@ static int candidate_write(struct exec *exec)
     struct settings_format_error error;
     char *text;
     size_t n;
-    if (!format_write(format_named("env"), &exec->next, &text, &n, &error)) {
+    if (!overlay_format_write(overlay_format_named("env"), &exec->next, &text, &n, &error)) {
         fprintf(stderr, "tierkv: --check: %s\n", error.message);
         return CLI_NO;
     }

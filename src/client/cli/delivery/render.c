@@ -11,8 +11,8 @@
 #include "client/cli/delivery/variables.h"
 #include "client/cli/input_file.h"
 #include "client/cli/options.h"
-#include "client/cli/overlays/formats.h"
 #include "client/cli/overlays/layers.h"
+#include "client/cli/overlays/overlay_format.h"
 #include "client/cli/overlays/warning.h"
 #include "client/cli/rows.h"
 
@@ -26,7 +26,7 @@
 
 struct render {
     struct delivery_output output;
-    const struct format *format; /* The output format, or NULL if a template is used */
+    const struct overlay_format *format; /* The output format, or NULL if a template is used */
     /* The template's text, or NULL. It is reread only after SIGHUP, so that a half-saved template
      * is never delivered. */
     char *template;
@@ -48,7 +48,7 @@ static int layers_join(const struct render *render, const struct snapshot *snaps
                        struct settings *settings)
 {
     const struct cli *cli = render->output.cli;
-    if (render->format == format_named("env")) {
+    if (render->format == overlay_format_named("env")) {
         return variables_make(cli, snapshot, settings);
     }
     struct settings_format_error error;
@@ -69,7 +69,7 @@ static int text_write(struct render *render, const struct settings *settings, ch
         return template_fill(cli_delivery_options.template, render->template, settings, ret_text,
                              ret_n);
     }
-    if (!format_export(render->format, settings, ret_text, ret_n, &error)) {
+    if (!overlay_format_export(render->format, settings, ret_text, ret_n, &error)) {
         fprintf(stderr, "tierkv: %s: %s\n", cli->to, error.message);
         return CLI_NO;
     }
@@ -325,15 +325,16 @@ int cli_run_render(struct cli *cli, char **arguments, int n)
                                        .command = "render",
                                        .path = cli->to,
                                        .has_state = lstat(cli->to, &status) == 0},
-                            .format = cli->format != NULL ? format_named(cli->format)
+                            .format = cli->format != NULL ? overlay_format_named(cli->format)
                                       : cli_delivery_options.template == NULL
-                                          ? format_of_path(cli->to)
+                                          ? overlay_format_of_path(cli->to)
                                           : NULL};
     if (cli_delivery_options.template != NULL ? cli->format != NULL : render.format == NULL) {
-        return cli_usage_error("render needs either --template FILE or --format ", FORMAT_NAMES);
+        return cli_usage_error("render needs either --template FILE or --format ",
+                               OVERLAY_FORMAT_NAMES);
     }
     if ((cli_item(cli, "allow") != NULL || cli_item(cli, "keep-case") != NULL) &&
-        render.format != format_named("env")) {
+        render.format != overlay_format_named("env")) {
         return cli_usage_error("render takes --allow and --keep-case only with the format env", "");
     }
     if (render.output.has_state && !S_ISREG(status.st_mode)) {

@@ -6,9 +6,9 @@
 
 #include "client/cli/delivery/unsafe_variables.h"
 #include "client/cli/options.h"
-#include "client/cli/overlays/formats.h"
 #include "client/cli/overlays/layers.h"
 #include "client/cli/overlays/overlay.h"
+#include "client/cli/overlays/overlay_format.h"
 #include "client/cli/overlays/references.h"
 #include "client/cli/overlays/shape.h"
 #include "document/flat/syntax.h"

@@ -6,8 +6,8 @@
 #include "base/file.h"
 #include "client/cli/files/tree.h"
 #include "client/cli/options.h"
-#include "client/cli/overlays/formats.h"
 #include "client/cli/overlays/layers.h"
+#include "client/cli/overlays/overlay_format.h"
 #include "client/cli/rows.h"
 
 #include <dirent.h>
@@ -18,12 +18,12 @@
 
 #define FILE_MODE 0600
 
-static int text_print(const struct format *format, const struct settings *settings)
+static int text_print(const struct overlay_format *format, const struct settings *settings)
 {
     struct settings_format_error error;
     char *text = NULL;
     size_t n = 0;
-    if (!format_export(format, settings, &text, &n, &error)) {
+    if (!overlay_format_export(format, settings, &text, &n, &error)) {
         fprintf(stderr, "tierkv: %s\n", error.message);
         return CLI_FAILED;
     }
@@ -32,7 +32,7 @@ static int text_print(const struct format *format, const struct settings *settin
     return code;
 }
 
-static int properties_print(const struct format *format, const struct settings *settings)
+static int properties_print(const struct overlay_format *format, const struct settings *settings)
 {
     struct settings properties = {0};
     struct settings_format_error error;
@@ -109,7 +109,8 @@ static int folder_export(struct cli *cli, const char *folder, struct settings *s
     if (status != 0) {
         return cli_report(cli, status);
     }
-    const struct format *format = cli->to == NULL ? format_named(cli->format) : NULL;
+    const struct overlay_format *format =
+        cli->to == NULL ? overlay_format_named(cli->format) : NULL;
     if (transients.n_left_out > 0) {
         fprintf(stderr,
                 "tierkv: left out %zu key%s that an import would make permanent. Without --format "
@@ -126,7 +127,7 @@ static int folder_export(struct cli *cli, const char *folder, struct settings *s
     if (cli->to != NULL) {
         return directory_write(cli->to, settings);
     }
-    if (format == format_named("properties")) {
+    if (format == overlay_format_named("properties")) {
         return properties_print(format, settings);
     }
     return text_print(format, settings);

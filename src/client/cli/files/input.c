@@ -16,7 +16,7 @@
 #include "client/cli/files/tree.h"
 #include "client/cli/input_file.h"
 #include "client/cli/options.h"
-#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/overlay_format.h"
 #include "client/cli/overlays/shape.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/row.h"
@@ -86,7 +86,7 @@ static const char *dump_take(struct input *input)
 }
 
 /* Checks whether input->file is a dump, and sets input->is_dump if so. Returns an exit code. */
-static int dump_try(const struct cli *cli, const char *path, const struct format *format,
+static int dump_try(const struct cli *cli, const char *path, const struct overlay_format *format,
                     struct input *input)
 {
     struct dump *dump = &input->dump;
@@ -98,7 +98,7 @@ static int dump_try(const struct cli *cli, const char *path, const struct format
     const enum dump_kind kind = dump_kind(dump->sketch, &is_certain);
     const bool is_dump = kind != DUMP_NONE && (is_certain || cli->format == NULL);
     if (dump->is_broken) {
-        const bool is_json = format == NULL || format == format_named("json");
+        const bool is_json = format == NULL || format == overlay_format_named("json");
         input->is_broken_dump = is_dump && is_json && is_certain && cli->format == NULL;
         if (is_dump && is_json && input->file.n > EXPLAINED_BYTES_MAX) {
             return dump_break_report(dump);
@@ -136,11 +136,11 @@ static int dump_try(const struct cli *cli, const char *path, const struct format
 
 /* Gives the format of a file whose name does not tell it. Returns an exit code. */
 static int format_guess(const char *path, const char *bytes, size_t n,
-                        const struct format **ret_format)
+                        const struct overlay_format **ret_format)
 {
     struct settings_format_error error;
     char *text = NULL;
-    if (!format_decode(bytes, n, &text, &n, &error)) {
+    if (!overlay_format_decode(bytes, n, &text, &n, &error)) {
         return format_fail(path, &error);
     }
     const char *first = text + strspn(text, " \t\r\n");
@@ -149,10 +149,10 @@ static int format_guess(const char *path, const char *bytes, size_t n,
                                                                    SYNTAX_LETTERS) == 0);
     free(text);
     if (!is_json) {
-        return cli_file_fail(path, "its format is not known. Give --format " FORMAT_NAMES
+        return cli_file_fail(path, "its format is not known. Give --format " OVERLAY_FORMAT_NAMES
                                    ", or store it as one value: tierkv put KEY < FILE");
     }
-    *ret_format = format_named("json");
+    *ret_format = overlay_format_named("json");
     return CLI_OK;
 }
 
@@ -204,11 +204,11 @@ static int losses_judge(const char *path, const struct settings *settings)
 }
 
 /* Parses a file that is no dump into `settings`. `format` is NULL if it is not known. */
-static int file_parse(const char *path, const struct format *format, const char *bytes, size_t n,
-                      struct settings *settings, struct input *input)
+static int file_parse(const char *path, const struct overlay_format *format, const char *bytes,
+                      size_t n, struct settings *settings, struct input *input)
 {
     struct settings_format_error error;
-    if (format == NULL && format_stays_whole(path)) {
+    if (format == NULL && overlay_format_stays_whole(path)) {
         fprintf(stderr, "tierkv: %s: a TOML or INI file is one value, under its own name\n", path);
         if (settings_add(settings, basename(path), strlen(basename(path)), bytes, n) == NULL) {
             return cli_no_memory();
@@ -222,7 +222,7 @@ static int file_parse(const char *path, const struct format *format, const char 
         return cli_file_fail(path, SYNTAX_WEB_PAGE);
     }
     struct settings read;
-    if (!format_read(format, bytes, n, &read, &error)) {
+    if (!overlay_format_read(format, bytes, n, &read, &error)) {
         return format_fail(path, &error);
     }
     *settings = read;
@@ -232,27 +232,28 @@ static int file_parse(const char *path, const struct format *format, const char 
 
 /* Reads all of input->file into `bytes`, unless it has too many names. A file of an unknown format
  * can only be JSON. */
-static int counted_read(const struct format *format, struct input *input, char *bytes)
+static int counted_read(const struct overlay_format *format, struct input *input, char *bytes)
 {
     const size_t n = input->file.n;
     struct settings_format_error error;
     const int code = spool_read(&input->file, 0, bytes, n);
-    if (code != CLI_OK || (format == NULL && format_stays_whole(input->path))) {
+    if (code != CLI_OK || (format == NULL && overlay_format_stays_whole(input->path))) {
         return code;
     }
-    if (!format_names_check(format != NULL ? format : format_named("json"), bytes, n, &error)) {
+    if (!overlay_format_names_check(format != NULL ? format : overlay_format_named("json"), bytes,
+                                    n, &error)) {
         return format_fail(input->path, &error);
     }
     return spool_read(&input->file, 0, bytes, n);
 }
 
 /* Reads all of input->file into memory, and parses it. */
-static int settings_read(const char *path, const struct format *format, struct settings *settings,
-                         struct input *input)
+static int settings_read(const char *path, const struct overlay_format *format,
+                         struct settings *settings, struct input *input)
 {
     const size_t n = input->file.n;
     const enum input_file_kind kind =
-        format == NULL && format_stays_whole(path) ? INPUT_FILE_VALUE : INPUT_FILE_SETTINGS;
+        format == NULL && overlay_format_stays_whole(path) ? INPUT_FILE_VALUE : INPUT_FILE_SETTINGS;
     if (n > input_file_bytes_max(kind)) {
         return input_file_refuse(path, kind);
     }
@@ -336,9 +337,9 @@ static int path_read(const struct cli *cli, const char *path, struct settings *s
     if (code != CLI_OK) {
         return code;
     }
-    const struct format *format =
-        cli->format != NULL ? format_named(cli->format) : format_of_path(path);
-    if (format != NULL || !format_stays_whole(path)) {
+    const struct overlay_format *format =
+        cli->format != NULL ? overlay_format_named(cli->format) : overlay_format_of_path(path);
+    if (format != NULL || !overlay_format_stays_whole(path)) {
         code = dump_try(cli, path, format, input);
         if (code != CLI_OK || input->is_dump) {
             return code;

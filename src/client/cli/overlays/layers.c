@@ -103,12 +103,13 @@ static enum merger_pairing yaml_pairing_find(const struct traits *traits)
 }
 
 /* Chooses how documents are paired. Only YAML and .properties files can have several documents. */
-static enum merger_pairing pairing_find(const struct traits *traits, const struct format *format)
+static enum merger_pairing pairing_find(const struct traits *traits,
+                                        const struct overlay_format *format)
 {
-    if (format == format_named("yaml")) {
+    if (format == overlay_format_named("yaml")) {
         return yaml_pairing_find(traits);
     }
-    if (format == format_named("properties")) {
+    if (format == overlay_format_named("properties")) {
         return traits->has_object ? MERGER_BY_NUMBER : MERGER_BY_CONDITION;
     }
     return MERGER_BY_NUMBER;
@@ -477,9 +478,9 @@ bool layers_check_for_variables(const struct settings *layers, size_t n,
 /* Checks the layers, and merges them key by key. */
 static bool layers_merge_by_number(const struct merger *merger, const struct settings *layers,
                                    size_t n, const struct traits *traits,
-                                   const struct format *format, struct settings *joined)
+                                   const struct overlay_format *format, struct settings *joined)
 {
-    const bool is_yaml = format == format_named("yaml");
+    const bool is_yaml = format == overlay_format_named("yaml");
 
     if (format != NULL && !is_yaml && !single_documents_check(layers, n, merger->error)) {
         return false;
@@ -496,13 +497,13 @@ static bool layers_merge_by_number(const struct merger *merger, const struct set
     return ok;
 }
 
-bool layers_merge_as(const struct settings *layers, size_t n, const struct format *format,
+bool layers_merge_as(const struct settings *layers, size_t n, const struct overlay_format *format,
                      struct settings *joined, struct settings_format_error *ret_error)
 {
     const struct traits traits = traits_find(layers, n);
     struct merger merger = {.pairing = pairing_find(&traits, format),
                             .kind = format != NULL ? OVERLAY_NESTED : OVERLAY_FLAT,
-                            .is_dotted = format == format_named("properties"),
+                            .is_dotted = format == overlay_format_named("properties"),
                             .has_objects = traits.has_object,
                             .error = ret_error};
     bool ok;

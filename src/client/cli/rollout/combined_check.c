@@ -8,7 +8,7 @@
 #include "client/cli/rollout/combined_check.h"
 
 #include "base/number.h"
-#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/overlay_format.h"
 #include "client/cli/rollout/change_walk.h"
 #include "client/cli/rows.h"
 #include "client/cli/rules/field_types.h"
@@ -171,8 +171,8 @@ static int file_check(struct cli *cli, const struct document_rule *form,
     const int status = settings_gather(cli, form, earlier, later, &settings);
     *ret_is_broken =
         status == 0 && settings.n > 0 &&
-        (!format_write(format_named(document_syntax_name(form->syntax)), &settings, &text, &n,
-                       &error) ||
+        (!overlay_format_write(overlay_format_named(document_syntax_name(form->syntax)), &settings,
+                               &text, &n, &error) ||
          document_text_check(form->syntax, form->schema, text, n, &fault) != DOCUMENT_FITS);
     free(text);
     settings_free(&settings);

@@ -14,7 +14,7 @@
 #include "client/cli/rules/document.h"
 
 #include "base/text.h"
-#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/overlay_format.h"
 #include "client/cli/overlays/shape.h"
 #include "client/cli/rows.h"
 #include "client/cli/rules/field_types.h"
@@ -244,8 +244,8 @@ static int check_rendered_file(struct cli *cli, const json_t *rule,
     if (code != CLI_OK) {
         goto done;
     }
-    if (!format_write(format_named(document_syntax_name(form->syntax)), &future.settings, &text, &n,
-                      &error)) {
+    if (!overlay_format_write(overlay_format_named(document_syntax_name(form->syntax)),
+                              &future.settings, &text, &n, &error)) {
         code = unchecked_refuse(cli, rule, error.message);
         goto done;
     }

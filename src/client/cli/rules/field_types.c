@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "client/cli/access/access.h"
-#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/overlay_format.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/call.h"
 
@@ -15,11 +15,11 @@
  * folders use each value as a plain string. */
 static bool output_has_types(const struct cli *cli)
 {
-    const struct format *format = cli->format != NULL ? format_named(cli->format)
-                                  : cli->to != NULL && cli_delivery_options.template == NULL
-                                      ? format_of_path(cli->to)
-                                      : NULL;
-    return format != NULL && format != format_named("env");
+    const struct overlay_format *format = cli->format != NULL ? overlay_format_named(cli->format)
+                                          : cli->to != NULL && cli_delivery_options.template == NULL
+                                              ? overlay_format_of_path(cli->to)
+                                              : NULL;
+    return format != NULL && format != overlay_format_named("env");
 }
 
 /* Compiles the schemas that may apply to keys under `prefix`. */

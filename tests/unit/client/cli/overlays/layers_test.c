@@ -37,7 +37,8 @@ static struct settings layer_make(const struct shape *shape, size_t n, bool is_o
                  number, shape->tail, is_overlay ? "overlay" : "base");
         text_add_string(&file, document);
     }
-    assert_true(format_read(format_named(shape->format), file.bytes, file.n, &layer, &error));
+    assert_true(overlay_format_read(overlay_format_named(shape->format), file.bytes, file.n, &layer,
+                                    &error));
     free(file.bytes);
     return layer;
 }
@@ -48,7 +49,7 @@ static size_t searches_count(const struct shape *shape, size_t n)
     struct settings joined = {0};
     struct settings_format_error error = {0};
     n_searches = 0;
-    assert_true(layers_merge_as(layers, 2, format_named(shape->format), &joined, &error));
+    assert_true(layers_merge_as(layers, 2, overlay_format_named(shape->format), &joined, &error));
     assert_int_equal(joined.n, n * shape->n_settings);
     for (size_t i = 0; i < joined.n; i++) {
         assert_string_not_equal(joined.list[i].value, "base");
@@ -98,12 +99,12 @@ static size_t crowd_searches_count(const char *name, const char *separator, size
         text_add_string(&files[1], lines);
     }
     for (size_t i = 0; i < 2; i++) {
-        assert_true(
-            format_read(format_named(name), files[i].bytes, files[i].n, &layers[i], &error));
+        assert_true(overlay_format_read(overlay_format_named(name), files[i].bytes, files[i].n,
+                                        &layers[i], &error));
         free(files[i].bytes);
     }
     n_searches = 0;
-    assert_true(layers_merge_as(layers, 2, format_named(name), &joined, &error));
+    assert_true(layers_merge_as(layers, 2, overlay_format_named(name), &joined, &error));
     const size_t count = n_searches;
     assert_int_equal(joined.n, 2 * n + 2);
     for (size_t i = 0; i < joined.n; i++) {

@@ -1,7 +1,7 @@
 /* The format flags of keys from files: the layout that an import writes, and those that are stored. */
 #include "client/cli/overlays/shape.h"
 
-#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/overlay_format.h"
 #include "lib/test.h"
 
 #include <string.h>
@@ -15,7 +15,8 @@ static struct settings settings_of(const char *yaml)
     struct settings settings;
     struct settings_format_error error;
 
-    assert_true(format_read(format_named("yaml"), yaml, strlen(yaml), &settings, &error));
+    assert_true(
+        overlay_format_read(overlay_format_named("yaml"), yaml, strlen(yaml), &settings, &error));
     assert_int_equal(settings.n, 1);
     return settings;
 }

@@ -2,7 +2,7 @@
 #include "lib/test.h"
 
 #include "base/text.h"
-#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/overlay_format.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@ static void reads_bytes(const char *format, const void *bytes, size_t n, const c
     struct settings_format_error error = {0};
     struct text found = {0};
 
-    format_read(format_named(format), bytes, n, &settings, &error);
+    overlay_format_read(overlay_format_named(format), bytes, n, &settings, &error);
     assert_string_equal(error.message, "");
     for (size_t i = 0; i < settings.n; i++) {
         text_add_string(&found, settings.list[i].name);
@@ -47,7 +47,7 @@ static void refuses_bytes(const char *format, const void *bytes, size_t n, size_
     struct settings settings;
     struct settings_format_error error;
 
-    assert_false(format_read(format_named(format), bytes, n, &settings, &error));
+    assert_false(overlay_format_read(overlay_format_named(format), bytes, n, &settings, &error));
     error_check(&error, line, cause);
 }
 
@@ -68,7 +68,7 @@ static char *written(const char *format, const char *pairs, struct settings_form
         assert_non_null(
             settings_add(&settings, pairs, strcspn(pairs, "="), value, strcspn(value, "|")));
     }
-    format_write(format_named(format), &settings, &file, &n, ret_error);
+    overlay_format_write(overlay_format_named(format), &settings, &file, &n, ret_error);
     settings_free(&settings);
     return file;
 }
@@ -97,13 +97,13 @@ static void cannot_write(const char *format, const char *pairs, const char *caus
 
 TEST(the_file_name_tells_the_format)
 {
-    assert_ptr_equal(format_of_path("a/APP.YML"), format_named("yaml"));
-    assert_ptr_equal(format_of_path(".env"), format_named("env"));
-    assert_ptr_equal(format_of_path("a/.env.production"), format_named("env"));
-    assert_ptr_equal(format_of_path(".env.json"), format_named("json"));
-    assert_null(format_of_path(".env.d/app"));
-    assert_null(format_of_path("app.toml"));
-    assert_null(format_of_path("app.env.toml"));
+    assert_ptr_equal(overlay_format_of_path("a/APP.YML"), overlay_format_named("yaml"));
+    assert_ptr_equal(overlay_format_of_path(".env"), overlay_format_named("env"));
+    assert_ptr_equal(overlay_format_of_path("a/.env.production"), overlay_format_named("env"));
+    assert_ptr_equal(overlay_format_of_path(".env.json"), overlay_format_named("json"));
+    assert_null(overlay_format_of_path(".env.d/app"));
+    assert_null(overlay_format_of_path("app.toml"));
+    assert_null(overlay_format_of_path("app.env.toml"));
 }
 
 TEST(a_leading_mark_and_line_endings_change_nothing)
@@ -248,7 +248,8 @@ TEST(json_may_have_as_many_names_as_other_files)
         text_add(&file, member, (size_t)sprintf(member, ",\"%d\":{\"a\":1}", i));
     }
     text_add_string(&file, "}");
-    assert_true(format_read(format_named("json"), file.bytes, file.n, &settings, &error));
+    assert_true(
+        overlay_format_read(overlay_format_named("json"), file.bytes, file.n, &settings, &error));
     assert_int_equal(settings.n, 200001);
     settings_free(&settings);
     for (int i = 200001; i <= SETTINGS_NAMES_MAX; i++) {
@@ -271,7 +272,8 @@ static bool names_fit(const char *format, const char *head, const char *line, si
         text_add_string(&file, line);
     }
     text_add(&file, tail, strlen(tail) + 1);
-    const bool fits = format_names_check(format_named(format), file.bytes, file.n - 1, &error);
+    const bool fits =
+        overlay_format_names_check(overlay_format_named(format), file.bytes, file.n - 1, &error);
     free(file.bytes);
     return fits;
 }

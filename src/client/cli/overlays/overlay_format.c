@@ -1,6 +1,6 @@
 /* The table of configuration file formats, and the functions that read and write a file in any of
  * them. */
-#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/overlay_format.h"
 
 #include "base/utf8.h"
 #include "client/cli/overlays/dotted.h"
@@ -14,7 +14,7 @@
 #include <string.h>
 #include <strings.h>
 
-struct format {
+struct overlay_format {
     /* The format's two names, which are also recognized as file extensions. */
     const char *name, *alias;
     syntax_reader *read;
@@ -22,14 +22,14 @@ struct format {
     bool may_be_latin1;
 };
 
-static const struct format formats[] = {
+static const struct overlay_format formats[] = {
     {"env", "dotenv", syntax_read_env, syntax_write_env, false},
     {"properties", "props", syntax_read_properties, syntax_write_properties, true},
     {"json", "jsonc", document_read_json, document_write_json, false},
     {"yaml", "yml", document_read_yaml, document_write_yaml, false},
 };
 
-const struct format *format_named(const char *name)
+const struct overlay_format *overlay_format_named(const char *name)
 {
     for (size_t i = 0; i < sizeof(formats) / sizeof(*formats); i++) {
         if (strcasecmp(name, formats[i].name) == 0 || strcasecmp(name, formats[i].alias) == 0) {
@@ -39,25 +39,25 @@ const struct format *format_named(const char *name)
     return NULL;
 }
 
-bool format_stays_whole(const char *path)
+bool overlay_format_stays_whole(const char *path)
 {
     const char *ending = strrchr(path, '.');
     return ending != NULL && (strcasecmp(ending, ".toml") == 0 || strcasecmp(ending, ".ini") == 0);
 }
 
-const struct format *format_of_path(const char *path)
+const struct overlay_format *overlay_format_of_path(const char *path)
 {
     const char *file = basename(path), *dot = strrchr(file, '.');
-    const struct format *format = dot != NULL ? format_named(dot + 1) : NULL;
+    const struct overlay_format *format = dot != NULL ? overlay_format_named(dot + 1) : NULL;
 
-    if (format != NULL || format_stays_whole(file)) {
+    if (format != NULL || overlay_format_stays_whole(file)) {
         return format;
     }
-    return strcasestr(file, ".env.") != NULL ? format_named("env") : NULL;
+    return strcasestr(file, ".env.") != NULL ? overlay_format_named("env") : NULL;
 }
 
-bool format_decode(const char *bytes, size_t n, char **ret_text, size_t *ret_n,
-                   struct settings_format_error *ret_error)
+bool overlay_format_decode(const char *bytes, size_t n, char **ret_text, size_t *ret_n,
+                           struct settings_format_error *ret_error)
 {
     struct text text = {0};
 
@@ -70,8 +70,8 @@ bool format_decode(const char *bytes, size_t n, char **ret_text, size_t *ret_n,
     return true;
 }
 
-bool format_read(const struct format *format, const char *bytes, size_t n,
-                 struct settings *ret_settings, struct settings_format_error *ret_error)
+bool overlay_format_read(const struct overlay_format *format, const char *bytes, size_t n,
+                         struct settings *ret_settings, struct settings_format_error *ret_error)
 {
     const bool is_read =
         syntax_file_read(format->read, format->may_be_latin1, bytes, n, ret_settings, ret_error);
@@ -85,14 +85,14 @@ bool format_read(const struct format *format, const char *bytes, size_t n,
     return is_read;
 }
 
-bool format_names_check(const struct format *format, char *bytes, size_t n,
-                        struct settings_format_error *ret_error)
+bool overlay_format_names_check(const struct overlay_format *format, char *bytes, size_t n,
+                                struct settings_format_error *ret_error)
 {
     return syntax_file_names_check(format->read, bytes, n, ret_error);
 }
 
-bool format_write(const struct format *format, const struct settings *settings, char **ret_text,
-                  size_t *ret_n, struct settings_format_error *ret_error)
+bool overlay_format_write(const struct overlay_format *format, const struct settings *settings,
+                          char **ret_text, size_t *ret_n, struct settings_format_error *ret_error)
 {
     return fields_write(format->write, settings, ret_text, ret_n, ret_error);
 }
@@ -126,7 +126,7 @@ static bool is_ambiguous(const struct setting *setting)
 }
 
 /* Returns the reason why the format would change the setting's meaning, or else NULL. */
-static const char *loss_of(const struct format *format, const struct setting *setting)
+static const char *loss_of(const struct overlay_format *format, const struct setting *setting)
 {
     if (format->write != syntax_write_env && settings_format_has_references(setting)) {
         return "refers to a variable, which only --format env and exec can express. If it is "
@@ -139,8 +139,8 @@ static const char *loss_of(const struct format *format, const struct setting *se
     return NULL;
 }
 
-bool format_export(const struct format *format, const struct settings *settings, char **ret_text,
-                   size_t *ret_n, struct settings_format_error *ret_error)
+bool overlay_format_export(const struct overlay_format *format, const struct settings *settings,
+                           char **ret_text, size_t *ret_n, struct settings_format_error *ret_error)
 {
     const struct setting *escaped = NULL;
 
@@ -155,7 +155,7 @@ bool format_export(const struct format *format, const struct settings *settings,
             escaped = setting;
         }
     }
-    if (!format_write(format, settings, ret_text, ret_n, ret_error)) {
+    if (!overlay_format_write(format, settings, ret_text, ret_n, ret_error)) {
         return false;
     }
     if (escaped != NULL) {
@@ -166,8 +166,8 @@ bool format_export(const struct format *format, const struct settings *settings,
     return true;
 }
 
-bool format_is_json(const char *text, size_t n, bool *ret_is_nested,
-                    struct settings_format_error *ret_error)
+bool overlay_format_is_json(const char *text, size_t n, bool *ret_is_nested,
+                            struct settings_format_error *ret_error)
 {
     struct body_range value;
     struct body_error error;

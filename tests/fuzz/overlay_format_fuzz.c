@@ -1,6 +1,6 @@
 /* Any bytes go to all four readers, and are also cut at each | into names and values. Every writer either refuses
  * the resulting settings, or writes a file that reads back as the same settings. */
-#include "client/cli/overlays/formats.h"
+#include "client/cli/overlays/overlay_format.h"
 #include "client/cli/overlays/shape.h"
 #include "document/tree/parse_tree.h"
 
@@ -50,7 +50,7 @@ static void round_trip(const struct settings *settings)
         struct settings again;
         char *text;
         size_t n;
-        if (!format_write(format_named(names[f]), settings, &text, &n, &error)) {
+        if (!overlay_format_write(overlay_format_named(names[f]), settings, &text, &n, &error)) {
             assert(strstr(error.message, "cannot write the key") != NULL);
             continue;
         }
@@ -58,7 +58,8 @@ static void round_trip(const struct settings *settings)
             free(text);
             continue;
         }
-        const bool is_read = format_read(format_named(names[f]), text, n, &again, &error);
+        const bool is_read =
+            overlay_format_read(overlay_format_named(names[f]), text, n, &again, &error);
         if (!is_read) {
             assert(strstr(error.message, "is nested too deeply") != NULL);
             free(text);
@@ -93,7 +94,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     for (size_t f = 0; f < FORMATS; f++) {
         struct settings_format_error error;
-        if (format_read(format_named(names[f]), (const char *)data, size, &settings, &error)) {
+        if (overlay_format_read(overlay_format_named(names[f]), (const char *)data, size, &settings,
+                                &error)) {
             round_trip(&settings);
             settings_free(&settings);
         } else {
