@@ -5,7 +5,9 @@
 #define TIERKV_API_ACCESS_FORM_H
 
 #include "front/http/authenticate.h"
+#include "front/http/fields.h"
 #include "front/http/respond.h"
+#include "security/password.h"
 
 #define FORM_PARTS_MAX 3
 
@@ -17,20 +19,20 @@ struct form_path {
 bool form_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t length,
                     struct form_path *ret_path);
 
-/* Parses the body as a JSON object. `members` lists the allowed fields, such as "user, password".
- * An empty body counts as an empty object. */
-json_t *form_body(h2o_req_t *req, struct loop *loop, const char *members);
-/* form_body_by() works like form_body(), but parses with `load` instead of json_loadb(). */
+/* Like fields_read(), for a body of at most 1 MiB that may have a secret. */
+struct fields_body *form_body(h2o_req_t *req, struct loop *loop, const struct body_field *fields,
+                              void *ret_struct);
+
+/* The field "password" with a new password. */
+#define FORM_PASSWORD_FIELD(STRUCT)                                                                \
+    BODY_FIELD("password", BODY_AS_TEXT, STRUCT, password), .min = 1, .max = PASSWORD_BYTES_MAX,   \
+                                                            .allowed = "a text of 1 to 1024 bytes"
+static_assert(PASSWORD_BYTES_MAX == 1024, "the message names the limit");
+
+/* Parses a body that form_body() has accepted, or a part of it, into a tree. `load` is json_loadb()
+ * or json_exact_load(). */
 typedef json_t *form_loader(const char *text, size_t n, size_t flags, json_error_t *ret_error);
-json_t *form_body_by(h2o_req_t *req, struct loop *loop, const char *members, form_loader *load);
-/* Checks that `object` is a JSON object that has only fields listed in `members`. `place` names the
- * object in the error message. */
-bool form_members_check(h2o_req_t *req, struct loop *loop, const json_t *object, const char *place,
-                        const char *members);
-/* Reads the field "password" of the body, and checks that its length is valid for a new password.
- */
-bool form_password(h2o_req_t *req, struct loop *loop, const json_t *body,
-                   h2o_iovec_t *ret_password);
+json_t *form_tree(h2o_req_t *req, struct loop *loop, struct body_slice text, form_loader *load);
 /* Answers 400 "invalid_body", and returns false. */
 bool form_refuse(h2o_req_t *req, struct loop *loop, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -45,9 +47,10 @@ static inline const char *form_string(const json_t *value)
     return text != NULL && *text != '\0' && strlen(text) == json_string_length(value) ? text : NULL;
 }
 
-static inline h2o_iovec_t form_text(const json_t *text)
+/* Whether the body has the member `name`, even as null. */
+static inline bool form_has(const struct fields_body *body, const char *name)
 {
-    return h2o_iovec_init(json_string_value(text), json_string_length(text));
+    return body_object_find(&body->object, name) != NULL;
 }
 
 #endif

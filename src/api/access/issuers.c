@@ -107,59 +107,40 @@ static bool is_short_text(const json_t *value)
     return form_string(value) != NULL && json_string_length(value) <= TEXT_BYTES_MAX;
 }
 
-static bool texts_check(h2o_req_t *req, struct loop *loop, const json_t *settings)
-{
-    static const char *const members[] = {"url", "audience", "client_id", "client_secret",
-                                          "name_claim"};
-    for (size_t i = 0; i < sizeof(members) / sizeof(*members); i++) {
-        const json_t *value = json_object_get(settings, members[i]);
-        if (value != NULL && !is_short_text(value)) {
-            return form_refuse(req, loop, "%s must be a text of 1 to %d bytes", members[i],
-                               TEXT_BYTES_MAX);
-        }
-    }
-    return true;
-}
+/* The settings as the table reads them. The stored settings are the body's own tree. */
+struct issuer_fields {
+    const char *url, *audience, *client_id, *name_claim;
+    struct body_slice scopes, audit_claims;
+    uint64_t longest_session_ms;
+    bool accept_unverified_email;
+};
 
-static bool scopes_are_valid(const json_t *scopes)
-{
-    for (size_t i = 0; i < json_array_size(scopes); i++) {
-        if (!is_short_text(json_array_get(scopes, i))) {
-            return false;
-        }
-    }
-    return json_is_array(scopes) && json_array_size(scopes) <= SCOPES_MAX;
-}
+#define FIELD(member, type) BODY_FIELD(#member, type, struct issuer_fields, member)
+#define TEXT_ALLOWED        "a text of 1 to 1024 bytes"
+#define TEXT_FIELD(member)                                                                         \
+    FIELD(member, BODY_AS_STRING), .min = 1, .max = TEXT_BYTES_MAX, .allowed = TEXT_ALLOWED
+#define SCOPES_ALLOWED       "a list of at most 32 texts"
+#define AUDIT_CLAIMS_ALLOWED "a list of at most 16 names, each of 1 to 128 bytes"
 
-static bool audit_claims_are_valid(const json_t *names)
-{
-    for (size_t i = 0; i < json_array_size(names); i++) {
-        const char *name = form_string(json_array_get(names, i));
-        if (name == NULL || !grants_name_valid(name, strlen(name))) {
-            return false;
-        }
-    }
-    return json_is_array(names) && json_array_size(names) <= CLAIMS_MAX;
-}
+static const struct body_field issuer_fields[] = {
+    {TEXT_FIELD(url)},
+    {TEXT_FIELD(audience)},
+    {TEXT_FIELD(client_id)},
+    {.name = "client_secret"},
+    {TEXT_FIELD(name_claim)},
+    {FIELD(scopes, BODY_AS_STRINGS), .max = SCOPES_MAX, .allowed = SCOPES_ALLOWED},
+    {.name = "authority"},
+    {.name = "keys"},
+    {FIELD(longest_session_ms, BODY_AS_INTEGER), .min = SESSION_MS_MIN, .max = SESSION_MS_MAX,
+     .allowed = "a whole number of milliseconds, from 1 second to 30 days"},
+    {FIELD(audit_claims, BODY_AS_STRINGS), .max = CLAIMS_MAX, .allowed = AUDIT_CLAIMS_ALLOWED},
+    {FIELD(accept_unverified_email, BODY_AS_FLAG)},
+    {.name = "nested"},
+    {0}};
 
-/* Returns what is wrong with the settings for sessions, the audit trail and addresses, or NULL. */
-static const char *options_fault(const json_t *settings)
+static bool is_scope(const char *, size_t n)
 {
-    const json_t *longest = json_object_get(settings, "longest_session_ms");
-    const json_t *audit_claims = json_object_get(settings, "audit_claims");
-    const json_t *accepts = json_object_get(settings, "accept_unverified_email");
-    if (longest != NULL && (json_integer_value(longest) < SESSION_MS_MIN ||
-                            json_integer_value(longest) > SESSION_MS_MAX)) {
-        return "longest_session_ms must be a whole number of milliseconds, from 1 second to 30 "
-               "days";
-    }
-    if (audit_claims != NULL && !audit_claims_are_valid(audit_claims)) {
-        return "audit_claims must be a list of at most 16 names, each of 1 to 128 bytes";
-    }
-    if (accepts != NULL && !json_is_boolean(accepts)) {
-        return "accept_unverified_email must be true or false";
-    }
-    return NULL;
+    return n > 0 && n <= TEXT_BYTES_MAX;
 }
 
 /* Whether a JSON Web Key Set has a private or a symmetric key. */
@@ -175,28 +156,31 @@ static bool has_secret_key(const json_t *key_set)
     return false;
 }
 
-/* Returns what is wrong with settings that have passed texts_check(), or NULL. */
-static const char *settings_fault(const json_t *settings)
+/* Returns what is wrong with the settings, or NULL. `settings` has the hidden ones. */
+static const char *settings_fault(const struct issuer_fields *given, const json_t *settings)
 {
-    const h2o_iovec_t url = form_text(json_object_get(settings, "url"));
     const json_t *keys = json_object_get(settings, "keys");
-    const json_t *scopes = json_object_get(settings, "scopes");
+    const json_t *secret = json_object_get(settings, "client_secret");
     const json_t *authority = json_object_get(settings, "authority");
-    const bool has_client_id = json_object_get(settings, "client_id") != NULL;
-    if (url.len == 0) {
-        return "url is needed: the claim iss of the provider's tokens";
-    }
-    if (!text_begins(url.base, url.len, "https://") && (keys == NULL || has_client_id)) {
+    const bool has_client_id = given->client_id != NULL;
+    if (!text_begins(given->url, strlen(given->url), "https://") &&
+        (keys == NULL || has_client_id)) {
         return "url must begin with https://";
     }
-    if (!has_client_id && json_object_get(settings, "audience") == NULL) {
+    if (!has_client_id && given->audience == NULL) {
         return "audience or client_id is needed, so that tokens for other services are refused";
     }
-    if (!has_client_id && json_object_get(settings, "client_secret") != NULL) {
+    if (secret != NULL && !is_short_text(secret)) {
+        return "client_secret must be " TEXT_ALLOWED;
+    }
+    if (!has_client_id && secret != NULL) {
         return "client_secret needs client_id";
     }
-    if (scopes != NULL && !scopes_are_valid(scopes)) {
-        return "scopes must be a list of at most 32 texts";
+    if (!body_strings_all(given->scopes, is_scope)) {
+        return "scopes must be " SCOPES_ALLOWED;
+    }
+    if (!body_strings_all(given->audit_claims, grants_name_valid)) {
+        return "audit_claims must be " AUDIT_CLAIMS_ALLOWED;
     }
     if (authority != NULL && (form_string(authority) == NULL ||
                               strstr(form_string(authority), "-BEGIN CERTIFICATE-") == NULL)) {
@@ -209,7 +193,7 @@ static const char *settings_fault(const json_t *settings)
         return "keys must be a JSON Web Key Set, {\"keys\":[…]}, with an RSA key of at least 2048 "
                "bits or a P-256 key";
     }
-    return options_fault(settings);
+    return NULL;
 }
 
 /* ---- Changing issuers and trusts ---- */
@@ -231,10 +215,11 @@ static const char *json_text(h2o_req_t *req, struct loop *loop, const json_t *js
 
 /* A body may say "nested":true only if it names a nested claim. Returns false if it has sent an
  * error response. */
-static bool nested_check(h2o_req_t *req, struct loop *loop, const json_t *body, bool is_nested)
+static bool nested_check(h2o_req_t *req, struct loop *loop, const struct fields_body *body,
+                         bool is_nested)
 {
-    const json_t *nested = json_object_get(body, "nested");
-    if (nested != NULL && !(json_is_true(nested) && is_nested)) {
+    const struct body_member *nested = body_object_find(&body->object, "nested");
+    if (nested != NULL && !(body_member_is_true(nested) && is_nested)) {
         return form_refuse(req, loop,
                            "nested can only be true, for a claim whose name begins with a slash");
     }
@@ -286,22 +271,27 @@ void access_issuer_put_endpoint(const struct write_request *write)
                       "the settings of an issuer may have 128 KiB", RESPOND_OUTCOME_NOT_APPLIED);
         return;
     }
-    json_t *settings = form_body(req, loop,
-                                 "url, audience, client_id, client_secret, name_claim, scopes, "
-                                 "authority, keys, longest_session_ms, audit_claims, "
-                                 "accept_unverified_email, nested");
-    if (settings == NULL || !hidden_settings_keep(req, loop, form.parts[0], settings) ||
-        !texts_check(req, loop, settings)) {
+    struct issuer_fields given = {0};
+    const struct fields_body *body = form_body(req, loop, issuer_fields, &given);
+    if (body == NULL) {
         return;
     }
-    const char *fault = settings_fault(settings);
+    if (given.url == NULL) {
+        form_refuse(req, loop, "url is needed: the claim iss of the provider's tokens");
+        return;
+    }
+    json_t *settings =
+        form_tree(req, loop, (struct body_slice){req->entity.base, req->entity.len}, json_loadb);
+    if (settings == NULL || !hidden_settings_keep(req, loop, form.parts[0], settings)) {
+        return;
+    }
+    const char *fault = settings_fault(&given, settings);
     if (fault != NULL) {
         form_refuse(req, loop, "%s", fault);
         return;
     }
-    const char *name_claim = form_string(json_object_get(settings, "name_claim"));
-    const bool is_nested = name_claim != NULL && *name_claim == '/';
-    if (!nested_check(req, loop, settings, is_nested)) {
+    const bool is_nested = given.name_claim != NULL && *given.name_claim == '/';
+    if (!nested_check(req, loop, body, is_nested)) {
         return;
     }
     if (is_nested) {
@@ -390,21 +380,16 @@ static bool is_stored(const struct grants_issuer *issuer, const char *role, json
 /* Checks that a trust admits no strangers. With "force", the administrator says that one of its
  * claims names an owner. Returns false if it has sent an error response. */
 static bool owner_check(h2o_req_t *req, struct loop *loop, const struct grants_change *change,
-                        const json_t *body)
+                        json_t *claims, bool forces)
 {
     const struct grants_issuer *issuer = grants_issuer(loop_grants(loop), change->issuer);
-    const json_t *force = json_object_get(body, "force");
-    json_t *claims = json_object_get(body, "claims");
-    if (force != NULL && !json_is_boolean(force)) {
-        return form_refuse(req, loop, "force must be true or false");
-    }
     if (issuer == NULL) {
         return true; /* The change itself fails. */
     }
     if (issuer_claims_are_common(issuer, claims)) {
         return form_refuse(req, loop, COMMON_TRUST_TEXT);
     }
-    if (json_is_true(force) || has_owner_claim(claims) || is_stored(issuer, change->name, claims)) {
+    if (forces || has_owner_claim(claims) || is_stored(issuer, change->name, claims)) {
         return true;
     }
     return form_refuse(req, loop,
@@ -412,6 +397,26 @@ static bool owner_check(h2o_req_t *req, struct loop *loop, const struct grants_c
                        "repository or groups. If no other customer of the provider can get them, "
                        "add --force (\"force\":true)");
 }
+
+struct trust_fields {
+    const char *issuer;
+    const struct body_member *claims;
+    bool forces;
+};
+
+#define TRUST_FIELDS                                                                               \
+    {BODY_FIELD("issuer", BODY_AS_STRING, struct trust_fields, issuer), .min = 1,                  \
+     .is_required = true, .allowed = "the name of an issuer"},                                     \
+    {                                                                                              \
+        BODY_FIELD("claims", BODY_AS_MEMBER, struct trust_fields, claims)                          \
+    }
+
+static const struct body_field distrust_fields[] = {TRUST_FIELDS, {0}};
+static const struct body_field trust_fields[] = {
+    TRUST_FIELDS,
+    {.name = "nested"},
+    {BODY_FIELD("force", BODY_AS_FLAG, struct trust_fields, forces)},
+    {0}};
 
 static void trust_change(const struct write_request *write, enum grants_verb verb)
 {
@@ -421,29 +426,32 @@ static void trust_change(const struct write_request *write, enum grants_verb ver
     if (!form_path_read(req, loop, write->rest.base, write->rest.len, &form)) {
         return;
     }
-    const json_t *body = form_body(
-        req, loop, verb == GRANTS_ROLE_TRUST ? "issuer, claims, nested, force" : "issuer, claims");
+    struct trust_fields given = {0};
+    const struct fields_body *body =
+        form_body(req, loop, verb == GRANTS_ROLE_TRUST ? trust_fields : distrust_fields, &given);
     if (body == NULL) {
         return;
     }
     struct access_submission submission = {
-        .change = {.verb = verb,
-                   .name = form.parts[0],
-                   .issuer = form_string(json_object_get(body, "issuer"))}};
-    if (submission.change.issuer == NULL) {
-        form_refuse(req, loop, "issuer must be the name of an issuer");
-        return;
-    }
-    json_t *claims = json_object_get(body, "claims");
-    if (claims == NULL && verb == GRANTS_ROLE_DISTRUST) {
+        .change = {.verb = verb, .name = form.parts[0], .issuer = given.issuer}};
+    if (given.claims == NULL && verb == GRANTS_ROLE_DISTRUST) {
         access_submit(req, loop, &submission);
         return;
     }
+    json_t *claims = NULL;
+    if (given.claims != NULL && body_member_is_object(given.claims)) {
+        claims =
+            form_tree(req, loop, (struct body_slice){given.claims->value, given.claims->value_len},
+                      json_loadb);
+        if (claims == NULL) {
+            return;
+        }
+    }
     if (!claims_are_valid(claims)) {
         form_refuse(req, loop,
-                    "claims must have 1 to %d claims, each a text of 1 to %d bytes, such as "
-                    "{\"groups\":\"shop\"}",
-                    CLAIMS_MAX, TEXT_BYTES_MAX);
+                    "claims must have 1 to %d claims, each " TEXT_ALLOWED
+                    ", such as {\"groups\":\"shop\"}",
+                    CLAIMS_MAX);
         return;
     }
     if (!nested_check(req, loop, body, has_nested_claim(claims))) {
@@ -453,7 +461,7 @@ static void trust_change(const struct write_request *write, enum grants_verb ver
         submission.change.settings = "{\"nested\":true}";
     }
     if (verb == GRANTS_ROLE_TRUST) {
-        if (!owner_check(req, loop, &submission.change, body)) {
+        if (!owner_check(req, loop, &submission.change, claims, given.forces)) {
             return;
         }
         submission.warnings = form_keep(req, issuer_warnings_of_trust(claims));

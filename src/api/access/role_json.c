@@ -2,16 +2,8 @@
  * list of grants. A grant gives rights on one range of keys or service names. */
 #include "api/access/role_json.h"
 
-#include "base/base64.h"
 #include "base/key.h"
 #include "security/grant_json.h"
-
-#include <stdio.h>
-
-#define NAME_BYTES_MAX (GRANTS_BOUND_BYTES_MAX - 1)
-#define GRANT_MEMBERS                                                                              \
-    "allow, prefix, key, from, to, service, service_prefix, prefix_base64, key_base64, "           \
-    "from_base64, to_base64"
 
 /* ---- Encoding a role as JSON ---- */
 
@@ -25,16 +17,14 @@ json_t *role_json_write(const struct grants_role *role)
 
 /* ---- Parsing a role from a request's JSON body ---- */
 
-/* Converts a JSON array of right names into a bit mask. A NULL list gives 0. Returns false if
- * `list` is not an array, or has an element that names no right in the mask `known`. */
-static bool rights_read(const json_t *list, unsigned known, unsigned *ret_rights)
+/* Converts a list of right names into a bit mask. Returns false if a name is no right in the mask
+ * `known`. */
+static bool rights_read(struct body_slice names, unsigned known, unsigned *ret_rights)
 {
     *ret_rights = 0;
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const h2o_iovec_t name = form_text(json_array_get(list, i));
+    for (; names.n > 0; names.n--, names.at += strlen(names.at) + 1) {
         unsigned left = known;
-        while (left != 0 && !h2o_memis(name.base, name.len, grants_right_name(left),
-                                       strlen(grants_right_name(left)))) {
+        while (left != 0 && strcmp(names.at, grants_right_name(left)) != 0) {
             left &= left - 1;
         }
         if (left == 0) {
@@ -42,54 +32,33 @@ static bool rights_read(const json_t *list, unsigned known, unsigned *ret_rights
         }
         *ret_rights |= left & -left;
     }
-    return list == NULL || json_is_array(list);
+    return true;
 }
 
-/* Copies the string field `member`, or decodes the field `member` + "_base64", into the pool, and
- * appends a NUL. ret_bytes->base is NULL if the object has neither field. Returns false if it has
- * both, or if the value is invalid or too long. */
-static bool bytes_read(h2o_mem_pool_t *pool, const json_t *object, const char *member,
-                       size_t bytes_max, h2o_iovec_t *ret_bytes)
-{
-    char name[32];
-    snprintf(name, sizeof(name), "%s_base64", member);
-    const json_t *plain = json_object_get(object, member), *encoded = json_object_get(object, name);
-    const json_t *given = plain != NULL ? plain : encoded;
-    *ret_bytes = (h2o_iovec_t){0};
-    if (given == NULL) {
-        return true;
-    }
-    if (!json_is_string(given) || (plain != NULL && encoded != NULL)) {
-        return false;
-    }
-    h2o_iovec_t bytes = h2o_strdup(pool, json_string_value(given), json_string_length(given));
-    if (encoded != NULL && !base64_decode_in_place(bytes.base, bytes.len, &bytes.len)) {
-        return false;
-    }
-    bytes.base[bytes.len] = '\0';
-    *ret_bytes = bytes;
-    return bytes.len <= bytes_max;
-}
+struct grant_fields {
+    struct body_slice allow;
+    h2o_iovec_t names[GRANT_FORMS_N]; /* In the order of grant_forms */
+    h2o_iovec_t to;
+};
+
+#define NAME_FIELD(name, member, bytes_max)                                                        \
+    BODY_FIELD(name, BODY_AS_BYTES, struct grant_fields, member),                                  \
+        .max = (bytes_max), .allowed = "a text of at most 2048 bytes"
 
 /* Reads the range of keys or service names that a grant covers. Returns an error text, or NULL on
  * success. */
-static const char *range_read(h2o_mem_pool_t *pool, const json_t *object, struct grant *grant)
+static const char *range_read(h2o_mem_pool_t *pool, const struct grant_fields *given,
+                              struct grant *grant)
 {
-    h2o_iovec_t from = {0}, to;
+    h2o_iovec_t to = given->to;
     size_t chosen = 0, n = 0;
-    bool valid = bytes_read(pool, object, "to", GRANTS_BOUND_BYTES_MAX, &to);
-    for (size_t i = 0; i < GRANT_FORMS_N && valid; i++) {
-        h2o_iovec_t bytes;
-        valid = bytes_read(pool, object, grant_forms[i].member, NAME_BYTES_MAX, &bytes);
-        if (bytes.base != NULL) {
-            from = bytes;
+    for (size_t i = 0; i < GRANT_FORMS_N; i++) {
+        if (given->names[i].base != NULL) {
             chosen = i;
             n++;
         }
     }
-    if (!valid) {
-        return "has a name that is no text of at most 2048 bytes";
-    }
+    const h2o_iovec_t from = given->names[chosen];
     const enum grant_extent extent = grant_forms[chosen].extent;
     if (n != 1 || (to.base != NULL && extent != GRANT_RANGE) ||
         (extent == GRANT_ONE && from.len == 0)) {
@@ -114,34 +83,6 @@ static const char *range_read(h2o_mem_pool_t *pool, const json_t *object, struct
                : "is empty: to must come after from";
 }
 
-static bool grant_read(h2o_req_t *req, struct loop *loop, const json_t *object, size_t i,
-                       bool needs_rights, struct grant *grant)
-{
-    char place[32];
-    snprintf(place, sizeof(place), "grants[%zu]", i);
-    if (!form_members_check(req, loop, object, place, GRANT_MEMBERS)) {
-        return false;
-    }
-    const char *fault = range_read(&req->pool, object, grant);
-    if (fault != NULL) {
-        return form_refuse(req, loop, "%s %s", place, fault);
-    }
-    const bool of_keys = grant->space == GRANT_KEYS;
-    if (!rights_read(json_object_get(object, "allow"),
-                     of_keys ? GRANTS_RIGHTS_ON_KEYS | GRANTS_RIGHT_SCHEMA
-                             : GRANTS_RIGHT_READ | GRANTS_RIGHT_WRITE,
-                     &grant->rights) ||
-        (needs_rights && grant->rights == 0)) {
-        return form_refuse(req, loop, "%s.allow must be a list of %s", place,
-                           of_keys ? "read, write, watch, lock and schema" : "read and write");
-    }
-    if ((grant->rights & GRANTS_RIGHT_SCHEMA) != 0 && !grant_suits_schema(grant)) {
-        return form_refuse(req, loop, "%s allows schema, so it needs a prefix and must allow read",
-                           place);
-    }
-    return true;
-}
-
 /* Adds to grants[last] the rights of all earlier grants with the same range. They would be lost
  * otherwise, because a later grant replaces an earlier one with the same range. */
 static void rights_join(struct grant *grants, size_t last)
@@ -156,32 +97,87 @@ static void rights_join(struct grant *grants, size_t last)
     }
 }
 
+/* The list "grants" while it is parsed. */
+struct parsing {
+    h2o_mem_pool_t *pool;
+    bool needs_rights;
+    H2O_VECTOR(struct grant) grants;
+};
+
+static bool grant_read(struct body_reader *reader, const struct body_object *object, void *context)
+{
+    static const struct body_field fields[] = {
+        {BODY_FIELD("allow", BODY_AS_STRINGS, struct grant_fields, allow)},
+        {NAME_FIELD("key", names[0], GRANTS_BOUND_BYTES_MAX - 1)},
+        {NAME_FIELD("prefix", names[1], GRANTS_BOUND_BYTES_MAX - 1)},
+        {NAME_FIELD("from", names[2], GRANTS_BOUND_BYTES_MAX - 1)},
+        {NAME_FIELD("to", to, GRANTS_BOUND_BYTES_MAX)},
+        {NAME_FIELD("service", names[3], GRANTS_BOUND_BYTES_MAX - 1)},
+        {NAME_FIELD("service_prefix", names[4], GRANTS_BOUND_BYTES_MAX - 1)},
+        {0}};
+    struct parsing *parsing = context;
+    struct grant_fields given = {0};
+    struct grant grant = {0};
+
+    if (parsing->grants.size == GRANTS_ROLE_GRANTS_MAX) {
+        return body_reader_refuse(reader, "grants must be a list of at most %d objects",
+                                  GRANTS_ROLE_GRANTS_MAX);
+    }
+    if (!body_fields_read(reader, fields, object, &given)) {
+        return false;
+    }
+    const char *fault = range_read(parsing->pool, &given, &grant);
+    if (fault != NULL) {
+        return body_reader_refuse(reader, "the grant %s", fault);
+    }
+    const bool of_keys = grant.space == GRANT_KEYS;
+    if (!rights_read(given.allow,
+                     of_keys ? GRANTS_RIGHTS_ON_KEYS | GRANTS_RIGHT_SCHEMA
+                             : GRANTS_RIGHT_READ | GRANTS_RIGHT_WRITE,
+                     &grant.rights) ||
+        (parsing->needs_rights && grant.rights == 0)) {
+        return body_refuse(reader->error, 400, "invalid_body", "%s.allow must be a list of %s",
+                           reader->place,
+                           of_keys ? "read, write, watch, lock and schema" : "read and write");
+    }
+    if ((grant.rights & GRANTS_RIGHT_SCHEMA) != 0 && !grant_suits_schema(&grant)) {
+        return body_reader_refuse(
+            reader, "the grant allows schema, so it needs a prefix and must allow read");
+    }
+    h2o_vector_reserve(parsing->pool, &parsing->grants, parsing->grants.size + 1);
+    parsing->grants.entries[parsing->grants.size] = grant;
+    rights_join(parsing->grants.entries, parsing->grants.size++);
+    return true;
+}
+
 bool role_json_read(h2o_req_t *req, struct loop *loop, struct grants_change *change)
 {
     /* The name and the trusts are ignored, so that a role can be sent back as it was read. */
-    const json_t *body = form_body(req, loop, "allow, grants, name, trusts");
+    static const struct body_field fields[] = {
+        {BODY_FIELD("allow", BODY_AS_STRINGS, struct grant_fields, allow)},
+        {.name = "grants"},
+        {.name = "name"},
+        {.name = "trusts"},
+        {0}};
+    struct parsing parsing = {.pool = &req->pool,
+                              .needs_rights = change->verb != GRANTS_ROLE_REVOKE};
+    struct grant_fields given = {0};
+    struct fields_body *body = form_body(req, loop, fields, &given);
     if (body == NULL) {
         return false;
     }
-    const json_t *list = json_object_get(body, "grants");
-    if (!rights_read(json_object_get(body, "allow"), GRANTS_RIGHTS_ON_CLUSTER, &change->rights)) {
+    if (!rights_read(given.allow, GRANTS_RIGHTS_ON_CLUSTER, &change->rights)) {
         return form_refuse(req, loop,
                            "allow must be a list of monitor, join and admin; rights on keys stand "
                            "in grants");
     }
-    change->n_grants = json_array_size(list);
-    if ((list != NULL && !json_is_array(list)) || change->n_grants > GRANTS_ROLE_GRANTS_MAX) {
-        return form_refuse(req, loop, "grants must be a list of at most %d objects",
-                           GRANTS_ROLE_GRANTS_MAX);
+    /* A change has an array of grants, even if that is empty. */
+    h2o_vector_reserve(&req->pool, &parsing.grants, 1);
+    if (!body_elements_read(&body->reader, body_object_find(&body->object, "grants"), grant_read,
+                            &parsing)) {
+        return fields_refuse(req, loop, &body->error);
     }
-    struct grant *grants = h2o_mem_alloc_pool(&req->pool, (change->n_grants + 1) * sizeof(*grants));
-    change->grants = grants;
-    for (size_t i = 0; i < change->n_grants; i++) {
-        if (!grant_read(req, loop, json_array_get(list, i), i, change->verb != GRANTS_ROLE_REVOKE,
-                        &grants[i])) {
-            return false;
-        }
-        rights_join(grants, i);
-    }
+    change->grants = parsing.grants.entries;
+    change->n_grants = parsing.grants.size;
     return true;
 }

@@ -91,15 +91,16 @@ void access_auth_get_endpoint(h2o_req_t *req, struct loop *loop)
 
 void access_auth_put_endpoint(const struct write_request *write)
 {
-    h2o_req_t *req = write->req;
-    struct loop *loop = write->loop;
-    const json_t *body = form_body(req, loop, "enabled");
-    const json_t *enabled = json_object_get(body, "enabled");
-    if (json_is_boolean(enabled)) {
-        const struct access_submission submission = {
-            .change.verb = json_is_true(enabled) ? GRANTS_ENABLE : GRANTS_DISABLE};
-        access_submit(req, loop, &submission);
-    } else if (body != NULL) {
-        form_refuse(req, loop, "enabled must be true or false");
+    static const struct body_field fields[] = {{.name = "enabled",
+                                                .type = BODY_AS_FLAG,
+                                                .size = sizeof(bool),
+                                                .is_required = true,
+                                                .allowed = "true or false"},
+                                               {0}};
+    bool is_enabled = false;
+    if (form_body(write->req, write->loop, fields, &is_enabled) != NULL) {
+        const struct access_submission submission = {.change.verb = is_enabled ? GRANTS_ENABLE
+                                                                               : GRANTS_DISABLE};
+        access_submit(write->req, write->loop, &submission);
     }
 }

@@ -9,84 +9,71 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The fields that the body may have. name, team, version and usage are accepted so that a client
- * can send back the response of a GET. */
-#define FIELDS                                                                                     \
-    "prefix, suffix, format, schema, bytes, keys, write_bytes_per_second, secret, name, version, " \
-    "usage, team"
-
 static_assert(DOCUMENT_SOURCE_BYTES_MAX == RULE_BYTES_MAX,
               "a schema is shortened so that it fits a rule");
 
-struct body {
-    h2o_req_t *req;
-    struct loop *loop;
-    const json_t *object;
+struct given {
+    struct rule rule;
+    const char *name, *format;
+    const struct body_member *schema;
 };
 
-static const json_t *field(const struct body *body, const char *name)
-{
-    const json_t *value = json_object_get(body->object, name);
-    return json_is_null(value) ? NULL : value;
-}
+#define FIELD(name, type, member) BODY_FIELD(name, type, struct given, member), .is_nullable = true
+/* An explicit 0 is refused, because the client could mean "allow nothing" as well as "no limit". */
+#define LIMIT(name, member)                                                                        \
+    FIELD(name, BODY_AS_INTEGER, rule.member),                                                     \
+        .min = 1, .max = INT64_MAX, .allowed = "a whole number from 1 on; omit it for no limit"
 
-static bool is_c_string(const json_t *value)
-{
-    return json_is_string(value) && strlen(json_string_value(value)) == json_string_length(value);
-}
+/* name, team, version and usage are accepted so that a client can send back the response of a GET. */
+static const struct body_field fields[] = {
+    {FIELD("prefix", BODY_AS_STRING, rule.prefix), .max = RULE_PREFIX_BYTES_MAX,
+     .allowed = "a string of at most 2048 bytes, without NUL"},
+    {FIELD("suffix", BODY_AS_STRING, rule.suffix), .max = RULE_SUFFIX_BYTES_MAX,
+     .allowed = "a string of at most 64 bytes, without NUL"},
+    {FIELD("format", BODY_AS_STRING, format), .allowed = DOCUMENT_NAMES},
+    {FIELD("schema", BODY_AS_MEMBER, schema)},
+    {LIMIT("bytes", bytes_max)},
+    {LIMIT("keys", keys_max)},
+    {LIMIT("write_bytes_per_second", write_bytes_per_second)},
+    {FIELD("secret", BODY_AS_FLAG, rule.is_secret)},
+    {FIELD("name", BODY_AS_STRING, name)},
+    {.name = "version"},
+    {.name = "usage"},
+    {.name = "team"},
+    {0}};
+static_assert(RULE_PREFIX_BYTES_MAX == 2048 && RULE_SUFFIX_BYTES_MAX == 64,
+              "the messages name the limits");
 
-static bool text_read(const struct body *body, const char *name, size_t bytes_max, char **ret_text,
-                      size_t *ret_n)
-{
-    const json_t *value = field(body, name);
-    if (value != NULL && (!is_c_string(value) || json_string_length(value) > bytes_max)) {
-        return form_refuse(body->req, body->loop,
-                           "%s must be a string of at most %zu bytes, without NUL", name,
-                           bytes_max);
-    }
-    *ret_text = form_text(value).base;
-    *ret_n = form_text(value).len;
-    return true;
-}
-
-/* Reads an optional limit; an absent field gives 0, which means no limit. An explicit 0 is refused,
- * because the client could mean "allow nothing" as well as "no limit". */
-static bool limit_read(const struct body *body, const char *name, uint64_t *ret_limit)
-{
-    const json_t *value = field(body, name);
-    if (value != NULL && json_integer_value(value) < 1) {
-        return form_refuse(body->req, body->loop,
-                           "%s must be a whole number from 1 on; omit it for no limit", name);
-    }
-    *ret_limit = (uint64_t)json_integer_value(value);
-    return true;
-}
-
-/* Stores the optional field "schema" in rule->schema as compact text. Returns false if it has sent
+/* Stores the optional member "schema" in rule->schema as compact text. Returns false if it has sent
  * an error response. */
-static bool schema_read(const struct body *body, struct rule *rule)
+static bool schema_read(h2o_req_t *req, struct loop *loop, const struct body_member *schema,
+                        struct rule *rule)
 {
-    const json_t *schema = field(body, "schema");
     if (schema == NULL) {
         return true;
     }
     if (rule->syntax == DOCUMENT_NONE) {
-        return form_refuse(body->req, body->loop, "a schema needs a format: " DOCUMENT_NAMES);
+        return form_refuse(req, loop, "a schema needs a format: " DOCUMENT_NAMES);
     }
-    if (!json_is_object(schema) && !json_is_boolean(schema)) {
-        return form_refuse(body->req, body->loop,
+    if (schema->kind != BODY_BOOLEAN && !body_member_is_object(schema)) {
+        return form_refuse(req, loop,
                            "schema must be a JSON Schema itself: an object, true or false");
     }
-    char *text = document_source_write(json_object_get(body->object, "schema"));
+    json_t *tree = form_tree(req, loop, (struct body_slice){schema->value, schema->value_len},
+                             json_exact_load);
+    if (tree == NULL) {
+        return false;
+    }
+    char *text = document_source_write(tree);
     if (text == NULL) {
-        respond_unavailable(body->req, body->loop, "out_of_memory", "out of memory",
+        respond_unavailable(req, loop, "out_of_memory", "out of memory",
                             RESPOND_OUTCOME_NOT_APPLIED);
         return false;
     }
-    const h2o_iovec_t copy = h2o_strdup(&body->req->pool, text, SIZE_MAX);
+    const h2o_iovec_t copy = h2o_strdup(&req->pool, text, SIZE_MAX);
     free(text);
     if (copy.len > RULE_BYTES_MAX) {
-        respond_error(body->req, body->loop, 413, "body_too_large",
+        respond_error(req, loop, 413, "body_too_large",
                       "a schema may have 64 KiB without its white space and annotations",
                       RESPOND_OUTCOME_NOT_APPLIED);
         return false;
@@ -117,45 +104,35 @@ static const char *mismatch_reason(const struct rule *rule)
 
 bool rule_body_read(h2o_req_t *req, struct loop *loop, const char *name, struct rule *ret_rule)
 {
-    const struct body body = {req, loop, form_body_by(req, loop, FIELDS, json_exact_load)};
-    if (body.object == NULL) {
+    struct given given = {.name = name};
+    struct rule *rule = &given.rule;
+    if (form_body(req, loop, fields, &given) == NULL) {
         return false;
     }
-    const json_t *named = field(&body, "name"), *format = field(&body, "format");
-    const json_t *secret = field(&body, "secret");
-    struct rule rule = {.syntax = is_c_string(format)
-                                      ? document_syntax_named(json_string_value(format))
-                                      : DOCUMENT_NONE,
-                        .is_secret = json_is_true(secret)};
-    if (named != NULL && (!is_c_string(named) || strcmp(json_string_value(named), name) != 0)) {
+    if (strcmp(given.name, name) != 0) {
         return form_refuse(req, loop, "name differs from the name in the path");
     }
-    if (field(&body, "prefix") == NULL) {
+    if (rule->prefix == NULL) {
         return form_refuse(req, loop, "a rule needs a prefix; the empty one means all keys");
     }
-    if (format != NULL && rule.syntax == DOCUMENT_NONE) {
+    rule->prefix_len = strlen(rule->prefix);
+    rule->suffix_len = rule->suffix != NULL ? strlen(rule->suffix) : 0;
+    rule->syntax = given.format != NULL ? document_syntax_named(given.format) : DOCUMENT_NONE;
+    if (given.format != NULL && rule->syntax == DOCUMENT_NONE) {
         return form_refuse(req, loop, "format must be " DOCUMENT_NAMES);
     }
-    if (secret != NULL && !json_is_boolean(secret)) {
-        return form_refuse(req, loop, "secret must be true or false");
-    }
-    if (!text_read(&body, "prefix", RULE_PREFIX_BYTES_MAX, &rule.prefix, &rule.prefix_len) ||
-        !text_read(&body, "suffix", RULE_SUFFIX_BYTES_MAX, &rule.suffix, &rule.suffix_len) ||
-        !limit_read(&body, "bytes", &rule.bytes_max) ||
-        !limit_read(&body, "keys", &rule.keys_max) ||
-        !limit_read(&body, "write_bytes_per_second", &rule.write_bytes_per_second) ||
-        !schema_read(&body, &rule)) {
+    if (!schema_read(req, loop, given.schema, rule)) {
         return false;
     }
-    if (rule_kinds(&rule) == 0) {
+    if (rule_kinds(rule) == 0) {
         return form_refuse(req, loop,
                            "the rule says nothing: give it a format, bytes, keys, "
                            "write_bytes_per_second or secret");
     }
-    const char *reason = mismatch_reason(&rule);
+    const char *reason = mismatch_reason(rule);
     if (reason != NULL) {
         return form_refuse(req, loop, "%s", reason);
     }
-    *ret_rule = rule;
+    *ret_rule = *rule;
     return true;
 }

@@ -50,6 +50,22 @@ static void login_renew(h2o_req_t *req, struct loop *loop, h2o_iovec_t present)
     login_answer(req, loop, until_ms != 0 ? login : NULL, until_ms - now_ms);
 }
 
+#define LOGIN_FIELD(member) BODY_FIELD(#member, BODY_AS_TEXT, struct sign_in_fields, member)
+#define CODE_FIELD(member)                                                                         \
+    BODY_FIELD(#member, BODY_AS_STRING, struct sign_in_fields, input.member),                      \
+        .min = 1, .allowed = "a text that is not empty"
+
+static const struct body_field login_fields[] = {{LOGIN_FIELD(user)},
+                                                 {LOGIN_FIELD(password)},
+                                                 {LOGIN_FIELD(id_token)},
+                                                 {CODE_FIELD(issuer)},
+                                                 {CODE_FIELD(code)},
+                                                 {CODE_FIELD(code_verifier)},
+                                                 {CODE_FIELD(redirect_uri)},
+                                                 {CODE_FIELD(nonce)},
+                                                 {CODE_FIELD(iss), .is_nullable = true},
+                                                 {0}};
+
 /* POST /login. Issues a session token for a user name and password, which come in the body or by
  * Basic authentication. A request with only a session token renews that token. sign_in.c handles ID
  * tokens and codes. */
@@ -57,27 +73,27 @@ void access_login_endpoint(const struct write_request *write)
 {
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
-    const json_t *body = form_body(req, loop, "user, password, " SIGN_IN_MEMBERS);
+    struct sign_in_fields given = {0};
+    const struct fields_body *body = form_body(req, loop, login_fields, &given);
     if (body == NULL) {
         return;
     }
     const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
     const h2o_iovec_t header =
-        at != -1 && json_object_size(body) == 0 ? req->headers.entries[at].value : (h2o_iovec_t){0};
+        at != -1 && body->object.n == 0 ? req->headers.entries[at].value : (h2o_iovec_t){0};
     const h2o_iovec_t token = credentials_bearer_read(header);
-    h2o_iovec_t name = form_text(json_object_get(body, "user"));
-    h2o_iovec_t password = form_text(json_object_get(body, "password"));
     if (newcomer_is(loop)) {
         respond_unavailable(req, loop, "no_leader", NEWCOMER_TEXT, RESPOND_OUTCOME_NOT_APPLIED);
-    } else if (sign_in_is_wanted(body)) {
-        sign_in_begin(req, loop, body);
+    } else if (given.id_token.base != NULL || given.input.issuer != NULL ||
+               given.input.code != NULL) {
+        sign_in_begin(req, loop, body, &given);
     } else if (token_is_login(token.base, token.len)) {
         login_renew(req, loop, token);
-    } else if ((name.base != NULL && password.base != NULL) ||
-               credentials_basic_read(&req->pool, header, &name, &password)) {
+    } else if ((given.user.base != NULL && given.password.base != NULL) ||
+               credentials_basic_read(&req->pool, header, &given.user, &given.password)) {
         struct request *request = request_new(req, loop);
         if (request != NULL) {
-            password_begin_check(request, name, password, login_checked);
+            password_begin_check(request, given.user, given.password, login_checked);
         }
     } else {
         form_refuse(req, loop, "send {\"user\":\"…\",\"password\":\"…\"}, or use curl -u");
@@ -91,7 +107,7 @@ void access_logout_endpoint(const struct write_request *write)
 {
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
-    if (form_body(req, loop, "") == NULL) {
+    if (form_body(req, loop, (const struct body_field[]){{0}}, NULL) == NULL) {
         return;
     }
     const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
@@ -201,8 +217,9 @@ void access_own_password_endpoint(const struct write_request *write)
                       RESPOND_OUTCOME_NOT_APPLIED);
         return;
     }
-    const json_t *body = form_body(req, loop, "password");
-    if (body != NULL && form_password(req, loop, body, &submission.password)) {
+    static const struct body_field fields[] = {
+        {FORM_PASSWORD_FIELD(struct access_submission), .is_required = true}, {0}};
+    if (form_body(req, loop, fields, &submission) != NULL) {
         access_submit(req, loop, &submission);
     }
 }

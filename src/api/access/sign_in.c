@@ -269,33 +269,25 @@ static void job_begin(h2o_req_t *req, struct loop *loop, const struct sign_in_in
     }
 }
 
-bool sign_in_is_wanted(const json_t *body)
+void sign_in_begin(h2o_req_t *req, struct loop *loop, const struct fields_body *body,
+                   const struct sign_in_fields *given)
 {
-    return json_object_get(body, "id_token") != NULL || json_object_get(body, "issuer") != NULL ||
-           json_object_get(body, "code") != NULL;
-}
-
-void sign_in_begin(h2o_req_t *req, struct loop *loop, const json_t *body)
-{
-    const json_t *id_token = json_object_get(body, "id_token");
-    if (json_is_string(id_token) && json_object_size(body) == 1) {
-        /* A token that is no plain string fails the check of its form. */
-        const char *text = form_string(id_token);
-        job_begin(req, loop, &(struct sign_in_input){.id_token = text != NULL ? text : ""},
-                  verified);
+    const h2o_iovec_t token = given->id_token;
+    if (token.base != NULL && body->object.n == 1) {
+        /* A token with a NUL fails the check of its form. */
+        job_begin(
+            req, loop,
+            &(struct sign_in_input){.id_token = strlen(token.base) == token.len ? token.base : ""},
+            verified);
         return;
     }
-    const json_t *iss = json_object_get(body, "iss");
-    const struct sign_in_input input = {
-        .iss = json_is_null(iss) ? "" : form_string(iss),
-        .issuer = form_string(json_object_get(body, "issuer")),
-        .code = form_string(json_object_get(body, "code")),
-        .code_verifier = form_string(json_object_get(body, "code_verifier")),
-        .redirect_uri = form_string(json_object_get(body, "redirect_uri")),
-        .nonce = form_string(json_object_get(body, "nonce"))};
+    struct sign_in_input input = given->input;
+    if (input.iss == NULL && form_has(body, "iss")) {
+        input.iss = ""; /* null says that the provider's reply had no iss. */
+    }
     if (input.issuer == NULL || input.code == NULL || input.code_verifier == NULL ||
         input.redirect_uri == NULL || input.nonce == NULL ||
-        json_object_size(body) != (input.iss != NULL ? 6 : 5)) {
+        body->object.n != (input.iss != NULL ? 6 : 5)) {
         form_refuse(req, loop,
                     "send id_token alone, or issuer, code, code_verifier, redirect_uri and nonce, "
                     "each as a text, and the iss of the provider's reply");

@@ -3,12 +3,16 @@
 #define TIERKV_API_ACCESS_SIGN_IN_H
 
 #include "api/access/form.h"
+#include "security/sign_in/sign_ins.h"
 
-#define SIGN_IN_MEMBERS "id_token, issuer, code, code_verifier, redirect_uri, nonce, iss"
+/* The members of a body of POST /login. Those that are absent are NULL. */
+struct sign_in_fields {
+    h2o_iovec_t user, password, id_token;
+    struct sign_in_input input; /* The members for a code */
+};
 
-/* Whether the body of POST /login asks for a sign-in with an issuer. */
-bool sign_in_is_wanted(const json_t *body);
-/* Starts that sign-in, and responds when the result is known. */
-void sign_in_begin(h2o_req_t *req, struct loop *loop, const json_t *body);
+/* Starts the sign-in with an issuer that the body asks for, and responds when the result is known. */
+void sign_in_begin(h2o_req_t *req, struct loop *loop, const struct fields_body *body,
+                   const struct sign_in_fields *given);
 
 #endif

@@ -69,22 +69,25 @@ void access_user_get_endpoint(h2o_req_t *req, struct loop *loop, const char *pat
 
 /* ---- Creating, changing and deleting a user ---- */
 
-static bool roles_read(h2o_req_t *req, struct loop *loop, const json_t *list,
+#define ROLES_ALLOWED "a list of names, such as [\"app\"]"
+
+struct user_fields {
+    h2o_iovec_t password;
+    struct body_slice roles;
+};
+
+static bool roles_read(h2o_req_t *req, struct loop *loop, struct body_slice names,
                        struct grants_change *change)
 {
-    const size_t n = json_array_size(list);
-    const char **roles = h2o_mem_alloc_pool(&req->pool, (n + 1) * sizeof(*roles));
-    bool valid = json_is_array(list);
-    for (size_t i = 0; i < n && valid; i++) {
-        const h2o_iovec_t name = form_text(json_array_get(list, i));
-        valid = grants_name_valid(name.base, name.len);
-        roles[i] = name.base;
+    const char **roles = h2o_mem_alloc_pool(&req->pool, (names.n + 1) * sizeof(*roles));
+    for (size_t i = 0; i < names.n; i++, names.at += strlen(names.at) + 1) {
+        if (!grants_name_valid(names.at, strlen(names.at))) {
+            return form_refuse(req, loop, "roles must be " ROLES_ALLOWED);
+        }
+        roles[i] = names.at;
     }
     change->roles = roles;
-    change->n_roles = n;
-    if (!valid) {
-        return form_refuse(req, loop, "roles must be a list of names, such as [\"app\"]");
-    }
+    change->n_roles = names.n;
     return true;
 }
 
@@ -120,6 +123,10 @@ static void path_submit(const struct write_request *write, enum grants_verb verb
 
 void access_user_put_endpoint(const struct write_request *write)
 {
+    static const struct body_field fields[] = {
+        {FORM_PASSWORD_FIELD(struct user_fields), .is_nullable = true},
+        {BODY_FIELD("roles", BODY_AS_STRINGS, struct user_fields, roles), .allowed = ROLES_ALLOWED},
+        {0}};
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
     const enum grants_verb verb = write->none_match.is_given ? GRANTS_USER_ADD
@@ -129,20 +136,16 @@ void access_user_put_endpoint(const struct write_request *write)
     if (!submission_begin(write, verb, &submission)) {
         return;
     }
-    const json_t *body = form_body(req, loop, "password, roles");
-    if (body == NULL) {
+    struct user_fields given = {0};
+    const struct fields_body *body = form_body(req, loop, fields, &given);
+    if (body == NULL ||
+        (given.roles.at != NULL && !roles_read(req, loop, given.roles, &submission.change))) {
         return;
     }
-    const json_t *password = json_object_get(body, "password"),
-                 *roles = json_object_get(body, "roles");
-    submission.change.password = json_is_null(password) ? "" : NULL;
-    if (password != NULL && !json_is_null(password) &&
-        !form_password(req, loop, body, &submission.password)) {
-        return;
-    }
-    if (roles != NULL && !roles_read(req, loop, roles, &submission.change)) {
-        return;
-    }
+    submission.password = given.password;
+    /* null removes the password. */
+    submission.change.password =
+        given.password.base == NULL && form_has(body, "password") ? "" : NULL;
     access_submit(req, loop, &submission);
 }
 
@@ -184,42 +187,44 @@ static uint64_t expiry_after(uint64_t ttl_ms)
                                  ttl_ms);
 }
 
+struct token_fields {
+    h2o_iovec_t label, secret;
+    uint64_t ttl_ms;
+};
+
 void access_token_add_endpoint(const struct write_request *write)
 {
+    static const struct body_field fields[] = {
+        {BODY_FIELD("label", BODY_AS_TEXT, struct token_fields, label)},
+        {BODY_FIELD("secret", BODY_AS_TEXT, struct token_fields, secret)},
+        {BODY_FIELD("ttl_ms", BODY_AS_INTEGER, struct token_fields, ttl_ms), .min = 1,
+         .max = TOKEN_TTL_MS_MAX, .allowed = "a whole number of milliseconds, from 1 to 100 years"},
+        {0}};
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
     struct access_submission submission;
-    if (!submission_begin(write, GRANTS_TOKEN_ADD, &submission)) {
+    struct token_fields given = {0};
+    if (!submission_begin(write, GRANTS_TOKEN_ADD, &submission) ||
+        form_body(req, loop, fields, &given) == NULL) {
         return;
     }
-    const json_t *body = form_body(req, loop, "label, secret, ttl_ms");
-    if (body == NULL) {
-        return;
-    }
-    const json_t *given = json_object_get(body, "secret"), *label = json_object_get(body, "label");
-    const h2o_iovec_t text = form_text(label);
-    const json_t *ttl = json_object_get(body, "ttl_ms");
-    const json_int_t ttl_ms = json_integer_value(ttl);
+    const h2o_iovec_t label = given.label;
     char *made = h2o_mem_alloc_pool(&req->pool, TOKEN_TEXT_BYTES);
-    if (label != NULL &&
-        (text.base == NULL || (text.len > 0 && !grants_name_valid(text.base, text.len)))) {
+    submission.is_random = given.secret.base == NULL;
+    if (label.len > 0 && !grants_name_valid(label.base, label.len)) {
         form_refuse(req, loop,
                     "label must be a text of at most 128 bytes without control characters");
-    } else if (given != NULL && !secret_valid(form_text(given))) {
+    } else if (!submission.is_random && !secret_valid(given.secret)) {
         form_refuse(req, loop, "secret must have 32 to 255 characters of ASCII without blanks");
-    } else if (ttl != NULL && (ttl_ms < 1 || ttl_ms > TOKEN_TTL_MS_MAX)) {
-        form_refuse(req, loop,
-                    "ttl_ms must be a whole number of milliseconds, from 1 to 100 years");
-    } else if (given == NULL && !token_make(made)) {
+    } else if (submission.is_random && !token_make(made)) {
         respond_unavailable(req, loop, "out_of_memory", "there are no random numbers",
                             RESPOND_OUTCOME_NOT_APPLIED);
     } else {
         struct grants_token *token = h2o_mem_alloc_pool(&req->pool, sizeof(*token));
-        submission.is_random = given == NULL;
-        submission.secret = given != NULL ? json_string_value(given) : made;
+        submission.secret = submission.is_random ? made : given.secret.base;
         token_digest(submission.secret, strlen(submission.secret), token->digest);
-        memcpy(token->label, text.len > 0 ? text.base : "", text.len + 1);
-        token->expires_ms = ttl != NULL ? expiry_after((uint64_t)ttl_ms) : 0;
+        memcpy(token->label, label.len > 0 ? label.base : "", label.len + 1);
+        token->expires_ms = given.ttl_ms != 0 ? expiry_after(given.ttl_ms) : 0;
         submission.change.token = token;
         access_submit(req, loop, &submission);
     }

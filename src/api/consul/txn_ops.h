@@ -56,7 +56,7 @@ struct txn_op {
 struct txn_ops {
     struct txn_op *ops;
     size_t n;
-    struct body_object *objects; /* The parsed JSON of each operation; owns its key and value */
+    char *buffer; /* Holds the keys and values */
 };
 
 /* Parses the body. Returns false and sets *ret_error if it is invalid. The caller must call

@@ -7,201 +7,153 @@
 #include "api/native/import.h"
 
 #include "api/native/call.h"
-#include "base/base64.h"
 #include "core/kv/import.h"
-#include "document/json/tree.h"
-#include "front/http/body.h"
+#include "front/http/fields.h"
 #include "front/http/respond.h"
 
-#include <errno.h>
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
-/* The import step that is being parsed, and the error if parsing fails. */
-struct step {
-    struct kv_import import;
-    struct arena arena; /* Owns import.keys and their decoded bytes */
-    struct body_error error;
+#define FIELD(name, type, member) BODY_FIELD(name, type, struct kv_import, member)
+#define COUNTER(name, member)                                                                      \
+    FIELD(name, BODY_AS_INTEGER, member), .min = 1, .max = INT64_MAX,                              \
+                                          .allowed = "a whole number from 1 on"
+#define RUN                                                                                        \
+    {                                                                                              \
+        COUNTER("run", run), .is_required = true                                                   \
+    }
+#define NUMBER                                                                                     \
+    {                                                                                              \
+        COUNTER("number", number), .is_required = true                                             \
+    }
+#define REVISION                                                                                   \
+    {                                                                                              \
+        FIELD("revision", BODY_AS_INTEGER, revision),                                              \
+            .max = COMMAND_IMPORT_REVISION_MAX,                                                    \
+            .allowed = "a whole number from 0 to 8000000000000000", .is_required = true            \
+    }
+#define SOURCE                                                                                     \
+    {                                                                                              \
+        FIELD("source", BODY_AS_STRING, source), .min = 1, .max = COMMAND_IMPORT_SOURCE_BYTES_MAX, \
+                                                 .allowed = "1 to 128 characters of ASCII",        \
+                                                 .is_required = true                               \
+    }
+
+/* The name and the fields of each step. A note has the other store's revision in place of a run. */
+static const struct {
+    const char *name;
+    struct body_field fields[5];
+} steps[] = {
+    [COMMAND_IMPORT_RAISE] = {"raise", {{.name = "step"}, REVISION}},
+    [COMMAND_IMPORT_BEGIN] = {"begin", {{.name = "step"}, SOURCE, RUN}},
+    [COMMAND_IMPORT_KEYS] = {"keys", {{.name = "step"}, RUN, NUMBER, {.name = "keys"}}},
+    [COMMAND_IMPORT_END] = {"end", {{.name = "step"}, RUN, NUMBER, REVISION}},
+    [COMMAND_IMPORT_ABORT] = {"abort", {{.name = "step"}, {COUNTER("run", run)}}},
+    [COMMAND_IMPORT_NOTE] = {"note",
+                             {{.name = "step"},
+                              SOURCE,
+                              REVISION,
+                              {FIELD("other_revision", BODY_AS_INTEGER, run), .max = INT64_MAX,
+                               .is_required = true}}},
 };
 
-static bool refuse(struct step *step, const char *what)
-{
-    return body_refuse(&step->error, 400, "invalid_body", "%s", what);
-}
+/* The import step that is being parsed. */
+struct step {
+    struct kv_import import;
+    struct arena arena; /* Owns import.keys, and all strings */
+    size_t keys_capacity, value_bytes_max;
+};
 
-static bool out_of_memory(struct step *step)
-{
-    return body_refuse(&step->error, 503, "out_of_memory", "out of memory");
-}
+#define KEY_FIELD(name, type, member) BODY_FIELD(name, type, struct kv_import_key, member)
 
-static bool bytes_read(struct step *step, const char *text, struct kv_bytes *ret_bytes)
+/* Parses and validates one element of "keys". An element without a value is a delete. */
+static bool key_read(struct body_reader *reader, const struct body_object *object, void *context)
 {
-    const size_t n = strlen(text);
-    char *bytes = arena_take(&step->arena, n + 1);
-    ret_bytes->at = bytes;
-    if (bytes == NULL) {
-        return out_of_memory(step);
+    static const struct body_field fields[] = {
+        {KEY_FIELD("key_base64", BODY_AS_BASE64, key), .min = 1, .max = TIERS_LONG_KEY_BYTES_MAX,
+         .allowed = "a key of 1 to 2048 bytes", .is_required = true},
+        {KEY_FIELD("value_base64", BODY_AS_BASE64, value)},
+        {KEY_FIELD("revision", BODY_AS_INTEGER, revision)},
+        {KEY_FIELD("created", BODY_AS_INTEGER, created)},
+        {KEY_FIELD("version", BODY_AS_INTEGER, version), .max = INT64_MAX},
+        {KEY_FIELD("lease", BODY_AS_DIGITS, lease)},
+        {0}};
+    struct step *step = context;
+    struct kv_import_key key = {0};
+    void *keys = step->import.keys;
+
+    if (!body_fields_read(reader, fields, object, &key)) {
+        return false;
     }
-    if (!base64_decode(text, n, bytes, &ret_bytes->n)) {
-        return refuse(step, "key_base64 and value_base64 must be base64");
+    if (key.value.at == NULL && object->n != 1) {
+        return body_reader_refuse(reader,
+                                  "a put needs value_base64, and a delete has only key_base64");
     }
+    if (key.value.at != NULL && (key.version < 1 || key.created < 1 || key.created > key.revision ||
+                                 key.revision > COMMAND_IMPORT_REVISION_MAX)) {
+        return body_reader_refuse(
+            reader, "a put needs a version from 1 on, and created from 1 up to its revision");
+    }
+    if (key.value.n > step->value_bytes_max) {
+        return body_refuse(reader->error, 413, "too_large",
+                           "a value has at most %zu bytes (max_value_bytes)",
+                           step->value_bytes_max);
+    }
+    if (step->import.n_keys == COMMAND_OPS_MAX) {
+        return body_reader_refuse(reader, "a step has at most %d keys", COMMAND_OPS_MAX);
+    }
+    if (!arena_reserve(&step->arena, &keys, step->import.n_keys, &step->keys_capacity,
+                       sizeof(key))) {
+        return body_refuse(reader->error, 503, "out_of_memory", "out of memory");
+    }
+    step->import.keys = keys;
+    step->import.keys[step->import.n_keys++] = key;
     return true;
 }
 
-static bool lease_read(const char *text, uint64_t *ret_lease)
+/* Returns the step that the member "step" names, or 0 if there is none. */
+static enum command_import_step step_find(const struct body_member *name)
 {
-    errno = 0;
-    *ret_lease = strtoull(text, NULL, 10);
-    return *text != '\0' && text[strspn(text, "0123456789")] == '\0' && errno == 0;
-}
-
-/* Parses and validates one element of "keys". An element without a value is a delete. Returns false
- * with step->error set if that fails. */
-static bool key_read(struct step *step, json_t *object, size_t value_bytes_max,
-                     struct kv_import_key *ret_key)
-{
-    const char *key = NULL, *value = NULL, *lease = "0";
-    json_int_t revision = 0, created = 0, version = 0;
-    json_error_t error;
-
-    if (json_unpack_ex(object, &error, JSON_STRICT, "{ss s?s s?I s?I s?I s?s}", "key_base64", &key,
-                       "value_base64", &value, "revision", &revision, "created", &created,
-                       "version", &version, "lease", &lease) != 0) {
-        return body_refuse(&step->error, 400, "invalid_body", "keys: %.100s", error.text);
-    }
-    *ret_key = (struct kv_import_key){
-        .revision = (uint64_t)revision, .created = (uint64_t)created, .version = (uint64_t)version};
-    if (!bytes_read(step, key, &ret_key->key)) {
-        return false;
-    }
-    if (ret_key->key.n == 0 || ret_key->key.n > TIERS_LONG_KEY_BYTES_MAX) {
-        return refuse(step, "a key has 1 to 2048 bytes");
-    }
-    if (value == NULL) {
-        if (json_object_size(object) != 1) {
-            return refuse(step, "a put needs value_base64, and a delete has only key_base64");
-        }
-        return true;
-    }
-    if (version < 1 || created < 1 || created > revision ||
-        (uint64_t)revision > COMMAND_IMPORT_REVISION_MAX || !lease_read(lease, &ret_key->lease)) {
-        return refuse(step, "a put needs a version from 1 on, created from 1 up to its revision, "
-                            "and digits as its lease");
-    }
-    if (!bytes_read(step, value, &ret_key->value)) {
-        return false;
-    }
-    if (ret_key->value.n > value_bytes_max) {
-        return body_refuse(&step->error, 413, "too_large",
-                           "a value has at most %zu bytes (max_value_bytes)", value_bytes_max);
-    }
-    return true;
-}
-
-/* Returns the import step with this name, or 0 if there is none. */
-static enum command_import_step step_find(const char *name)
-{
-    static const char *const names[] = {
-        [COMMAND_IMPORT_RAISE] = "raise", [COMMAND_IMPORT_BEGIN] = "begin",
-        [COMMAND_IMPORT_KEYS] = "keys",   [COMMAND_IMPORT_END] = "end",
-        [COMMAND_IMPORT_ABORT] = "abort", [COMMAND_IMPORT_NOTE] = "note"};
-    enum command_import_step step = COMMAND_IMPORT_NOTE;
-    while (step > 0 && strcmp(name, names[step]) != 0) {
+    enum command_import_step step = name != NULL ? COMMAND_IMPORT_NOTE : 0;
+    while (step > 0 &&
+           !h2o_memis(name->value, name->value_len, steps[step].name, strlen(steps[step].name))) {
         step--;
     }
     return step;
 }
 
-static bool source_is_valid(const char *source)
+static bool is_printable(const char *text)
 {
-    size_t n = 0;
-    while (source[n] >= ' ' && source[n] <= '~') {
-        n++;
+    while (*text >= ' ' && *text <= '~') {
+        text++;
     }
-    return source[n] == '\0' && n >= 1 && n <= COMMAND_IMPORT_SOURCE_BYTES_MAX;
+    return *text == '\0';
 }
 
-/* Parses the body's top-level fields into step->import, and refuses fields that this kind of step
- * does not take. For the step "keys", *keys gets the unparsed list. */
-static bool members_read(struct step *step, json_t *root, json_t **keys)
+/* Reads the body, which has `n` bytes, into step->import. */
+static bool step_read(const struct body_object *body, size_t n, struct step *step,
+                      struct body_error *ret_error)
 {
-    const char *name = json_string_value(json_object_get(root, "step")), *source = NULL;
-    const enum command_import_step kind = name != NULL ? step_find(name) : 0;
-    json_int_t run = 1, number = 1, revision = 0, other = 0;
-    json_error_t error;
-    int failed;
+    struct body_reader reader = {
+        .buffer = arena_take(&step->arena, n), .buffer_bytes = n, .error = ret_error};
+    struct kv_import *import = &step->import;
 
-    switch (kind) {
-    case COMMAND_IMPORT_RAISE:
-        failed = json_unpack_ex(root, &error, JSON_STRICT, "{ss sI}", "step", &name, "revision",
-                                &revision);
-        break;
-    case COMMAND_IMPORT_BEGIN:
-        failed = json_unpack_ex(root, &error, JSON_STRICT, "{ss ss sI}", "step", &name, "source",
-                                &source, "run", &run);
-        break;
-    case COMMAND_IMPORT_KEYS:
-        failed = json_unpack_ex(root, &error, JSON_STRICT, "{ss sI sI so}", "step", &name, "run",
-                                &run, "number", &number, "keys", keys);
-        break;
-    case COMMAND_IMPORT_END:
-        failed = json_unpack_ex(root, &error, JSON_STRICT, "{ss sI sI sI}", "step", &name, "run",
-                                &run, "number", &number, "revision", &revision);
-        break;
-    case COMMAND_IMPORT_ABORT:
-        failed = json_unpack_ex(root, &error, JSON_STRICT, "{ss s?I}", "step", &name, "run", &run);
-        break;
-    case COMMAND_IMPORT_NOTE:
-        failed = json_unpack_ex(root, &error, JSON_STRICT, "{ss ss sI sI}", "step", &name, "source",
-                                &source, "revision", &revision, "other_revision", &other);
-        break;
-    default:
-        return refuse(step, "step must be raise, begin, keys, end, abort or note");
+    if (reader.buffer == NULL) {
+        return body_refuse(ret_error, 503, "out_of_memory", "out of memory");
     }
-    if (failed != 0) {
-        return body_refuse(&step->error, 400, "invalid_body", "%s: %.100s", name, error.text);
+    *import = (struct kv_import){.step = step_find(body_object_find(body, "step")), .number = 1};
+    if (import->step == 0) {
+        return body_reader_refuse(&reader, "step must be raise, begin, keys, end, abort or note");
     }
-    if (run < 1 || number < 1 || other < 0 || (uint64_t)revision > COMMAND_IMPORT_REVISION_MAX) {
-        return refuse(step, "run and number begin at 1, and a revision is 0 to 8000000000000000");
-    }
-    step->import = (struct kv_import){.step = kind,
-                                      .source = source,
-                                      .run = json_object_get(root, "run") != NULL ? (uint64_t)run
-                                                                                  : (uint64_t)other,
-                                      .number = (uint64_t)number,
-                                      .revision = (uint64_t)revision};
-    if (source != NULL && !source_is_valid(source)) {
-        return refuse(step, "a source has 1 to 128 characters of ASCII");
-    }
-    return true;
-}
-
-/* Parses the whole body into step->import, which borrows from `root`. Returns false with
- * step->error set if that fails. */
-static bool step_read(struct step *step, json_t *root, size_t value_bytes_max)
-{
-    json_t *keys = NULL;
-
-    if (!json_is_object(root)) {
-        return refuse(step, "the body must be a JSON object");
-    }
-    if (!members_read(step, root, &keys)) {
+    if (!body_fields_read(&reader, steps[import->step].fields, body, import) ||
+        !body_elements_read(&reader, body_object_find(body, "keys"), key_read, step)) {
         return false;
     }
-    const size_t n = json_array_size(keys);
-    if (keys != NULL && (n == 0 || n > COMMAND_OPS_MAX)) {
-        return refuse(step, "keys must be a list of 1 to 4096 objects");
+    if (import->step == COMMAND_IMPORT_KEYS && import->n_keys == 0) {
+        return body_reader_refuse(&reader, "keys must be a list of 1 to 4096 objects");
     }
-    step->import.n_keys = n;
-    step->import.keys = arena_take(&step->arena, (n + 1) * sizeof(*step->import.keys));
-    if (step->import.keys == NULL) {
-        return out_of_memory(step);
-    }
-    for (size_t i = 0; i < n; i++) {
-        if (!key_read(step, json_array_get(keys, i), value_bytes_max, &step->import.keys[i])) {
-            return false;
-        }
+    if (import->source != NULL && !is_printable(import->source)) {
+        return body_reader_refuse(&reader, "source must be 1 to 128 characters of ASCII");
     }
     return true;
 }
@@ -236,14 +188,13 @@ static void done(struct runner *runner)
 
 void import_endpoint(const struct write_request *write)
 {
-    const h2o_iovec_t body = write->req->entity;
-    struct step step = {0};
-    json_t *root = NULL;
+    struct step step = {.value_bytes_max = write->loop->server->options.max_value_bytes};
+    const h2o_iovec_t text = write->req->entity;
+    struct body_object body = {0};
+    struct body_error error;
 
-    if (body.len > 0 && json_tree_fits(body.base, body.len)) {
-        root = json_loadb(body.base, body.len, JSON_REJECT_DUPLICATES, NULL);
-    }
-    if (step_read(&step, root, write->loop->server->options.max_value_bytes)) {
+    if (body_object_read(text.base, text.len, BODY_FIELDS_MAX, &body, &error) &&
+        step_read(&body, text.len, &step, &error)) {
         struct runner *runner =
             native_call_new(write->req, write->loop, NULL, sizeof(*runner), done);
         if (runner != NULL) {
@@ -251,9 +202,8 @@ void import_endpoint(const struct write_request *write)
             runner_run(runner);
         }
     } else {
-        respond_error(write->req, write->loop, step.error.status, step.error.code,
-                      step.error.message, RESPOND_OUTCOME_NOT_APPLIED);
+        fields_refuse(write->req, write->loop, &error);
     }
     arena_clear(&step.arena);
-    json_decref(root);
+    body_object_free(&body);
 }

@@ -11,17 +11,14 @@
 
 #include "api/native/call.h"
 #include "api/native/keys.h"
-#include "document/json/body_fault.h"
 #include "document/json/writer.h"
-#include "front/http/body.h"
+#include "front/http/fields.h"
 #include "front/http/respond.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define MEMBERS_MAX 8
 
 /* The most keys that GET /lease/ID lists. */
 #define KEYS_MAX 1000
@@ -45,97 +42,6 @@ uint64_t lease_id_read(const char *text, size_t n)
 void lease_id_print(uint64_t id, char ret_text[LEASE_ID_BYTES])
 {
     snprintf(ret_text, LEASE_ID_BYTES, "%" PRIu64, id);
-}
-
-/* ---- Request bodies ---- */
-
-static void body_answer(h2o_req_t *req, struct loop *loop, const char *message)
-{
-    respond_error(req, loop, 400, "invalid_body", message, RESPOND_OUTCOME_NOT_APPLIED);
-}
-
-static bool is_known(const struct body_member *member, const char *const *names, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (h2o_memis(member->name, member->name_len, names[i], strlen(names[i]))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-bool lease_body_read(h2o_req_t *req, struct loop *loop, const char *const *names, size_t n,
-                     struct body_object *ret_body)
-{
-    struct body_error error;
-    char message[160];
-
-    *ret_body = (struct body_object){0};
-    if (req->entity.len == 0) {
-        return true;
-    }
-    if (!body_object_read(req->entity.base, req->entity.len, MEMBERS_MAX, ret_body, &error)) {
-        body_fault_add_example(&error, "{\"ttl\":\"30s\"}");
-        respond_error(req, loop, error.status, error.code, error.message,
-                      RESPOND_OUTCOME_NOT_APPLIED);
-        return false;
-    }
-    for (size_t i = 0; i < ret_body->n; i++) {
-        const struct body_member *member = &ret_body->members[i];
-        if (!is_known(member, names, n)) {
-            snprintf(message, sizeof(message), "unknown member \"%.*s\"",
-                     member->name_len < 64 ? (int)member->name_len : 64, member->name);
-            body_object_free(ret_body);
-            body_answer(req, loop, message);
-            return false;
-        }
-    }
-    return true;
-}
-
-bool lease_duration_read(h2o_req_t *req, struct loop *loop, const struct body_object *body,
-                         const char *name, uint64_t min_ms, uint64_t max_ms, uint64_t *ret_ms)
-{
-    const struct body_member *member = body_object_find(body, name);
-    char message[160];
-    uint64_t ms;
-
-    if (member == NULL) {
-        return true;
-    }
-    if (!body_duration_read(member, &ms) || ms < min_ms || ms > max_ms) {
-        snprintf(message, sizeof(message),
-                 "%s must be a duration such as \"30s\", from %" PRIu64 " s to %" PRIu64 " s", name,
-                 min_ms / 1000, max_ms / 1000);
-        body_answer(req, loop, message);
-        return false;
-    }
-    *ret_ms = ms;
-    return true;
-}
-
-static void id_refuse(h2o_req_t *req, struct loop *loop)
-{
-    respond_error(req, loop, 400, "invalid_lease", "a lease has a number from 1 to 2^63-1",
-                  RESPOND_OUTCOME_NOT_APPLIED);
-}
-
-bool lease_id_member_read(h2o_req_t *req, struct loop *loop, const struct body_object *body,
-                          uint64_t *ret_id)
-{
-    const struct body_member *member = body_object_find(body, "lease");
-    uint64_t id;
-
-    if (member == NULL) {
-        return true;
-    }
-    id = lease_id_read(member->value, member->value_len);
-    if (id == 0 || id > INT64_MAX) {
-        id_refuse(req, loop);
-        return false;
-    }
-    *ret_id = id;
-    return true;
 }
 
 /* ---- Responses ---- */
@@ -206,25 +112,21 @@ void lease_grant_endpoint(const struct write_request *write)
 {
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
-    static const char *const names[] = {"ttl", "lease"};
+    static const struct body_field fields[] = {
+        {LEASE_TTL_FIELD(struct kv_grant), .is_required = true},
+        {LEASE_ID_FIELD(struct kv_grant, id)},
+        {0}};
     struct kv_grant grant = {0};
-    struct body_object body;
-    struct runner *runner;
 
-    if (!write_is_taken_here(req, loop) || !lease_body_read(req, loop, names, 2, &body)) {
+    if (!write_is_taken_here(req, loop) ||
+        fields_read(req, loop, fields, LEASE_BODY_EXAMPLE, &grant) == NULL) {
         return;
     }
-    if (lease_id_member_read(req, loop, &body, &grant.id) &&
-        lease_duration_read(req, loop, &body, "ttl", LEASE_TTL_MS_MIN, LEASE_TTL_MS_MAX,
-                            &grant.ttl_ms)) {
-        if (grant.ttl_ms == 0) {
-            body_answer(req, loop, "the body has no ttl: {\"ttl\":\"30s\"}");
-        } else if ((runner = native_call_new(req, loop, NULL, sizeof(*runner), answer)) != NULL) {
-            kv_lease_grant(&runner->call, &grant);
-            runner_run(runner);
-        }
+    struct runner *runner = native_call_new(req, loop, NULL, sizeof(*runner), answer);
+    if (runner != NULL) {
+        kv_lease_grant(&runner->call, &grant);
+        runner_run(runner);
     }
-    body_object_free(&body);
 }
 
 /* Parses the lease id in `path`, and creates the runner for a call on that lease. Returns NULL
@@ -234,7 +136,8 @@ static struct runner *runner_for(h2o_req_t *req, struct loop *loop, h2o_iovec_t 
 {
     *ret_id = lease_id_read(path.base, path.len);
     if (*ret_id == 0) {
-        id_refuse(req, loop);
+        respond_error(req, loop, 400, "invalid_lease", "a lease has a number from 1 to 2^63-1",
+                      RESPOND_OUTCOME_NOT_APPLIED);
         return NULL;
     }
     if (!write_is_taken_here(req, loop)) {
@@ -245,15 +148,13 @@ static struct runner *runner_for(h2o_req_t *req, struct loop *loop, h2o_iovec_t 
 
 void lease_renew_endpoint(const struct write_request *write)
 {
-    struct body_object body;
+    /* A renewal accepts no fields, because a client that sends a ttl would expect it to take effect. */
+    static const struct body_field none[] = {{0}};
     uint64_t id;
 
-    if (!lease_body_read(write->req, write->loop, NULL, 0, &body)) {
-        /* The body was invalid, and an error has been sent. A renewal accepts no fields, because a
-         * client that sends a ttl would expect it to take effect. */
+    if (fields_read(write->req, write->loop, none, "{}", NULL) == NULL) {
         return;
     }
-    body_object_free(&body);
     struct runner *runner = runner_for(write->req, write->loop, write->rest, &id);
     if (runner != NULL) {
         runner->request->renews = true;

@@ -5,7 +5,7 @@
 #define TIERKV_API_NATIVE_LEASE_H
 
 #include "base/text.h"
-#include "document/json/body_object.h"
+#include "document/json/body_fields.h"
 #include "front/http/write.h"
 
 void lease_grant_endpoint(const struct write_request *write);
@@ -27,17 +27,15 @@ void lease_id_print(uint64_t id, char ret_text[LEASE_ID_BYTES]);
 /* Writes a duration as a JSON field in seconds, without trailing zeros after the decimal point. */
 void lease_seconds_write(struct text *text, const char *name, uint64_t ms);
 
-/* Parses the body, which must be empty or a JSON object with no other fields than `names`. After
- * success, free `ret_body` with body_object_free(). On failure, sends an error response and returns
- * false. */
-bool lease_body_read(h2o_req_t *req, struct loop *loop, const char *const *names, size_t n,
-                     struct body_object *ret_body);
-/* These two functions parse one field of the body: a duration such as "30s" or 30 (seconds), or the
- * lease id. If the field is absent, the output stays unchanged. If it is invalid, they send 400 and
- * return false. */
-bool lease_duration_read(h2o_req_t *req, struct loop *loop, const struct body_object *body,
-                         const char *name, uint64_t min_ms, uint64_t max_ms, uint64_t *ret_ms);
-bool lease_id_member_read(h2o_req_t *req, struct loop *loop, const struct body_object *body,
-                          uint64_t *ret_id);
+/* The fields "lease" and "ttl" of a body, for the tables of /lease and /lock. */
+#define LEASE_ID_FIELD(STRUCT, MEMBER)                                                             \
+    BODY_FIELD("lease", BODY_AS_DIGITS, STRUCT, MEMBER), .min = 1, .max = INT64_MAX,               \
+                                                         .allowed = "a number from 1 to 2^63-1",   \
+                                                         .code = "invalid_lease"
+#define LEASE_TTL_FIELD(STRUCT)                                                                    \
+    BODY_FIELD("ttl", BODY_AS_DURATION, STRUCT, ttl_ms),                                           \
+        .min = LEASE_TTL_MS_MIN, .max = LEASE_TTL_MS_MAX,                                          \
+        .allowed = "a duration such as \"30s\", from 1 second to 366 days"
+#define LEASE_BODY_EXAMPLE "{\"ttl\":\"30s\"}"
 
 #endif

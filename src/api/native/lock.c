@@ -10,11 +10,11 @@
 #include "api/native/change.h"
 #include "api/native/keys.h"
 #include "api/native/lease.h"
-#include "base/base64.h"
 #include "base/clock.h"
 #include "base/duration.h"
 #include "base/number.h"
 #include "core/kv/lease/lock.h"
+#include "front/http/fields.h"
 #include "front/http/forward.h"
 #include "front/http/respond.h"
 #include "front/http/waiter.h"
@@ -121,54 +121,26 @@ static void unlock_done(struct runner *runner)
 
 /* ---- Requests ---- */
 
-/* Copies the field "value" or "value_base64", if there is one, into the request's memory pool. If
- * it is invalid, sends 400 and returns false. */
-static bool value_read(h2o_req_t *req, struct loop *loop, const struct body_object *body,
-                       struct kv_lock *lock)
+static bool body_read(h2o_req_t *req, struct loop *loop, struct kv_lock *lock)
 {
-    const struct body_member *text = body_object_find(body, "value");
-    const struct body_member *encoded = body_object_find(body, "value_base64");
-    const struct body_member *member = text != NULL ? text : encoded;
-    char *copy;
+    static const struct body_field fields[] = {
+        {LEASE_TTL_FIELD(struct kv_lock)},
+        {BODY_FIELD("wait", BODY_AS_DURATION, struct kv_lock, wait_ms), .max = WAIT_MS_MAX,
+         .allowed = "a duration such as \"30s\", of at most 10 minutes"},
+        {LEASE_ID_FIELD(struct kv_lock, lease)},
+        {BODY_FIELD("value", BODY_AS_BYTES, struct kv_lock, value)},
+        {0}};
 
-    if (member == NULL) {
-        return true;
+    if (fields_read(req, loop, fields, LEASE_BODY_EXAMPLE, lock) == NULL) {
+        return false;
     }
-    copy = h2o_mem_alloc_pool(&req->pool, member->value_len + 1);
-    memcpy(copy, member->value, member->value_len);
-    lock->value = (struct kv_bytes){copy, member->value_len};
-    if (member->kind != BODY_TEXT || (text != NULL && encoded != NULL) ||
-        (text == NULL && !base64_decode_in_place(copy, member->value_len, &lock->value.n))) {
+    if (lock->lease != 0 && lock->ttl_ms != 0) {
         respond_error(req, loop, 400, "invalid_body",
-                      "value must be a text, or value_base64 must be base64",
+                      "the lease has a ttl of its own: send either lease or ttl",
                       RESPOND_OUTCOME_NOT_APPLIED);
         return false;
     }
     return true;
-}
-
-static bool body_read(h2o_req_t *req, struct loop *loop, struct kv_lock *lock)
-{
-    static const char *const names[] = {"ttl", "wait", "value", "value_base64", "lease"};
-    struct body_object body;
-    bool valid;
-
-    if (!lease_body_read(req, loop, names, sizeof(names) / sizeof(names[0]), &body)) {
-        return false;
-    }
-    valid = lease_duration_read(req, loop, &body, "ttl", LEASE_TTL_MS_MIN, LEASE_TTL_MS_MAX,
-                                &lock->ttl_ms) &&
-            lease_duration_read(req, loop, &body, "wait", 0, WAIT_MS_MAX, &lock->wait_ms) &&
-            lease_id_member_read(req, loop, &body, &lock->lease) &&
-            value_read(req, loop, &body, lock);
-    if (valid && lock->lease != 0 && lock->ttl_ms != 0) {
-        respond_error(req, loop, 400, "invalid_body",
-                      "the lease has a ttl of its own: send either lease or ttl",
-                      RESPOND_OUTCOME_NOT_APPLIED);
-        valid = false;
-    }
-    body_object_free(&body);
-    return valid;
 }
 
 /* Parses the header tierkv-waited, in which a retry says how long the client has waited already.
@@ -222,8 +194,8 @@ static bool wait_admit(h2o_req_t *req, struct loop *loop, const struct kv_lock *
         waiter_refuse_crowded(req, loop);
         return false;
     }
-    /* The value is copied to the pool and the command, and the key to the runner too. */
-    waiter_hold(req, loop, 2 * lock->value.n + 4 * lock->key.n);
+    /* The value is twice in the pool and once in the command. The key is in the runner too. */
+    waiter_hold(req, loop, 3 * lock->value.n + 4 * lock->key.n);
     return true;
 }
 

@@ -38,7 +38,8 @@ static bool refuse_at(struct plain_text_place place, const char *message,
                        place.column, message);
 }
 
-bool body_fault_check_text(const char *body, size_t n, struct body_error *ret_error)
+/* Returns whether the body is plain text (base/plain_text.h). If not, fills in *ret_error. */
+static bool text_check(const char *body, size_t n, struct body_error *ret_error)
 {
     struct plain_text_place place;
 
@@ -50,7 +51,7 @@ bool body_fault_tell(const char *body, size_t n, size_t at, enum body_fault faul
 {
     char message[BODY_FAULT_MESSAGE_BYTES];
 
-    if (!body_fault_check_text(body, n, ret_error)) {
+    if (!text_check(body, n, ret_error)) {
         return false;
     }
     body_fault_describe(body + at, n - at, fault, message);
@@ -59,7 +60,7 @@ bool body_fault_tell(const char *body, size_t n, size_t at, enum body_fault faul
 
 bool body_fault_tell_form(const char *body, size_t n, size_t first, struct body_error *ret_error)
 {
-    if (!body_fault_check_text(body, n, ret_error)) {
+    if (!text_check(body, n, ret_error)) {
         return false;
     }
     if (first == n) {

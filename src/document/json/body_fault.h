@@ -30,9 +30,6 @@ enum body_fault {
 void body_fault_describe(const char *rest, size_t n, enum body_fault fault,
                          char message[static BODY_FAULT_MESSAGE_BYTES]);
 
-/* Returns whether the body is plain text (base/plain_text.h). If not, fills in *ret_error. */
-bool body_fault_check_text(const char *body, size_t n, struct body_error *ret_error);
-
 /* Fills in *ret_error for a syntax error at byte offset `at`; `at` == `n` means the end of the
  * body. Always returns false. */
 bool body_fault_tell(const char *body, size_t n, size_t at, enum body_fault fault,

@@ -2,7 +2,6 @@
  * this file is a field of a JSON object. */
 #include "front/http/body.h"
 
-#include "base/duration.h"
 #include "base/utf8.h"
 #include "document/json/body_fault.h"
 #include "front/http/parameters.h"
@@ -14,20 +13,6 @@
 
 /* The most JSON fields in the body of POST /join or POST /transfer. Unknown fields are ignored. */
 #define REQUEST_MEMBERS_MAX 64
-
-bool body_duration_read(const struct body_member *member, uint64_t *ret_ms)
-{
-    char text[32];
-
-    if ((member->kind != BODY_TEXT && member->kind != BODY_NUMBER) ||
-        member->value_len >= sizeof(text) - 1 ||
-        memchr(member->value, '\0', member->value_len) != NULL) {
-        return false;
-    }
-    snprintf(text, sizeof(text), "%.*s%s", (int)member->value_len, member->value,
-             member->kind == BODY_NUMBER ? "s" : "");
-    return duration_parse(DURATION_NATIVE, text, ret_ms);
-}
 
 static bool add_put(struct body_puts *puts, const struct body_member *member,
                     size_t value_bytes_max, struct body_error *ret_error)

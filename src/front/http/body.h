@@ -20,9 +20,6 @@ bool body_puts_parse(const char *bytes, size_t n, size_t value_bytes_max,
                      struct body_puts *ret_puts, struct body_error *ret_error);
 void body_puts_free(struct body_puts *puts);
 
-/* Reads a duration such as "30s". A number without a unit means seconds. */
-bool body_duration_read(const struct body_member *member, uint64_t *ret_ms);
-
 /* Reads the body of POST /join. */
 bool body_join_parse(const char *bytes, size_t n, struct replica_join *ret_join,
                      struct body_error *ret_error);
