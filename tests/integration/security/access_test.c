@@ -52,7 +52,10 @@ TEST_WITH(a_role_can_be_sent_back_as_it_came, NULL, cluster_teardown)
     expect(AS(rights.root), "GET /roles/r", 200, "~['read','lock']");
     expect(AS(rights.root), "PUT /roles/root ", 409, "~built_in");
     expect(AS(rights.root), "PUT /users/u {'roles':['none']}", 404, "~no_role");
-    expect(AS(rights.root), "PUT /users/u {'password':secret}", 400, "~invalid token at line 1");
+    /* The message ends without the character at the error, which belongs to the password. */
+    expect(AS(rights.root), "PUT /users/u {'password':secret}", 400,
+           "~at line 1, column 13: expected a value, such as 1.5, true or a string in double "
+           "quotes','outcome'");
     expect(AS(rights.root), "PUT /users/u?password=x ", 400, "~invalid_query");
     expect(AS(rights.root), "DELETE /users/root", 409, "~last_admin");
     cluster_stop(cluster);
