@@ -3,7 +3,7 @@
  * step lists these services. The catalog may change before the state machine applies the steps,
  * which it refuses if they then affect any other service.
  *
- * form.h defines the terms.
+ * builder.h defines the terms.
  */
 #include "api/consul/catalog/access_check.h"
 
@@ -103,11 +103,11 @@ static uint64_t timer_new(void *context)
 
 /* Applies the steps to the trial's copy of the catalog, and checks the rights for each step and for
  * all resulting changes. Returns false only if a right is missing. */
-static bool steps_try(struct trial *trial, const struct form *form)
+static bool steps_try(struct trial *trial, const struct builder *builder)
 {
-    for (size_t i = 0; i < form->steps.size; i++) {
-        const struct catalog_item item = form_step_item(form, i);
-        const enum catalog_verb verb = form_step_verb(form, i);
+    for (size_t i = 0; i < builder->steps.size; i++) {
+        const struct catalog_item item = builder_step_item(builder, i);
+        const enum catalog_verb verb = builder_step_verb(builder, i);
         if (*item.node == '\0') {
             break; /* The step's item is invalid */
         }
@@ -128,11 +128,11 @@ static bool steps_try(struct trial *trial, const struct form *form)
 }
 
 bool access_check_steps(struct access_check *access, const struct catalog *catalog,
-                        struct form *form)
+                        struct builder *builder)
 {
     struct trial *trial = malloc(sizeof(*trial));
     if (trial == NULL) {
-        form_fail(form, 500, "out of memory");
+        builder_fail(builder, 500, "out of memory");
         return true;
     }
     trial->access = access;
@@ -140,11 +140,11 @@ bool access_check_steps(struct access_check *access, const struct catalog *catal
     trial->limit = (struct catalog_item){
         .kind = CATALOG_NODE, .node = "*", .flags = CATALOG_LIMIT, .tags.first = trial->names};
     trial->names_bytes = 0;
-    const bool may = steps_try(trial, form);
+    const bool may = steps_try(trial, builder);
     if (trial->draft.failed) {
-        form_fail(form, 500, "out of memory");
+        builder_fail(builder, 500, "out of memory");
     } else if (may) {
-        form_step(form, CATALOG_EXPECT, &trial->limit);
+        builder_step(builder, CATALOG_EXPECT, &trial->limit);
     }
     catalog_txn_free(&trial->draft);
     free(trial);
@@ -168,14 +168,14 @@ static bool is_hidden(const struct catalog *catalog, const struct catalog_filter
 }
 
 size_t access_check_session(const struct access_check *access, const struct catalog *catalog,
-                            const struct form *form)
+                            const struct builder *builder)
 {
     const struct catalog_query query = {.subject = CATALOG_OF_CHECKS};
     struct services_reader reader;
     const struct catalog_filter *filter =
         services_filter(access->grants, access->identity, &query, &reader);
-    for (size_t i = 0; filter != NULL && i < form->steps.size; i++) {
-        const struct catalog_item session_check = form_step_item(form, i);
+    for (size_t i = 0; filter != NULL && i < builder->steps.size; i++) {
+        const struct catalog_item session_check = builder_step_item(builder, i);
         const struct catalog_item *check =
             catalog_find(catalog, CATALOG_CHECKS, session_check.node, session_check.id);
         if (is_hidden(catalog, filter,

@@ -1,7 +1,7 @@
 /* The handlers of /v1/agent/, /v1/catalog/ and /v1/health/. Each turns its request into a query of
  * the service catalog (reads.c), or into the steps of a change (writes.c).
  *
- * form.h defines the terms.
+ * builder.h defines the terms.
  */
 #include "api/consul/catalog/endpoints.h"
 
@@ -21,7 +21,7 @@ struct catalog_call {
     struct loop *loop;
     const struct catalog_route *route;
     const char *argument; /* The rest of the path, decoded */
-    struct form form;
+    struct builder builder;
 };
 
 /* ---- Reads ---- */
@@ -60,7 +60,7 @@ void catalog_state_get(struct catalog_call *call)
 
 static json_t *body_of(struct catalog_call *call)
 {
-    return form_parse(&call->form, call->req->entity);
+    return builder_parse(&call->builder, call->req->entity);
 }
 
 static bool flag_of(struct catalog_call *call, const char *name)
@@ -68,7 +68,7 @@ static bool flag_of(struct catalog_call *call, const char *name)
     const char *value = query_value(call->req, name).base;
     bool is_set = false;
     if (value != NULL && !parameter_flag_read(value, &is_set)) {
-        form_fail(&call->form, 400, "Invalid value for %s: \"%s\"", name, value);
+        builder_fail(&call->builder, 400, "Invalid value for %s: \"%s\"", name, value);
     }
     return is_set;
 }
@@ -81,21 +81,21 @@ static const char *text_of(struct catalog_call *call, const char *name)
 
 static void agent_write(const struct catalog_call *call)
 {
-    catalog_serve_write(call->req, call->loop, &call->form, false);
+    catalog_serve_write(call->req, call->loop, &call->builder, false);
 }
 
 void catalog_service_register(struct catalog_call *call)
 {
-    call->form.client = catalog_client_address(call->req);
-    registration_of_service(&call->form, body_of(call), catalog_agent(call->req, call->loop),
+    call->builder.client = catalog_client_address(call->req);
+    registration_of_service(&call->builder, body_of(call), catalog_agent(call->req, call->loop),
                             &call->loop->server->options, flag_of(call, "replace-existing-checks"));
     agent_write(call);
 }
 
 void catalog_check_register(struct catalog_call *call)
 {
-    call->form.client = catalog_client_address(call->req);
-    registration_of_check(&call->form, body_of(call), catalog_agent(call->req, call->loop),
+    call->builder.client = catalog_client_address(call->req);
+    registration_of_check(&call->builder, body_of(call), catalog_agent(call->req, call->loop),
                           &call->loop->server->options);
     agent_write(call);
 }
@@ -105,17 +105,18 @@ void catalog_item_deregister(struct catalog_call *call)
     const struct catalog_item item = {.kind = call->route->what,
                                       .node = catalog_agent(call->req, call->loop),
                                       .id = call->argument};
-    form_step(&call->form, CATALOG_EXPECT, &item);
-    form_step(&call->form, CATALOG_REMOVE, &item);
+    builder_step(&call->builder, CATALOG_EXPECT, &item);
+    builder_step(&call->builder, CATALOG_REMOVE, &item);
     agent_write(call);
 }
 
 void catalog_maintenance_set(struct catalog_call *call)
 {
     if (!query_has(call->req, "enable")) {
-        form_fail(&call->form, 400, "Missing value for enable");
+        builder_fail(&call->builder, 400, "Missing value for enable");
     }
-    registration_of_maintenance(&call->form, catalog_agent(call->req, call->loop), call->argument,
+    registration_of_maintenance(&call->builder, catalog_agent(call->req, call->loop),
+                                call->argument,
                                 flag_of(call, "enable") ? text_of(call, "reason") : NULL);
     agent_write(call);
 }
@@ -126,8 +127,8 @@ static void heartbeat_send(struct catalog_call *call, uint64_t status, const cha
                                         .node = catalog_agent(call->req, call->loop),
                                         .id = call->argument,
                                         .status = status,
-                                        .output = form_output(&call->form, output)};
-    form_step(&call->form, CATALOG_REPORT, &report);
+                                        .output = builder_output(&call->builder, output)};
+    builder_step(&call->builder, CATALOG_REPORT, &report);
     agent_write(call);
 }
 
@@ -139,24 +140,24 @@ void catalog_check_report(struct catalog_call *call)
 void catalog_check_update(struct catalog_call *call)
 {
     json_t *body = body_of(call);
-    const char *name = form_text(&call->form, body, "Status", "");
+    const char *name = builder_text(&call->builder, body, "Status", "");
     uint64_t status = 0;
     if (!render_status_read(name, &status)) {
-        form_fail(&call->form, 400, "Invalid check status: '%s'", name);
+        builder_fail(&call->builder, 400, "Invalid check status: '%s'", name);
     }
-    heartbeat_send(call, status, form_text(&call->form, body, "Output", ""));
+    heartbeat_send(call, status, builder_text(&call->builder, body, "Output", ""));
 }
 
 static void catalog_write(struct catalog_call *call,
-                          void (*translate)(struct form *form, json_t *body))
+                          void (*translate)(struct builder *builder, json_t *body))
 {
     json_t *body = body_of(call);
     const char *own = call->loop->server->options.datacenter;
-    if (strcmp(form_text(&call->form, body, "Datacenter", own), own) != 0) {
-        form_fail(&call->form, 500, "No path to datacenter");
+    if (strcmp(builder_text(&call->builder, body, "Datacenter", own), own) != 0) {
+        builder_fail(&call->builder, 500, "No path to datacenter");
     }
-    translate(&call->form, body);
-    catalog_serve_write(call->req, call->loop, &call->form, true);
+    translate(&call->builder, body);
+    catalog_serve_write(call->req, call->loop, &call->builder, true);
 }
 
 void catalog_endpoint_register(struct catalog_call *call)
@@ -197,7 +198,8 @@ static void call_begin(struct catalog_call *call, const char *methods, const cha
     } else if (n < 0 || memchr(argument, '\0', (size_t)n) != NULL) {
         answer_text(req, call->loop, 400, "Invalid escape in the path");
     } else if (n == 0 && route->argument != NULL) {
-        answer_text(req, call->loop, 400, form_print(&call->form, "Missing %s", route->argument));
+        answer_text(req, call->loop, 400,
+                    builder_print(&call->builder, "Missing %s", route->argument));
     } else {
         argument[n] = '\0';
         call->argument = argument;
@@ -209,7 +211,7 @@ void catalog_endpoint(h2o_req_t *req, struct loop *loop, const struct route *rou
                       h2o_iovec_t path)
 {
     struct catalog_call call = {
-        .req = req, .loop = loop, .route = route->own, .form.pool = &req->pool};
+        .req = req, .loop = loop, .route = route->own, .builder.pool = &req->pool};
 
     if (loop->server->options.naming == NULL) {
         answer_text(req, loop, 404, "");

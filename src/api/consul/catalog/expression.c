@@ -1,5 +1,5 @@
 /* A recursive descent parser for Consul's ?filter= expressions. The first error is recorded in
- * parser->form, and stops the parsing. A function named *_take() consumes input. The grammar:
+ * parser->builder, and stops the parsing. A function named *_take() consumes input. The grammar:
  *
  *   any        = all {"or" all}
  *   all        = term {"and" term}
@@ -28,7 +28,7 @@ struct binding {
 };
 
 struct parser {
-    struct form *form;
+    struct builder *builder;
     const char *text, *at;
     const struct selector *selectors;
     struct regexes *regexes;
@@ -40,12 +40,13 @@ struct parser {
 
 static bool has_failed(const struct parser *parser)
 {
-    return parser->form->status != 0;
+    return parser->builder->status != 0;
 }
 
 static void fail_at(struct parser *parser, const char *place, const char *why)
 {
-    form_fail(parser->form, 400, "Invalid filter at byte %td: %s", place - parser->text + 1, why);
+    builder_fail(parser->builder, 400, "Invalid filter at byte %td: %s", place - parser->text + 1,
+                 why);
 }
 
 static const char *blanks_skip(struct parser *parser)
@@ -72,7 +73,7 @@ static const char *letters_take(struct parser *parser, const char *letters, cons
         fail_at(parser, parser->at, otherwise);
     }
     parser->at += n;
-    return h2o_strdup(parser->form->pool, parser->at - n, n).base;
+    return h2o_strdup(parser->builder->pool, parser->at - n, n).base;
 }
 
 static bool is_quote(char c)
@@ -94,7 +95,7 @@ static const char *string_take(struct parser *parser)
     }
     parser->at = end + 1;
     if (memchr(begin, '\\', (size_t)(end - begin)) == NULL || *begin == '`') {
-        return h2o_strdup(parser->form->pool, begin + 1, (size_t)(end - begin) - 1).base;
+        return h2o_strdup(parser->builder->pool, begin + 1, (size_t)(end - begin) - 1).base;
     }
     json_t *json = json_loadb(begin, (size_t)(end - begin) + 1, JSON_DECODE_ANY, NULL);
     if (json == NULL) {
@@ -102,7 +103,7 @@ static const char *string_take(struct parser *parser)
                 "the string has an unknown escape: double the \\, or use back quotes");
         return "";
     }
-    const char *text = h2o_strdup(parser->form->pool, json_string_value(json), SIZE_MAX).base;
+    const char *text = h2o_strdup(parser->builder->pool, json_string_value(json), SIZE_MAX).base;
     json_decref(json);
     return text;
 }
@@ -148,7 +149,7 @@ static const char *segment_take(struct parser *parser, const char **pointer)
         return NULL;
     }
     const char *at = *pointer + 1;
-    char *name = h2o_strdup(parser->form->pool, at, strcspn(at, "/")).base, *end = name;
+    char *name = h2o_strdup(parser->builder->pool, at, strcspn(at, "/")).base, *end = name;
     for (; *at != '/' && *at != '\0'; at++) {
         if (at[0] == '~' && (at[1] == '0' || at[1] == '1')) {
             *end++ = *++at == '0' ? '~' : '/';
@@ -186,10 +187,10 @@ static void unknown_fail(struct parser *parser, const char *begin, const struct 
     const size_t n = utf8_prefix(begin, strnlen(begin, 80) < (size_t)(parser->at - begin)
                                             ? 80
                                             : (size_t)(parser->at - begin));
-    const char *why = form_print(parser->form, "unknown selector %.*s", (int)n, begin);
+    const char *why = builder_print(parser->builder, "unknown selector %.*s", (int)n, begin);
     for (size_t i = 0; members != NULL && members[i].name != NULL; i++) {
-        why = form_print(parser->form, "%s%s%s", why, i == 0 ? "; the names here are " : ", ",
-                         members[i].name);
+        why = builder_print(parser->builder, "%s%s%s", why, i == 0 ? "; the names here are " : ", ",
+                            members[i].name);
     }
     fail_at(parser, begin, why);
 }
@@ -380,7 +381,7 @@ static void comparison_take(struct parser *parser, struct expression *comparison
 
 static struct expression *expression_new(struct parser *parser)
 {
-    struct expression *expression = h2o_mem_alloc_pool(parser->form->pool, sizeof(*expression));
+    struct expression *expression = h2o_mem_alloc_pool(parser->builder->pool, sizeof(*expression));
     *expression = (struct expression){0};
     return expression;
 }
@@ -398,7 +399,8 @@ static struct expression *group_take(struct parser *parser, const char *closing)
     struct expression *group = parts_take(parser, EXPRESSION_ANY);
     parser->depth--;
     if (!sign_take(parser, closing)) {
-        fail_at(parser, parser->at, form_print(parser->form, "expected and, or, or %s", closing));
+        fail_at(parser, parser->at,
+                builder_print(parser->builder, "expected and, or, or %s", closing));
     }
     return group;
 }
@@ -454,7 +456,7 @@ static struct expression *loop_take(struct parser *parser, bool is_all)
     } else if (!word_take(parser, "as")) {
         fail_at(parser, parser->at, "expected as");
     }
-    struct binding *scope = h2o_mem_alloc_pool(parser->form->pool, sizeof(*scope));
+    struct binding *scope = h2o_mem_alloc_pool(parser->builder->pool, sizeof(*scope));
     *scope = (struct binding){.outer = parser->scope, .loop = loop};
     names_take(parser, loop->selector, scope->names);
     if (has_failed(parser) || !sign_take(parser, "{")) {
@@ -511,15 +513,16 @@ static struct expression *parts_take(struct parser *parser, enum expression_verb
     return whole;
 }
 
-const struct expression *expression_parse(struct form *form, h2o_iovec_t text,
+const struct expression *expression_parse(struct builder *builder, h2o_iovec_t text,
                                           const struct selector *selectors, struct regexes *regexes)
 {
     if (text.len > EXPRESSION_BYTES_MAX) {
-        form_fail(form, 400, "Invalid filter: it has more than %d bytes", EXPRESSION_BYTES_MAX);
+        builder_fail(builder, 400, "Invalid filter: it has more than %d bytes",
+                     EXPRESSION_BYTES_MAX);
         return NULL;
     }
-    const char *copy = h2o_strdup(form->pool, text.base, text.len).base;
-    struct parser parser = {form, copy, copy, selectors, regexes, 0, NULL};
+    const char *copy = h2o_strdup(builder->pool, text.base, text.len).base;
+    struct parser parser = {builder, copy, copy, selectors, regexes, 0, NULL};
     const size_t n_good = utf8_prefix(copy, strlen(copy));
     if (n_good < text.len) {
         fail_at(&parser, copy + n_good, "it is not UTF-8, or has a NUL");

@@ -2,13 +2,13 @@
  * Service.Tags) and values. Does no I/O.
  *
  * A loop is an `any` or `all` expression over a list or map. An instance is a service on one node,
- * and its checks are its health checks. The struct form supplies the memory pool, and records the
- * first error.
+ * and its checks are its health checks. The struct builder supplies the memory pool, and records
+ * the first error.
  */
 #ifndef TIERKV_API_CONSUL_CATALOG_EXPRESSION_H
 #define TIERKV_API_CONSUL_CATALOG_EXPRESSION_H
 
-#include "api/consul/catalog/form.h"
+#include "api/consul/catalog/builder.h"
 #include "api/consul/catalog/selectors.h"
 #include "document/schema/regex.h"
 
@@ -57,10 +57,10 @@ struct expression {
     const struct pattern *pattern;
 };
 
-/* Parses a filter. The tree is allocated in the form's pool, and its compiled patterns belong to
- * `regexes`. On failure returns NULL, and sets the form's error, which gives the position of a
+/* Parses a filter. The tree is allocated in the builder's pool, and its compiled patterns belong to
+ * `regexes`. On failure returns NULL, and sets the builder's error, which gives the position of a
  * syntax error. */
-const struct expression *expression_parse(struct form *form, h2o_iovec_t text,
+const struct expression *expression_parse(struct builder *builder, h2o_iovec_t text,
                                           const struct selector *selectors,
                                           struct regexes *regexes);
 

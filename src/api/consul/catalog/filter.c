@@ -275,24 +275,24 @@ static void filter_dispose(void *filter)
     regexes_free(((struct filter *)filter)->regexes);
 }
 
-struct catalog_condition *filter_new(struct form *form, h2o_iovec_t text, enum render_shape shape,
-                                     const char *datacenter)
+struct catalog_condition *filter_new(struct builder *builder, h2o_iovec_t text,
+                                     enum render_shape shape, const char *datacenter)
 {
     if (text.len == 0 || selectors_of(shape) == NULL) {
         return NULL;
     }
-    struct filter *filter = h2o_mem_alloc_shared(form->pool, sizeof(*filter), filter_dispose);
+    struct filter *filter = h2o_mem_alloc_shared(builder->pool, sizeof(*filter), filter_dispose);
     *filter = (struct filter){
-        .condition = {filter_holds, h2o_strdup(form->pool, text.base, text.len).base},
+        .condition = {filter_holds, h2o_strdup(builder->pool, text.base, text.len).base},
         .regexes = regexes_new(),
         .datacenter = datacenter,
         .n_bytes = text.len,
         .steps_left = FILTER_STEPS_MAX};
     if (filter->regexes == NULL) {
-        form_fail(form, 500, "out of memory");
+        builder_fail(builder, 500, "out of memory");
         return NULL;
     }
-    filter->expression = expression_parse(form, text, selectors_of(shape), filter->regexes);
+    filter->expression = expression_parse(builder, text, selectors_of(shape), filter->regexes);
     return filter->expression != NULL ? &filter->condition : NULL;
 }
 

@@ -8,16 +8,16 @@
 #ifndef TIERKV_API_CONSUL_CATALOG_FILTER_H
 #define TIERKV_API_CONSUL_CATALOG_FILTER_H
 
-#include "api/consul/catalog/form.h"
+#include "api/consul/catalog/builder.h"
 #include "api/consul/catalog/render.h"
 
 #define FILTER_STEPS_MAX 4000000
 
-/* Parses `text` into a condition, which lives in form->pool and borrows `datacenter`. Returns NULL
- * if the text is empty, if this kind of response (`shape`) supports no filter, or after recording
- * an error in `form`. */
-struct catalog_condition *filter_new(struct form *form, h2o_iovec_t text, enum render_shape shape,
-                                     const char *datacenter);
+/* Parses `text` into a condition, which lives in builder->pool and borrows `datacenter`. Returns
+ * NULL if the text is empty, if this kind of response (`shape`) supports no filter, or after
+ * recording an error in `builder`. */
+struct catalog_condition *filter_new(struct builder *builder, h2o_iovec_t text,
+                                     enum render_shape shape, const char *datacenter);
 
 /* The next functions accept a NULL `condition`. */
 

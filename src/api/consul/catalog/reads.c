@@ -10,8 +10,8 @@
 #include "api/consul/catalog/reads.h"
 
 #include "api/consul/answer.h"
+#include "api/consul/catalog/builder.h"
 #include "api/consul/catalog/filter.h"
-#include "api/consul/catalog/form.h"
 #include "api/consul/catalog/response_cache.h"
 #include "api/consul/poll.h"
 #include "core/kv/view.h"
@@ -32,7 +32,7 @@
 /* The state of one read of the catalog. Allocated in the request's pool. */
 struct reading {
     struct poll poll;
-    struct form form;
+    struct builder builder;
     struct response_cache_question asked;
     struct loop *loop;
     const struct caller *caller;
@@ -117,7 +117,7 @@ static void json_send(h2o_req_t *req, struct loop *loop, struct blob *json)
 static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *loop,
                         const struct catalog *catalog, uint64_t revision, uint64_t index)
 {
-    struct form *form = &reading->form;
+    struct builder *builder = &reading->builder;
     struct budget_account account = {.budget = loop->server->budget,
                                      .forces = reading->reservation != NULL};
     size_t bytes;
@@ -152,15 +152,15 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
         return;
     }
     if (bytes == 0) {
-        form_fail(form, 404, "unknown service ID: %s", reading->asked.query.id);
+        builder_fail(builder, 404, "unknown service ID: %s", reading->asked.query.id);
     } else if (reading->asked.shape == RENDER_SERVICE) {
-        const char *hash = form_print(
-            form, "%" PRIx64, response_cache_fingerprint(&reading->asked, catalog, revision));
+        const char *hash = builder_print(
+            builder, "%" PRIx64, response_cache_fingerprint(&reading->asked, catalog, revision));
         h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("x-consul-contenthash"), 0,
                               "X-Consul-ContentHash", hash, strlen(hash));
     }
-    if (form->status != 0) {
-        answer_text(req, loop, form->status, form->error);
+    if (builder->status != 0) {
+        answer_text(req, loop, builder->status, builder->error);
     } else {
         json_send(req, loop, json);
     }
@@ -272,8 +272,8 @@ static void catalog_read(struct runner *runner)
 /* ---- Query parameters ---- */
 
 /* Returns all non-empty values of a repeated query parameter. With `are_pairs`, each value has the
- * form NAME:VALUE, and is split into two strings. */
-static struct catalog_texts values_read(struct form *form, h2o_req_t *req, const char *name,
+ * pattern NAME:VALUE, and is split into two strings. */
+static struct catalog_texts values_read(struct builder *builder, h2o_req_t *req, const char *name,
                                         bool are_pairs)
 {
     const char *texts[2 * CONDITIONS_MAX];
@@ -283,7 +283,7 @@ static struct catalog_texts values_read(struct form *form, h2o_req_t *req, const
             continue;
         }
         if (n == (are_pairs ? 2 : 1) * (size_t)CONDITIONS_MAX) {
-            form_fail(form, 400, "%s may be given at most %d times", name, CONDITIONS_MAX);
+            builder_fail(builder, 400, "%s may be given at most %d times", name, CONDITIONS_MAX);
             break;
         }
         if (are_pairs) {
@@ -291,20 +291,20 @@ static struct catalog_texts values_read(struct form *form, h2o_req_t *req, const
         }
         texts[n++] = value != NULL ? value : "";
     }
-    return form_join(form, texts, n);
+    return builder_join(builder, texts, n);
 }
 
-static void conditions_read(struct form *form, h2o_req_t *req, struct catalog_query *query)
+static void conditions_read(struct builder *builder, h2o_req_t *req, struct catalog_query *query)
 {
-    query->node_meta = values_read(form, req, "node-meta", true);
+    query->node_meta = values_read(builder, req, "node-meta", true);
     if (query->subject == CATALOG_OF_INSTANCES || query->subject == CATALOG_OF_HEALTH) {
-        query->tags = values_read(form, req, "tag", false);
+        query->tags = values_read(builder, req, "tag", false);
     }
     const char *passing = query_value(req, "passing").base;
     bool only_passing = false;
     if (query->subject == CATALOG_OF_HEALTH && passing != NULL &&
         !parameter_flag_read(passing, &only_passing)) {
-        form_fail(form, 400, "Invalid value for ?passing");
+        builder_fail(builder, 400, "Invalid value for ?passing");
     }
     if (only_passing) {
         query->unwanted = ~(1u << CATALOG_PASSING);
@@ -317,15 +317,15 @@ void catalog_serve_read(h2o_req_t *req, struct loop *loop, struct catalog_query 
     struct reading *reading = h2o_mem_alloc_pool(&req->pool, sizeof(*reading));
     *reading = (struct reading){
         .poll = {.read = catalog_read},
-        .form.pool = &req->pool,
+        .builder.pool = &req->pool,
         .asked = {.registry = loop->server->options.naming, .query = query, .shape = shape},
         .loop = loop,
         .caller = caller_of(req)};
-    conditions_read(&reading->form, req, &reading->asked.query);
-    reading->asked.query.condition = filter_new(&reading->form, query_value(req, "filter"), shape,
-                                                loop->server->options.datacenter);
-    if (reading->form.status != 0) {
-        answer_text(req, loop, reading->form.status, reading->form.error);
+    conditions_read(&reading->builder, req, &reading->asked.query);
+    reading->asked.query.condition = filter_new(&reading->builder, query_value(req, "filter"),
+                                                shape, loop->server->options.datacenter);
+    if (reading->builder.status != 0) {
+        answer_text(req, loop, reading->builder.status, reading->builder.error);
     } else {
         poll_begin(req, loop, &reading->poll);
     }

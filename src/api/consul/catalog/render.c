@@ -54,7 +54,7 @@ struct page {
     const struct catalog *catalog;
     const struct catalog_query *query;
     const char *datacenter;
-    bool by_id;    /* Results form a JSON object keyed by id, not an array */
+    bool by_id;    /* Results are a JSON object keyed by id, not an array */
     json_t *names; /* For RENDER_NAMES: maps each service name to its set of tags */
 };
 

@@ -1,4 +1,4 @@
-/* Writes to the service catalog: checks the caller's rights, submits the form's steps as one
+/* Writes to the service catalog: checks the caller's rights, submits the builder's steps as one
  * command, and turns a refusal into Consul's error. If the catalog has changed so that the command
  * affects services that were not checked, the write starts again, for at most ATTEMPTS_MAX
  * attempts.
@@ -13,7 +13,7 @@
  * A heartbeat is a client's report of the status of a TTL check. To bind a session means to make it
  * end when its node or one of its health checks fails.
  *
- * form.h defines the terms.
+ * builder.h defines the terms.
  */
 #include "api/consul/catalog/writes.h"
 
@@ -30,7 +30,7 @@
 
 /* The state of one write, to which call->context points. Allocated in the request's pool. */
 struct writing {
-    struct form form;
+    struct builder builder;
     /* The number of steps that came from the request. The check of the caller's rights may append
      * one more step, which lists the services that were checked; that step is not counted. */
     size_t n_steps;
@@ -42,51 +42,52 @@ struct writing {
     uint64_t lease; /* The session's lease, if the write binds a new session; else 0 */
 };
 
-/* Sets the form's error to Consul's status and message for a refused step. */
-static void refusal_explain(struct form *form, size_t step, enum catalog_refusal refusal)
+/* Sets the builder's error to Consul's status and message for a refused step. */
+static void refusal_explain(struct builder *builder, size_t step, enum catalog_refusal refusal)
 {
-    const struct catalog_item item = form_step_item(form, step);
+    const struct catalog_item item = builder_step_item(builder, step);
     switch (refusal) {
     case CATALOG_NO_NODE:
-        form_fail(form, 500, "Missing node registration");
+        builder_fail(builder, 500, "Missing node registration");
         break;
     case CATALOG_NO_SERVICE:
         if (item.kind == CATALOG_SERVICE) {
-            form_fail(form, 404, "Unknown service ID \"%s\" on node %s", item.id, item.node);
+            builder_fail(builder, 404, "Unknown service ID \"%s\" on node %s", item.id, item.node);
         } else {
-            form_fail(form, 500, "ServiceID \"%s\" does not exist", item.service);
+            builder_fail(builder, 500, "ServiceID \"%s\" does not exist", item.service);
         }
         break;
     case CATALOG_NO_CHECK:
         if (item.kind == CATALOG_SESSION_CHECK) {
-            form_fail(form, 500, "Missing check '%s' registration", item.id);
+            builder_fail(builder, 500, "Missing check '%s' registration", item.id);
         } else {
-            form_fail(form, 404, "Unknown check ID \"%s\" on node %s", item.id, item.node);
+            builder_fail(builder, 404, "Unknown check ID \"%s\" on node %s", item.id, item.node);
         }
         break;
     case CATALOG_NO_TTL:
-        form_fail(form, 500, "CheckID \"%s\" does not have associated TTL", item.id);
+        builder_fail(builder, 500, "CheckID \"%s\" does not have associated TTL", item.id);
         break;
     case CATALOG_IS_CRITICAL:
-        form_fail(form, 500, "Check '%s' is in critical state", item.id);
+        builder_fail(builder, 500, "Check '%s' is in critical state", item.id);
         break;
     case CATALOG_TOO_MANY_CHECKS:
-        form_fail(form, 400, "A service or a node has at most %d checks", CATALOG_CHECKS_MAX);
+        builder_fail(builder, 400, "A service or a node has at most %d checks", CATALOG_CHECKS_MAX);
         break;
     case CATALOG_FULL:
-        form_fail(form, 500,
-                  "The catalog is full: it takes at most %d MiB, and its names and tags at most %d "
-                  "MiB for DNS",
-                  (int)(CATALOG_BYTES_MAX >> 20), (int)(CATALOG_DNS_BYTES_MAX >> 20));
+        builder_fail(
+            builder, 500,
+            "The catalog is full: it takes at most %d MiB, and its names and tags at most %d "
+            "MiB for DNS",
+            (int)(CATALOG_BYTES_MAX >> 20), (int)(CATALOG_DNS_BYTES_MAX >> 20));
         break;
     case CATALOG_BEYOND_LIMIT:
-        form_fail(form, 500, "The services of the node change too often: try again");
+        builder_fail(builder, 500, "The services of the node change too often: try again");
         break;
     default:
-        if (form_step_verb(form, step) == CATALOG_PROBE && *item.node != '\0') {
-            form_fail(form, 501, "HTTP, TCP and gRPC checks need version 0.3 on all members");
+        if (builder_step_verb(builder, step) == CATALOG_PROBE && *item.node != '\0') {
+            builder_fail(builder, 501, "HTTP, TCP and gRPC checks need version 0.3 on all members");
         }
-        form_fail(form, 400, "Invalid registration");
+        builder_fail(builder, 400, "Invalid registration");
     }
 }
 
@@ -102,7 +103,7 @@ static enum kv_step ended(struct kv_call *call)
 static enum kv_step writing_finish(struct kv_call *call)
 {
     const struct writing *writing = call->context;
-    if (writing->form.status != 0 && writing->lease != 0) {
+    if (writing->builder.status != 0 && writing->lease != 0) {
         return kv_submit(call, replica_lease_end_new(writing->lease), ended);
     }
     return KV_STEP_DONE;
@@ -125,18 +126,18 @@ static enum kv_step steps_applied(struct kv_call *call)
          * change. */
         return writing_begin(call);
     }
-    refusal_explain(&writing->form, call->reply->refused_at,
+    refusal_explain(&writing->builder, call->reply->refused_at,
                     (enum catalog_refusal)call->reply->present);
     return writing_finish(call);
 }
 
 static enum kv_step steps_submit(struct kv_call *call)
 {
-    const struct form *form = &((const struct writing *)call->context)->form;
-    if (form->status != 0 || form->steps.size == 0) {
+    const struct builder *builder = &((const struct writing *)call->context)->builder;
+    if (builder->status != 0 || builder->steps.size == 0) {
         return writing_finish(call);
     }
-    return kv_submit(call, kv_catalog_operation(form->steps.entries, form->steps.size),
+    return kv_submit(call, kv_catalog_operation(builder->steps.entries, builder->steps.size),
                      steps_applied);
 }
 
@@ -155,11 +156,11 @@ static enum kv_step timer_renewed(struct kv_call *call)
 }
 
 /* Handles a heartbeat for a check that the client's node does not have. If exactly one other
- * catalog node has a TTL check with that id, applies the heartbeat to that check. Sets the form's
- * error if several nodes have one. */
-static void redirect_heartbeat(struct form *form, const struct catalog *catalog)
+ * catalog node has a TTL check with that id, applies the heartbeat to that check. Sets the
+ * builder's error if several nodes have one. */
+static void redirect_heartbeat(struct builder *builder, const struct catalog *catalog)
 {
-    struct catalog_item report = form_step_item(form, 0);
+    struct catalog_item report = builder_step_item(builder, 0);
     if (catalog_find(catalog, CATALOG_CHECKS, report.node, report.id) != NULL) {
         return;
     }
@@ -168,17 +169,17 @@ static void redirect_heartbeat(struct form *form, const struct catalog *catalog)
     catalog_seek(catalog, CATALOG_CHECKS_BY_ID, report.id, NULL, &cursor);
     for (const struct catalog_item *check; (check = catalog_next(&cursor)) != NULL;) {
         if (check->ttl_ms != 0 && found != NULL) {
-            form_fail(form, 404,
-                      "Unknown check ID \"%s\" on node %s, and several other nodes have one",
-                      report.id, report.node);
+            builder_fail(builder, 404,
+                         "Unknown check ID \"%s\" on node %s, and several other nodes have one",
+                         report.id, report.node);
             return;
         }
         found = check->ttl_ms != 0 ? check : found;
     }
     if (found != NULL) {
         report.node = found->node;
-        form->steps.size = 0;
-        form_step(form, CATALOG_REPORT, &report);
+        builder->steps.size = 0;
+        builder_step(builder, CATALOG_REPORT, &report);
     }
 }
 
@@ -187,7 +188,7 @@ static void redirect_heartbeat(struct form *form, const struct catalog *catalog)
 static enum kv_step heartbeat_take(struct kv_call *call, const struct catalog *catalog)
 {
     struct writing *writing = call->context;
-    const struct catalog_item report = form_step_item(&writing->form, 0);
+    const struct catalog_item report = builder_step_item(&writing->builder, 0);
     const struct catalog_item *check =
         catalog_find(catalog, CATALOG_CHECKS, report.node, report.id);
     const bool has_ttl = check != NULL && check->ttl_ms != 0;
@@ -201,7 +202,7 @@ static enum kv_step heartbeat_take(struct kv_call *call, const struct catalog *c
         return kv_confirm(call, writing_begin);
     }
     if (!has_ttl) {
-        refusal_explain(&writing->form, 0, check == NULL ? CATALOG_NO_CHECK : CATALOG_NO_TTL);
+        refusal_explain(&writing->builder, 0, check == NULL ? CATALOG_NO_CHECK : CATALOG_NO_TTL);
     }
     return KV_STEP_DONE;
 }
@@ -219,17 +220,18 @@ static struct access_check access_check_of(const struct runner *runner)
 static enum kv_step writing_decide(struct kv_call *call, const struct catalog *catalog)
 {
     struct writing *writing = call->context;
-    struct form *form = &writing->form;
-    const bool is_heartbeat = form->status == 0 && form_step_verb(form, 0) == CATALOG_REPORT;
+    struct builder *builder = &writing->builder;
+    const bool is_heartbeat =
+        builder->status == 0 && builder_step_verb(builder, 0) == CATALOG_REPORT;
     if (is_heartbeat && call->is_confirmed) {
         /* Look for the check on other catalog nodes only once the catalog is known to be current.
          * An outdated catalog may just lack the client's own check. */
-        redirect_heartbeat(form, catalog);
+        redirect_heartbeat(builder, catalog);
     }
-    form->steps.size = writing->n_steps;
-    if (form->status == 0 && !kv_has(call, GRANTS_RIGHT_WRITE, SERVICES_ALL)) {
+    builder->steps.size = writing->n_steps;
+    if (builder->status == 0 && !kv_has(call, GRANTS_RIGHT_WRITE, SERVICES_ALL)) {
         struct access_check access = access_check_of(runner_of(call));
-        if (!access_check_steps(&access, catalog, form)) {
+        if (!access_check_steps(&access, catalog, builder)) {
             if (!call->is_confirmed) {
                 return kv_confirm(call, writing_begin);
             }
@@ -239,7 +241,7 @@ static enum kv_step writing_decide(struct kv_call *call, const struct catalog *c
             return kv_fail(call, KV_DENIED);
         }
     }
-    if (is_heartbeat && form->status == 0) {
+    if (is_heartbeat && builder->status == 0) {
         return heartbeat_take(call, catalog);
     }
     return steps_submit(call);
@@ -256,11 +258,11 @@ static enum kv_step writing_begin(struct kv_call *call)
 
 bool catalog_write_failed(struct runner *runner)
 {
-    const struct form *form = &((const struct writing *)runner->call.context)->form;
-    if (form->status == 0) {
+    const struct builder *builder = &((const struct writing *)runner->call.context)->builder;
+    if (builder->status == 0) {
         return consul_call_failed(runner);
     }
-    answer_text(request_take(runner->request), runner->loop, form->status, form->error);
+    answer_text(request_take(runner->request), runner->loop, builder->status, builder->error);
     return true;
 }
 
@@ -276,31 +278,32 @@ static void written(struct runner *runner)
     }
 }
 
-void catalog_serve_write(h2o_req_t *req, struct loop *loop, const struct form *form, bool says_true)
+void catalog_serve_write(h2o_req_t *req, struct loop *loop, const struct builder *builder,
+                         bool says_true)
 {
     struct runner *runner;
-    form_release(form);
+    builder_release(builder);
     if (query_check(req, loop) &&
         (runner = consul_call_new(req, loop, NULL, sizeof(*runner), written)) != NULL) {
         struct writing *writing = h2o_mem_alloc_pool(&req->pool, sizeof(*writing));
-        *writing =
-            (struct writing){.form = *form, .n_steps = form->steps.size, .says_true = says_true};
+        *writing = (struct writing){
+            .builder = *builder, .n_steps = builder->steps.size, .says_true = says_true};
         runner->call.context = writing;
         runner->call.resume = writing_begin;
         runner_run(runner);
     }
 }
 
-/* Sets the form's error if the session names a check that the caller may not read. The error is the
- * same as for a check that does not exist. */
-static void session_checks_verify(const struct runner *runner, struct form *form)
+/* Sets the builder's error if the session names a check that the caller may not read. The error is
+ * the same as for a check that does not exist. */
+static void session_checks_verify(const struct runner *runner, struct builder *builder)
 {
     struct catalog catalog;
     catalog_registry_read(runner->loop->server->options.naming, &catalog);
     const struct access_check access = access_check_of(runner);
-    const size_t step = access_check_session(&access, &catalog, form);
+    const size_t step = access_check_session(&access, &catalog, builder);
     if (step != SIZE_MAX) {
-        refusal_explain(form, step, CATALOG_NO_CHECK);
+        refusal_explain(builder, step, CATALOG_NO_CHECK);
     }
     catalog_free(&catalog);
 }
@@ -309,13 +312,13 @@ void catalog_session_bind(struct runner *runner)
 {
     h2o_req_t *req = runner->request->req;
     struct writing *writing = h2o_mem_alloc_pool(&req->pool, sizeof(*writing));
-    *writing = (struct writing){.form.pool = &req->pool, .lease = runner->call.lease.id};
-    registration_of_session(&writing->form, form_parse(&writing->form, req->entity),
+    *writing = (struct writing){.builder.pool = &req->pool, .lease = runner->call.lease.id};
+    registration_of_session(&writing->builder, builder_parse(&writing->builder, req->entity),
                             catalog_agent(req, runner->loop), runner->loop->server->options.name,
                             writing->lease);
-    form_release(&writing->form);
-    if (writing->form.steps.size > 0) {
-        session_checks_verify(runner, &writing->form);
+    builder_release(&writing->builder);
+    if (writing->builder.steps.size > 0) {
+        session_checks_verify(runner, &writing->builder);
     }
     runner->call.context = writing;
     runner->call.resume = steps_submit;

@@ -15,13 +15,13 @@ static struct catalog catalog_with(const char *name)
 }
 
 /* The instance "1" of that service is on the node when the steps arrive. */
-static enum catalog_refusal steps_apply(const struct form *form, const char *name)
+static enum catalog_refusal steps_apply(const struct builder *builder, const char *name)
 {
     struct catalog_txn draft = {.catalog = catalog_with(name)};
     enum catalog_refusal refusal = CATALOG_ACCEPTED;
-    for (size_t i = 0; i < form->steps.size && refusal == CATALOG_ACCEPTED; i++) {
-        const struct catalog_item item = form_step_item(form, i);
-        refusal = catalog_txn_step(&draft, form_step_verb(form, i), &item);
+    for (size_t i = 0; i < builder->steps.size && refusal == CATALOG_ACCEPTED; i++) {
+        const struct catalog_item item = builder_step_item(builder, i);
+        refusal = catalog_txn_step(&draft, builder_step_verb(builder, i), &item);
     }
     catalog_txn_free(&draft);
     return refusal;
@@ -33,12 +33,12 @@ TEST(a_service_that_came_after_the_check_is_not_touched)
     struct access_check permit = {.grants = grants_empty(), .identity = &identity, .agent = ""};
     h2o_mem_pool_t pool;
     h2o_mem_init_pool(&pool);
-    struct form form = {.pool = &pool};
+    struct builder builder = {.pool = &pool};
     struct catalog catalog = catalog_with("web");
-    form_step(&form, CATALOG_REMOVE, &node);
-    assert_true(access_check_steps(&permit, &catalog, &form));
-    assert_int_equal(steps_apply(&form, "web"), CATALOG_ACCEPTED);
-    assert_int_equal(steps_apply(&form, "vault"), CATALOG_BEYOND_LIMIT);
+    builder_step(&builder, CATALOG_REMOVE, &node);
+    assert_true(access_check_steps(&permit, &catalog, &builder));
+    assert_int_equal(steps_apply(&builder, "web"), CATALOG_ACCEPTED);
+    assert_int_equal(steps_apply(&builder, "vault"), CATALOG_BEYOND_LIMIT);
     catalog_free(&catalog);
     h2o_mem_clear_pool(&pool);
 }

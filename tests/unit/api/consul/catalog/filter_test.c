@@ -15,16 +15,17 @@ static void body_register(const char *body)
 {
     h2o_mem_pool_t pool;
     h2o_mem_init_pool(&pool);
-    struct form form = {.pool = &pool};
+    struct builder builder = {.pool = &pool};
     const h2o_iovec_t json = h2o_strdup(&pool, body, SIZE_MAX);
     for (char *quote = json.base; (quote = strchr(quote, '\'')) != NULL;) {
         *quote = '"';
     }
-    registration_in_catalog(&form, form_parse(&form, json));
-    assert_int_equal(form.status, 0);
-    for (size_t i = 0; i < form.steps.size; i++) {
-        const struct catalog_item item = form_step_item(&form, i);
-        assert_int_equal(catalog_txn_step(&txn, form_step_verb(&form, i), &item), CATALOG_ACCEPTED);
+    registration_in_catalog(&builder, builder_parse(&builder, json));
+    assert_int_equal(builder.status, 0);
+    for (size_t i = 0; i < builder.steps.size; i++) {
+        const struct catalog_item item = builder_step_item(&builder, i);
+        assert_int_equal(catalog_txn_step(&txn, builder_step_verb(&builder, i), &item),
+                         CATALOG_ACCEPTED);
     }
     h2o_mem_clear_pool(&pool);
 }
@@ -64,15 +65,15 @@ static const char *selected(enum catalog_subject subject, enum render_shape shap
     static char result[512];
     h2o_mem_pool_t pool;
     h2o_mem_init_pool(&pool);
-    struct form form = {.pool = &pool};
+    struct builder builder = {.pool = &pool};
     const struct catalog_query query = {
         .subject = subject,
         .name = "web",
-        .condition = filter_new(&form, h2o_iovec_init(text, strlen(text)), shape, "dc1")};
+        .condition = filter_new(&builder, h2o_iovec_init(text, strlen(text)), shape, "dc1")};
     memset(result, 0, sizeof(result));
     catalog_select(&txn.catalog, &query, node_note, result);
-    if (form.status != 0 || !filter_pass_end(query.condition)) {
-        snprintf(result, sizeof(result), "%s", form.status == 400 ? form.error : "exhausted");
+    if (builder.status != 0 || !filter_pass_end(query.condition)) {
+        snprintf(result, sizeof(result), "%s", builder.status == 400 ? builder.error : "exhausted");
     }
     h2o_mem_clear_pool(&pool);
     return result;
