@@ -9,7 +9,7 @@ void acl_self_endpoint(h2o_req_t *req, struct loop *loop);
 /* Refuses every path below /v1/acl/ other than token/self. The request need not be authenticated.
  */
 void acl_other_endpoint(h2o_req_t *req, struct loop *loop);
-/* Sends the error in Consul's form if `code`, an error code of the native API, concerns credentials
+/* Sends the error as Consul does if `code`, an error code of the native API, concerns credentials
  * or rights. Otherwise sends nothing, and returns false. */
 bool acl_answer_error(h2o_req_t *req, struct loop *loop, const char *code, const char *message);
 

@@ -293,24 +293,21 @@ static void session_create(struct runner *runner)
 {
     struct request *request = runner->request;
     struct loop *loop = runner->loop;
-    const h2o_iovec_t body_text = request->req->entity;
+    struct builder builder = {.pool = &request->req->pool};
     struct session_body body;
-    char error_text[160];
-    int status = session_body_read(body_text.base, body_text.len, loop->server->options.name, &body,
-                                   error_text);
 
-    if (status != 0) {
-        answer_text(request_take(request), loop, status, error_text);
+    session_body_read(&builder, request->req->entity, loop->server->options.name, &body);
+    if (builder.status != 0) {
+        answer_text(request_take(request), loop, builder.status, builder.error);
         return;
     }
     kv_lease_grant(
         &runner->call,
         &(struct kv_grant){.id = session_lease_new(),
                            .ttl_ms = body.ttl_ms > 0 ? 2 * body.ttl_ms : KV_LEASE_MS_FOREVER,
-                           .kind = h2o_strdup(&request->req->pool, body.text, SIZE_MAX).base,
+                           .kind = body.text,
                            .deletes = body.deletes,
                            .delay_ms = body.delay_ms});
-    free(body.text);
     run(runner, created);
 }
 

@@ -157,7 +157,8 @@ TEST_WITH(refusals_name_their_cause_and_change_nothing, NULL, catalog_clear)
     naming_put_gets("/v1/catalog/register",
                     "{'Node':'a','Address':'b','Service':{'Service':'web','PeerName':'c'}}", 400,
                     "Peers");
-    naming_put_gets(SERVICE "register", "{'Name':'web','Port':'1'}", 400, "an integer in Port");
+    naming_put_gets(SERVICE "register", "{'Name':'web','Port':'1'}", 400,
+                    "Port has a wrong type: expected an integer");
     naming_put_gets(SERVICE "register", "{'Name':'web','Check':{'UDP':'x'}}", 400,
                     "Use a TTL check");
     naming_put_gets(SERVICE "register", "{'Name':'web','Chek':{}}", 400, "unknown field \"Chek\"");

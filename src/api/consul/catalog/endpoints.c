@@ -11,6 +11,7 @@
 #include "api/consul/catalog/registration.h"
 #include "api/consul/catalog/service_health.h"
 #include "api/consul/catalog/writes.h"
+#include "api/consul/decode.h"
 #include "api/consul/query.h"
 #include "front/http/parameters.h"
 
@@ -60,7 +61,7 @@ void catalog_state_get(struct catalog_call *call)
 
 static json_t *body_of(struct catalog_call *call)
 {
-    return builder_parse(&call->builder, call->req->entity);
+    return decode_body(&call->builder, call->req->entity);
 }
 
 static bool flag_of(struct catalog_call *call, const char *name)
@@ -140,12 +141,12 @@ void catalog_check_report(struct catalog_call *call)
 void catalog_check_update(struct catalog_call *call)
 {
     json_t *body = body_of(call);
-    const char *name = builder_text(&call->builder, body, "Status", "");
+    const char *name = decode_text(&call->builder, body, "Status", "");
     uint64_t status = 0;
     if (!render_status_read(name, &status)) {
         builder_fail(&call->builder, 400, "Invalid check status: '%s'", name);
     }
-    heartbeat_send(call, status, builder_text(&call->builder, body, "Output", ""));
+    heartbeat_send(call, status, decode_text(&call->builder, body, "Output", ""));
 }
 
 static void catalog_write(struct catalog_call *call,
@@ -153,7 +154,7 @@ static void catalog_write(struct catalog_call *call,
 {
     json_t *body = body_of(call);
     const char *own = call->loop->server->options.datacenter;
-    if (strcmp(builder_text(&call->builder, body, "Datacenter", own), own) != 0) {
+    if (strcmp(decode_text(&call->builder, body, "Datacenter", own), own) != 0) {
         builder_fail(&call->builder, 500, "No path to datacenter");
     }
     translate(&call->builder, body);

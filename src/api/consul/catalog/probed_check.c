@@ -2,6 +2,7 @@
  * later runs such a check, by connecting to the check's target. */
 #include "api/consul/catalog/probed_check.h"
 
+#include "api/consul/decode.h"
 #include "base/text.h"
 #include "core/checks/probe.h"
 #include "runtime/address.h"
@@ -27,17 +28,17 @@ static bool consists_of(const char *text, const char *letters)
  * value. */
 static const char *headers_read(struct builder *builder, json_t *object)
 {
-    json_t *all = builder_member(builder, object, "Header", JSON_OBJECT);
+    json_t *all = decode_member(builder, object, "Header", JSON_OBJECT);
     struct text lines = {0};
     for (void *at = json_object_iter(all); at != NULL; at = json_object_iter_next(all, at)) {
         const char *name = json_object_iter_key(at);
         const json_t *values = json_object_iter_value(at);
         if (!json_is_array(values) && !json_is_null(values)) {
-            builder_fail(builder, 400, "Request decode failed: expected lists in Header");
+            builder_fail(builder, 400, DECODE_FAILED "expected lists in Header");
         }
         for (size_t i = 0; i < json_array_size(values) && lines.n <= CATALOG_ITEM_BYTES_MAX; i++) {
             const char *value =
-                json_string_value(builder_element(builder, values, i, "Header", JSON_STRING));
+                json_string_value(decode_element(builder, values, i, "Header", JSON_STRING));
             if (value == NULL || !consists_of(name, TOKEN_LETTERS) ||
                 strpbrk(value, "\r\n") != NULL) {
                 builder_fail(builder, 400, "Invalid check: \"%.64s\" is no valid Header", name);
@@ -63,11 +64,11 @@ static const char *headers_read(struct builder *builder, json_t *object)
 
 static void http_read(struct builder *builder, json_t *object, struct check_definition *definition)
 {
-    definition->url = builder_text(builder, object, "HTTP", "");
-    definition->method = builder_text(builder, object, "Method", "GET");
+    definition->url = decode_text(builder, object, "HTTP", "");
+    definition->method = decode_text(builder, object, "Method", "GET");
     definition->headers = headers_read(builder, object);
-    definition->body = builder_text(builder, object, "Body", "");
-    definition->stops_at_redirect = builder_flag(builder, object, "DisableRedirects");
+    definition->body = decode_text(builder, object, "Body", "");
+    definition->stops_at_redirect = decode_flag(builder, object, "DisableRedirects");
     if (!consists_of(definition->method, TOKEN_LETTERS)) {
         builder_fail(builder, 400, "Invalid check: \"%.64s\" is no valid Method",
                      definition->method);
@@ -80,11 +81,11 @@ static void connection_read(struct builder *builder, json_t *object, const char 
                             struct check_definition *definition)
 {
     const bool is_grpc = strcmp(name, "GRPC") == 0;
-    const char *target = builder_text(builder, object, name, "");
+    const char *target = decode_text(builder, object, name, "");
     const size_t n = is_grpc ? strcspn(target, "/") : strlen(target);
     const char *where =
         builder_print(builder, "%s%.*s", *target == ':' ? "localhost" : "", (int)n, target);
-    const bool has_tls = builder_flag(builder, object, is_grpc ? "GRPCUseTLS" : "TCPUseTLS");
+    const bool has_tls = decode_flag(builder, object, is_grpc ? "GRPCUseTLS" : "TCPUseTLS");
     struct address address;
     definition->url = builder_print(builder, "%s://%s", has_tls ? "https" : "http", where);
     definition->body = target + n + (target[n] == '/');
@@ -98,12 +99,12 @@ static void connection_read(struct builder *builder, json_t *object, const char 
 static void server_name_read(struct builder *builder, json_t *object,
                              struct check_definition *definition)
 {
-    const char *name = builder_text(builder, object, "TLSServerName", "");
+    const char *name = decode_text(builder, object, "TLSServerName", "");
     if (*name != '\0' && (!consists_of(name, NAME_LETTERS) || strlen(name) > 253)) {
         builder_fail(builder, 400, "Invalid check: TLSServerName must be a host name");
     }
     definition->server_name = strncasecmp(definition->url, "https:", 6) == 0 ? name : "";
-    definition->skips_verify = builder_flag(builder, object, "TLSSkipVerify");
+    definition->skips_verify = decode_flag(builder, object, "TLSSkipVerify");
 }
 
 /* ---- Parsing the check's durations and its success and failure thresholds ---- */
@@ -111,8 +112,7 @@ static void server_name_read(struct builder *builder, json_t *object,
 static uint64_t count_read(struct builder *builder, json_t *object, const char *name,
                            uint64_t otherwise)
 {
-    const json_int_t count =
-        json_integer_value(builder_member(builder, object, name, JSON_INTEGER));
+    const json_int_t count = json_integer_value(decode_member(builder, object, name, JSON_INTEGER));
     if (count < 0) {
         builder_fail(builder, 400, "Invalid check: %s must not be negative", name);
     }
@@ -122,8 +122,8 @@ static uint64_t count_read(struct builder *builder, json_t *object, const char *
 static void numbers_read(struct builder *builder, json_t *object,
                          struct check_definition *definition)
 {
-    const uint64_t interval_ms = builder_duration_ms(builder, object, "Interval");
-    const uint64_t timeout_ms = builder_duration_ms(builder, object, "Timeout");
+    const uint64_t interval_ms = decode_duration_ms(builder, object, "Interval");
+    const uint64_t timeout_ms = decode_duration_ms(builder, object, "Timeout");
     const uint64_t failures = count_read(builder, object, "FailuresBeforeCritical", 0);
     definition->interval_ms = interval_ms > INTERVAL_MS_MIN ? interval_ms : INTERVAL_MS_MIN;
     definition->timeout_ms = timeout_ms == 0               ? TIMEOUT_MS
@@ -138,7 +138,7 @@ static void numbers_read(struct builder *builder, json_t *object,
         builder_fail(builder, 400,
                      "Invalid check: Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or "
                      "OSService checks");
-    } else if (builder_duration_ms(builder, object, "TTL") != 0) {
+    } else if (decode_duration_ms(builder, object, "TTL") != 0) {
         builder_fail(builder, 400, "Invalid check: Interval and TTL cannot both be specified");
     } else if (definition->failures_before_warning > failures) {
         builder_fail(
@@ -229,13 +229,13 @@ bool probed_check_read(struct builder *builder, json_t *object,
 {
     struct check_definition definition = {
         .method = "", .headers = "", .from = builder->client, .member_host = ""};
-    if (builder_has(object, "HTTP")) {
+    if (decode_has(object, "HTTP")) {
         check->type = "http";
         http_read(builder, object, &definition);
-    } else if (builder_has(object, "TCP")) {
+    } else if (decode_has(object, "TCP")) {
         check->type = "tcp";
         connection_read(builder, object, "TCP", &definition);
-    } else if (builder_has(object, "GRPC")) {
+    } else if (decode_has(object, "GRPC")) {
         check->type = "grpc";
         connection_read(builder, object, "GRPC", &definition);
     } else {

@@ -9,6 +9,7 @@
 
 #include "api/consul/catalog/probed_check.h"
 #include "api/consul/catalog/render.h"
+#include "api/consul/decode.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -85,7 +86,7 @@ static void meta_check(struct builder *builder, struct catalog_texts meta)
 
 static const char *address_read(struct builder *builder, json_t *object)
 {
-    const char *address = builder_text(builder, object, "Address", "");
+    const char *address = decode_text(builder, object, "Address", "");
     if (strlen(address) > ADDRESS_BYTES_MAX) {
         builder_fail(builder, 400, "An address has at most %d bytes", ADDRESS_BYTES_MAX);
     }
@@ -96,52 +97,51 @@ static const char *address_read(struct builder *builder, json_t *object)
  * into responses, so a wrong type in it would break the parsers of all clients. */
 static const char *service_addresses_read(struct builder *builder, json_t *object)
 {
-    json_t *all = builder_member(builder, object, "TaggedAddresses", JSON_OBJECT);
+    json_t *all = decode_member(builder, object, "TaggedAddresses", JSON_OBJECT);
     for (void *at = json_object_iter(all); at != NULL; at = json_object_iter_next(all, at)) {
         json_t *one = json_object_iter_value(at);
         if (!json_is_object(one)) {
-            builder_fail(builder, 400,
-                         "Request decode failed: expected objects in TaggedAddresses");
+            builder_fail(builder, 400, DECODE_FAILED "expected objects in TaggedAddresses");
         }
         json_t *spelt = json_pack("{s:s, s:i}", "Address", address_read(builder, one), "Port",
-                                  (int)builder_u16(builder, one, "Port"));
+                                  (int)decode_u16(builder, one, "Port"));
         if (json_object_iter_set_new(all, at, spelt) != 0) {
             builder_fail(builder, 500, "out of memory");
         }
     }
-    return builder_json(builder, object, "TaggedAddresses");
+    return decode_json(builder, object, "TaggedAddresses");
 }
 
 /* Reads one field of a service's "Weights". If no weight is set, each defaults to 1. */
 static uint16_t weight_read(struct builder *builder, json_t *weights, const char *name)
 {
-    if (!builder_is_set(weights)) {
+    if (!decode_is_set(weights)) {
         return 1;
     }
-    return builder_u16(builder, weights, name);
+    return decode_u16(builder, weights, name);
 }
 
 static struct catalog_item service_read(struct builder *builder, json_t *object, const char *node,
                                         const char *name)
 {
-    json_t *weights = builder_member(builder, object, "Weights", JSON_OBJECT);
+    json_t *weights = decode_member(builder, object, "Weights", JSON_OBJECT);
     const struct catalog_item service = {
         .kind = CATALOG_SERVICE,
         .node = node,
-        .id = builder_text(builder, object, "ID", name),
+        .id = decode_text(builder, object, "ID", name),
         .name = name,
         .address = address_read(builder, object),
         .details = service_addresses_read(builder, object),
-        .tags = builder_list(builder, object, "Tags"),
-        .meta = builder_pairs(builder, object, "Meta"),
-        .flags = builder_flag(builder, object, "EnableTagOverride") ? CATALOG_TAG_OVERRIDE : 0,
-        .port = builder_u16(builder, object, "Port"),
+        .tags = decode_list(builder, object, "Tags"),
+        .meta = decode_pairs(builder, object, "Meta"),
+        .flags = decode_flag(builder, object, "EnableTagOverride") ? CATALOG_TAG_OVERRIDE : 0,
+        .port = decode_u16(builder, object, "Port"),
         .weight_passing = weight_read(builder, weights, "Passing"),
         .weight_warning = weight_read(builder, weights, "Warning")};
     meta_check(builder, service.meta);
-    json_t *connect = builder_member(builder, object, "Connect", JSON_OBJECT);
-    if (builder_has(object, "Kind") || builder_is_set(connect) ||
-        builder_member(builder, connect, "SidecarService", JSON_OBJECT) != NULL) {
+    json_t *connect = decode_member(builder, object, "Connect", JSON_OBJECT);
+    if (decode_has(object, "Kind") || decode_is_set(connect) ||
+        decode_member(builder, connect, "SidecarService", JSON_OBJECT) != NULL) {
         builder_fail(builder, 400, "Connect is not supported: leave out Kind and Connect");
     } else if (strlen(name) > SERVICE_BYTES_MAX || strlen(service.id) > SERVICE_BYTES_MAX) {
         builder_fail(builder, 400, "A service's name and ID have at most %d bytes",
@@ -157,14 +157,14 @@ static struct catalog_item service_read(struct builder *builder, json_t *object,
 
 static struct catalog_item check_read(struct builder *builder, json_t *object, const char *node)
 {
-    const char *name = builder_text(builder, object, "Name", "");
+    const char *name = decode_text(builder, object, "Name", "");
     struct catalog_item check = {.kind = CATALOG_CHECK,
                                  .node = node,
-                                 .id = builder_text(builder, object, "CheckID", name),
+                                 .id = decode_text(builder, object, "CheckID", name),
                                  .name = name,
-                                 .service = builder_text(builder, object, "ServiceID", ""),
-                                 .notes = builder_text(builder, object, "Notes", "")};
-    if (!render_status_read(builder_text(builder, object, "Status", "critical"), &check.status)) {
+                                 .service = decode_text(builder, object, "ServiceID", ""),
+                                 .notes = decode_text(builder, object, "Notes", "")};
+    if (!render_status_read(decode_text(builder, object, "Status", "critical"), &check.status)) {
         builder_fail(builder, 400, "Bad check status");
     }
     return check;
@@ -175,16 +175,16 @@ static struct catalog_item check_read(struct builder *builder, json_t *object, c
 static size_t checks_find(struct builder *builder, json_t *body,
                           json_t *ret_checks[static CATALOG_CHECKS_MAX])
 {
-    const json_t *list = builder_member(builder, body, "Checks", JSON_ARRAY);
+    const json_t *list = decode_member(builder, body, "Checks", JSON_ARRAY);
     size_t n = 0;
     for (size_t i = 0; i <= json_array_size(list); i++) {
         json_t *check;
         bool counts;
         if (i == 0) {
-            check = builder_member(builder, body, "Check", JSON_OBJECT);
-            counts = builder_is_set(check);
+            check = decode_member(builder, body, "Check", JSON_OBJECT);
+            counts = decode_is_set(check);
         } else {
-            check = builder_element(builder, list, i - 1, "Checks", JSON_OBJECT);
+            check = decode_element(builder, list, i - 1, "Checks", JSON_OBJECT);
             counts = check != NULL;
         }
         if (counts && n == CATALOG_CHECKS_MAX) {
@@ -215,9 +215,9 @@ static struct catalog_item agent_check_read(struct builder *builder, json_t *obj
 {
     static const char *const others[] = {"UDP",    "H2PING",    "Args",         "ScriptArgs",
                                          "Script", "AliasNode", "AliasService", "OSService"};
-    builder_only(builder, object, check_members);
+    decode_only(builder, object, check_members);
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
-        if (builder_has(object, others[i])) {
+        if (decode_has(object, others[i])) {
             builder_fail(
                 builder, 400,
                 "Invalid check: %s checks are not supported. Use a TTL check, or HTTP, TCP or GRPC",
@@ -225,12 +225,12 @@ static struct catalog_item agent_check_read(struct builder *builder, json_t *obj
         }
     }
     struct catalog_item check = check_read(builder, object, agent);
-    check.deregister_ms = builder_duration_ms(builder, object, "DeregisterCriticalServiceAfter");
+    check.deregister_ms = decode_duration_ms(builder, object, "DeregisterCriticalServiceAfter");
     if (probed_check_read(builder, object, options, &check)) {
         return check;
     }
     check.type = "ttl";
-    check.ttl_ms = builder_duration_ms(builder, object, "TTL");
+    check.ttl_ms = decode_duration_ms(builder, object, "TTL");
     if (check.ttl_ms == 0) {
         builder_fail(builder, 400, "Invalid check: TTL must be > 0 for TTL checks");
     }
@@ -269,9 +269,9 @@ static void other_checks_remove(struct builder *builder, const struct catalog_it
 void registration_of_service(struct builder *builder, json_t *body, const char *agent,
                              const struct front_server_options *options, bool replaces_checks)
 {
-    builder_only(builder, body, service_members);
-    builder_only(builder, builder_member(builder, body, "Weights", JSON_OBJECT), weight_members);
-    const char *name = builder_text(builder, body, "Name", "");
+    decode_only(builder, body, service_members);
+    decode_only(builder, decode_member(builder, body, "Weights", JSON_OBJECT), weight_members);
+    const char *name = decode_text(builder, body, "Name", "");
     if (*name == '\0') {
         builder_fail(builder, 400, "Missing service name");
     }
@@ -289,7 +289,7 @@ void registration_of_service(struct builder *builder, json_t *body, const char *
         } else {
             default_id = builder_print(builder, "service:%s:%zu", service.id, i + 1);
         }
-        ids[i] = builder_text(builder, objects[i], "CheckID", default_id);
+        ids[i] = decode_text(builder, objects[i], "CheckID", default_id);
     }
     if (replaces_checks) {
         other_checks_remove(builder, &service, builder_join(builder, ids, n));
@@ -308,11 +308,11 @@ void registration_of_service(struct builder *builder, json_t *body, const char *
 void registration_of_check(struct builder *builder, json_t *body, const char *agent,
                            const struct front_server_options *options)
 {
-    if (*builder_text(builder, body, "Name", "") == '\0') {
+    if (*decode_text(builder, body, "Name", "") == '\0') {
         builder_fail(builder, 400, "Missing check name");
     }
     struct catalog_item check = agent_check_read(builder, body, agent, options);
-    check.id = builder_text(builder, body, "ID", check.id);
+    check.id = decode_text(builder, body, "ID", check.id);
     agent_add(builder, agent);
     agent_check_add(builder, &check);
 }
@@ -348,7 +348,7 @@ void registration_of_maintenance(struct builder *builder, const char *agent, con
 
 static const char *node_name_read(struct builder *builder, json_t *body)
 {
-    const char *name = builder_text(builder, body, "Node", "");
+    const char *name = decode_text(builder, body, "Node", "");
     if (*name == '\0') {
         builder_fail(builder, 500, "Must provide node");
     }
@@ -358,7 +358,7 @@ static const char *node_name_read(struct builder *builder, json_t *body)
 static const char *node_id_read(struct builder *builder, json_t *body)
 {
     static const char pattern[] = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
-    const char *id = builder_text(builder, body, "ID", "");
+    const char *id = decode_text(builder, body, "ID", "");
     bool fits = true;
     for (size_t i = 0; i < sizeof(pattern) && fits; i++) {
         fits = pattern[i] == 'x' ? isxdigit((unsigned char)id[i]) != 0 : id[i] == pattern[i];
@@ -376,15 +376,15 @@ static const char *node_id_read(struct builder *builder, json_t *body)
 static void catalog_check_add(struct builder *builder, json_t *object, const char *node)
 {
     struct catalog_item check = check_read(builder, object, node);
-    const char *own_node = builder_text(builder, object, "Node", node);
+    const char *own_node = decode_text(builder, object, "Node", node);
     if (strcasecmp(own_node, node) != 0) {
         builder_fail(builder, 500, "check node \"%s\" does not match node \"%s\"", own_node, node);
     } else if (*check.id == '\0') {
         builder_fail(builder, 500, "Must provide a check's CheckID or Name");
     }
-    check.type = builder_text(builder, object, "Type", "");
-    check.ttl_ms = builder_duration_ms(builder, object, "HeartbeatTTL");
-    check.output = builder_output(builder, builder_text(builder, object, "Output", ""));
+    check.type = decode_text(builder, object, "Type", "");
+    check.ttl_ms = decode_duration_ms(builder, object, "HeartbeatTTL");
+    check.output = builder_output(builder, decode_text(builder, object, "Output", ""));
     builder_step(builder, CATALOG_SET, &check);
 }
 
@@ -394,19 +394,19 @@ void registration_in_catalog(struct builder *builder, json_t *body)
                                       .node = node_name_read(builder, body),
                                       .id = node_id_read(builder, body),
                                       .address = address_read(builder, body),
-                                      .details = builder_json(builder, body, "TaggedAddresses"),
-                                      .meta = builder_pairs(builder, body, "NodeMeta")};
+                                      .details = decode_json(builder, body, "TaggedAddresses"),
+                                      .meta = decode_pairs(builder, body, "NodeMeta")};
     /* Only validates that all tagged addresses are strings. */
-    (void)builder_pairs(builder, body, "TaggedAddresses");
-    const bool keeps_node = builder_flag(builder, body, "SkipNodeUpdate");
+    (void)decode_pairs(builder, body, "TaggedAddresses");
+    const bool keeps_node = decode_flag(builder, body, "SkipNodeUpdate");
     if (*node.address == '\0' && !keeps_node) {
         builder_fail(builder, 500, "Must provide address if SkipNodeUpdate is not set");
     }
     builder_step(builder, keeps_node ? CATALOG_ADD : CATALOG_SET, &node);
 
-    json_t *object = builder_member(builder, body, "Service", JSON_OBJECT);
-    if (builder_is_set(object)) {
-        const char *name = builder_text(builder, object, "Service", "");
+    json_t *object = decode_member(builder, body, "Service", JSON_OBJECT);
+    if (decode_is_set(object)) {
+        const char *name = decode_text(builder, object, "Service", "");
         if (*name == '\0') {
             builder_fail(builder, 500, "Must provide service name with ID");
         }
@@ -421,8 +421,8 @@ void registration_in_catalog(struct builder *builder, json_t *body)
 
 void registration_out_of_catalog(struct builder *builder, json_t *body)
 {
-    const char *service = builder_text(builder, body, "ServiceID", "");
-    const char *check = builder_text(builder, body, "CheckID", "");
+    const char *service = decode_text(builder, body, "ServiceID", "");
+    const char *check = decode_text(builder, body, "CheckID", "");
     const struct catalog_item item = {.kind = *service != '\0' ? CATALOG_SERVICE
                                               : *check != '\0' ? CATALOG_CHECK
                                                                : CATALOG_NODE,
@@ -438,7 +438,7 @@ void registration_of_session(struct builder *builder, json_t *body, const char *
 {
     static const char *const lists[] = {"Checks", "NodeChecks", "ServiceChecks"};
     struct catalog_item session_check = {.kind = CATALOG_SESSION_CHECK,
-                                         .node = builder_text(builder, body, "Node", member),
+                                         .node = decode_text(builder, body, "Node", member),
                                          .address = agent,
                                          .lease = lease};
     const bool is_here = strcasecmp(session_check.node, member) == 0;
@@ -447,15 +447,15 @@ void registration_of_session(struct builder *builder, json_t *body, const char *
     }
     bool has_list = false;
     for (size_t k = 0; k < sizeof(lists) / sizeof(lists[0]); k++) {
-        const json_t *list = builder_member(builder, body, lists[k], JSON_ARRAY);
+        const json_t *list = decode_member(builder, body, lists[k], JSON_ARRAY);
         has_list = has_list || list != NULL;
         for (size_t i = 0; i < json_array_size(list); i++) {
             json_t *check = json_array_get(list, i);
             if (json_is_object(check)) {
-                session_check.id = builder_text(builder, check, "ID", NULL);
+                session_check.id = decode_text(builder, check, "ID", NULL);
             } else {
                 session_check.id =
-                    json_string_value(builder_element(builder, list, i, lists[k], JSON_STRING));
+                    json_string_value(decode_element(builder, list, i, lists[k], JSON_STRING));
             }
             if (session_check.id == NULL || *session_check.id == '\0') {
                 builder_fail(builder, 500, "Missing check '' registration");

@@ -22,6 +22,7 @@
 #include "api/consul/catalog/access_check.h"
 #include "api/consul/catalog/agent.h"
 #include "api/consul/catalog/registration.h"
+#include "api/consul/decode.h"
 #include "core/checks/notes.h"
 #include "front/loop/caller.h"
 #include "state/catalog/registry.h"
@@ -313,7 +314,7 @@ void catalog_session_bind(struct runner *runner)
     h2o_req_t *req = runner->request->req;
     struct writing *writing = h2o_mem_alloc_pool(&req->pool, sizeof(*writing));
     *writing = (struct writing){.builder.pool = &req->pool, .lease = runner->call.lease.id};
-    registration_of_session(&writing->builder, builder_parse(&writing->builder, req->entity),
+    registration_of_session(&writing->builder, decode_body(&writing->builder, req->entity),
                             catalog_agent(req, runner->loop), runner->loop->server->options.name,
                             writing->lease);
     builder_release(&writing->builder);

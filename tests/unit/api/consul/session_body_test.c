@@ -3,12 +3,24 @@
 
 #include "lib/test.h"
 
-#include <stdlib.h>
+#include <stdio.h>
 #include <string.h>
 
+/* The result stays valid until the next call. */
 static int read_body(const char *text, struct session_body *ret_body, char error_text[160])
 {
-    return session_body_read(text, strlen(text), "node1", ret_body, error_text);
+    static h2o_mem_pool_t pool;
+    static bool has_pool;
+    struct builder builder = {.pool = &pool};
+
+    if (has_pool) {
+        h2o_mem_clear_pool(&pool);
+    }
+    h2o_mem_init_pool(&pool);
+    has_pool = true;
+    session_body_read(&builder, h2o_iovec_init(text, strlen(text)), "node1", ret_body);
+    snprintf(error_text, 160, "%.159s", builder.error);
+    return builder.status;
 }
 
 static void expect(const char *text, uint64_t ttl_ms, uint64_t delay_ms, bool deletes,
@@ -22,7 +34,6 @@ static void expect(const char *text, uint64_t ttl_ms, uint64_t delay_ms, bool de
     assert_int_equal(body.delay_ms, delay_ms);
     assert_int_equal(body.deletes, deletes);
     assert_non_null(strstr(body.text, part));
-    free(body.text);
 }
 
 TEST(bodies_of_real_clients_are_read)

@@ -2,6 +2,7 @@
 #include "api/consul/catalog/filter.h"
 
 #include "api/consul/catalog/registration.h"
+#include "api/consul/decode.h"
 #include "lib/test.h"
 
 #include <stdio.h>
@@ -20,7 +21,7 @@ static void body_register(const char *body)
     for (char *quote = json.base; (quote = strchr(quote, '\'')) != NULL;) {
         *quote = '"';
     }
-    registration_in_catalog(&builder, builder_parse(&builder, json));
+    registration_in_catalog(&builder, decode_body(&builder, json));
     assert_int_equal(builder.status, 0);
     for (size_t i = 0; i < builder.steps.size; i++) {
         const struct catalog_item item = builder_step_item(&builder, i);
