@@ -2,7 +2,7 @@
  * the resulting settings, or writes a file that reads back as the same settings. */
 #include "client/cli/overlays/overlay_format.h"
 #include "client/cli/overlays/shape.h"
-#include "document/tree/parse_tree.h"
+#include "document/tree/nested.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -31,7 +31,7 @@ static bool may_yield(const struct settings *settings, size_t i)
 {
     const struct setting *one = &settings->list[i];
 
-    for (size_t k = i + 1; k < settings->n && parse_tree_is_vacant(one); k++) {
+    for (size_t k = i + 1; k < settings->n && nested_is_vacant(one); k++) {
         const struct setting *other = &settings->list[k];
         if (other->name_len > one->name_len && other->name[one->name_len] == '/' &&
             memcmp(other->name, one->name, one->name_len) == 0) {

@@ -10,6 +10,16 @@
 #include <string.h>
 #include <strings.h>
 
+void syntax_message_clean(char *message)
+{
+    for (char *c = message; *c != '\0'; c++) {
+        if (utf8_is_control((const unsigned char *)c)) {
+            *c = '?';
+        }
+    }
+    utf8_repair(message, strlen(message));
+}
+
 bool syntax_fail(struct settings_format_error *error, size_t line, const char *format, ...)
 {
     va_list arguments;
@@ -20,14 +30,7 @@ bool syntax_fail(struct settings_format_error *error, size_t line, const char *f
     va_start(arguments, format);
     vsnprintf(error->message, sizeof(error->message), format, arguments);
     va_end(arguments);
-    /* Replace control characters and invalid UTF-8. The message goes to a terminal, and a name in
-     * it may hold any bytes. */
-    for (char *c = error->message; *c != '\0'; c++) {
-        if (utf8_is_control((const unsigned char *)c)) {
-            *c = '?';
-        }
-    }
-    utf8_repair(error->message, strlen(error->message));
+    syntax_message_clean(error->message);
     return false;
 }
 

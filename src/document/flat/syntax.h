@@ -53,6 +53,9 @@ bool syntax_file_read(syntax_reader *read, bool may_be_latin1, const char *bytes
 bool syntax_file_names_check(syntax_reader *read, char *bytes, size_t n,
                              struct settings_format_error *ret_error);
 
+/* Replaces control characters and invalid UTF-8. A message goes to a terminal, and a name in it may
+ * hold any bytes, or be cut off within a character. */
+void syntax_message_clean(char *message);
 /* The syntax_fail functions fill in `error`, and always return false. Messages show at most one
  * character of a value, because it may be a secret. */
 bool syntax_fail(struct settings_format_error *error, size_t line, const char *format, ...)

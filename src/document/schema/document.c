@@ -47,7 +47,7 @@ static bool size_check(struct tree *tree, size_t n)
     return n <= BYTES_MAX || tree_fail(tree, 0, 0, "the document has more than 1 GiB");
 }
 
-bool tree_read_text(struct tree *tree, const char *bytes, size_t n)
+bool document_text_read(struct tree *tree, const char *bytes, size_t n)
 {
     assert(tree->syntax != DOCUMENT_NONE && tree->syntax <= DOCUMENT_ENV);
     return size_check(tree, n) && syntaxes[tree->syntax].read(tree, n > 0 ? bytes : "", n);
@@ -125,7 +125,7 @@ void document_doubt(enum document_syntax syntax, const void *value, size_t n, do
 {
     struct tree tree = {.fault = &(struct document_fault){0}, .syntax = syntax, .tell = tell};
 
-    (void)tree_read_text(&tree, value, n);
+    (void)document_text_read(&tree, value, n);
     tree_free(&tree);
 }
 
@@ -166,7 +166,7 @@ enum document_result document_text_check_beyond(enum document_syntax syntax,
         return DOCUMENT_FITS;
     }
     const bool fits =
-        tree_read_text(&tree, value, n) && (schema == NULL || schema_validate(schema, &tree));
+        document_text_read(&tree, value, n) && (schema == NULL || schema_validate(schema, &tree));
     tree_free(&tree);
     return fits ? DOCUMENT_FITS : tree_failure(&tree);
 }

@@ -3,7 +3,7 @@
 
 #include "base/utf8.h"
 #include "document/flat/format_flags.h"
-#include "document/tree/parse_tree.h"
+#include "document/tree/nested.h"
 
 #include <stdlib.h>
 

@@ -229,7 +229,7 @@ static bool list_split(struct walk *walk, struct tree *room, const char *at, con
         items[i] = (struct tree_node){.kind = TREE_STRING,
                                       .text = at,
                                       .n = (uint32_t)(last - at),
-                                      .also = tree_other_kind(at, (size_t)(last - at))};
+                                      .also = scalar_flat_kind(at, (size_t)(last - at))};
         at = comma != NULL ? comma + 1 : end;
     }
     list->members = items;

@@ -69,7 +69,7 @@ static bool start_check(struct tree *tree, const struct document_key *key)
 static bool document_fits(const struct document_rule *rule, const struct document_key *key,
                           struct tree *tree)
 {
-    return start_check(tree, key) && tree_read_text(tree, key->value, key->value_len) &&
+    return start_check(tree, key) && document_text_read(tree, key->value, key->value_len) &&
            (rule->schema == NULL || schema_validate(rule->schema, tree));
 }
 
@@ -577,7 +577,7 @@ static bool setting_fits(const struct document_rule *rule, const struct document
                                      .text = text,
                                      .n = (uint32_t)n,
                                      .is_text = rule->syntax == DOCUMENT_ENV && !refers,
-                                     .also = tree_is_flat(tree) ? tree_other_kind(text, n) : 0};
+                                     .also = tree_is_flat(tree) ? scalar_flat_kind(text, n) : 0};
     struct tree_node whole = {.name = ""}, typed;
     struct document_reading reading = {.type = DOCUMENT_AS_STRING};
     struct path path;

@@ -8,6 +8,7 @@
 #include "document/schema/keywords.h"
 #include "document/schema/numeral.h"
 #include "document/schema/pattern.h"
+#include "document/tree/scalar.h"
 
 /* A "clause" is one keyword of a compiled schema. */
 struct schema_clause {
@@ -67,6 +68,8 @@ static inline bool schema_clause_is_about_members(const struct schema_clause *cl
            clause->keyword <= KEYWORD_ADDITIONAL_PROPERTIES;
 }
 
+/* Parses a document with the parser for tree->syntax. */
+tree_reader document_text_read;
 /* Compiles the parsed JSON in schema->tree, and fills in the other fields of `schema`. */
 bool schema_compile(struct document_schema *schema);
 /* Returns whether all documents in the tree are valid. An error is stored in tree->fault. */

@@ -149,7 +149,7 @@ static const char *fixed_text_of(const struct tree_node *value)
     case TREE_NULL:
         return "null";
     case TREE_BOOLEAN:
-        return value->n != 0 ? "true" : "false";
+        return tree_is_true(value) ? "true" : "false";
     case TREE_ARRAY:
         return "[...]";
     case TREE_OBJECT:
@@ -375,8 +375,7 @@ static bool names_fit(struct walk *walk, const struct schema *schema,
 {
     for (size_t i = 0; i < object->node->n; i++) {
         const struct walk_spot member = walk_spot_member(object, i);
-        const struct tree_node name = {
-            .kind = TREE_STRING, .text = member.node->name, .n = member.node->name_len};
+        const struct tree_node name = tree_name(member.node);
         if (!tries(walk, schema, &(struct walk_spot){&name, NULL})) {
             return walk_fail(walk, &member, "the name must fit the schema of propertyNames");
         }
@@ -638,7 +637,7 @@ static bool clause_fits(struct walk *walk, const struct schema *schema,
     case KEYWORD_CONTAINS:
         return contains(walk, clause->schemas[0], spot);
     case KEYWORD_UNIQUE_ITEMS:
-        return clause->value->n == 0 || walk_check_unique(walk, spot);
+        return !tree_is_true(clause->value) || walk_check_unique(walk, spot);
     case KEYWORD_REQUIRED:
         return has_names(walk, clause->value, spot);
     case KEYWORD_PROPERTY_NAMES:
@@ -676,7 +675,6 @@ __attribute__((noinline)) static bool untyped_fits(struct walk *walk, const stru
     const struct walk_spot typed = {&node, spot->parent};
 
     node.kind = node.also;
-    node.n = node.kind == TREE_BOOLEAN ? node.text[0] == 't' : node.n;
     if (clause->keyword >= KEYWORD_MINIMUM) {
         return node.kind != TREE_NUMBER || number_fits(walk, clause, &typed);
     }
@@ -707,7 +705,7 @@ __attribute__((noinline)) static bool check_placeholder(struct walk *walk,
         return false;
     }
     walk->guesses += PLACEHOLDER_GUESSES;
-    value.also = tree_other_kind(value.text, value.n);
+    value.also = scalar_flat_kind(value.text, value.n);
     if (value.n == 0 || (walk->tree->syntax != DOCUMENT_ENV && tries(walk, schema, &copy))) {
         return true;
     }
@@ -715,7 +713,7 @@ __attribute__((noinline)) static bool check_placeholder(struct walk *walk,
         /* The default begins with '-', so the placeholder has the form ${A:-1}. A shell takes ":-"
          * as the separator, and 1 as the default. Try that now. Spring takes -1 as the default,
          * which was tried above unless the format is .env. */
-        value.also = tree_other_kind(++value.text, value.n - 1);
+        value.also = scalar_flat_kind(++value.text, value.n - 1);
         value.n--;
     }
     if (is_item) {
@@ -790,7 +788,7 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct wa
     if (!walk_spend(walk, 1)) {
         return false;
     }
-    if (source->kind == TREE_BOOLEAN && source->n == 0) {
+    if (source->kind == TREE_BOOLEAN && !tree_is_true(source)) {
         return walk_fail(walk, spot, "is not allowed by the schema") || forgives(walk);
     }
     if (walk->depth == WALK_DEPTH_MAX) {

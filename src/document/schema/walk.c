@@ -127,8 +127,10 @@ int walk_order(struct walk *walk, const struct tree_node *a, const struct tree_n
     case TREE_ARRAY:
     case TREE_OBJECT:
         return members_order(walk, a, b);
+    case TREE_BOOLEAN:
+        return tree_is_true(a) - tree_is_true(b);
     default:
-        return (int)a->n - (int)b->n;
+        return 0;
     }
 }
 

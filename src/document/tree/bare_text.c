@@ -2,8 +2,9 @@
 #include "document/tree/bare_text.h"
 
 #include "base/utf8.h"
+#include "document/flat/format_flags.h"
 #include "document/flat/unicode.h"
-#include "document/tree/parse_tree.h"
+#include "document/tree/scalar.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -96,8 +97,8 @@ static bool is_sexagesimal(const char *text)
 
 bool bare_text_is_ambiguous(const char *text, size_t n)
 {
-    if (!format_hint_is_typed(text, n) || parse_tree_word(text, n) != NULL ||
-        parse_tree_literal_length(text) == n) {
+    if (!format_hint_is_typed(text, n) || scalar_yaml_word(text, n) != NULL ||
+        scalar_is_json(text, n)) {
         return false;
     }
     const char *digits = text + (*text == '-' || *text == '+');

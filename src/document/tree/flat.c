@@ -2,45 +2,10 @@
  * "setting" is one name with its value. A .properties file may hold several documents, as in Spring
  * Boot. Each document becomes one object whose members are strings. */
 #include "document/flat/syntax.h"
-#include "document/tree/tree.h"
+#include "document/tree/scalar.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-static bool skip(const char **at, const char *end, const char *characters)
-{
-    const bool is_one = *at < end && **at != '\0' && strchr(characters, **at) != NULL;
-    *at += is_one;
-    return is_one;
-}
-
-static bool digits_skip(const char **at, const char *end, const char *signs)
-{
-    (void)skip(at, end, signs);
-    const char *begin = *at;
-    while (skip(at, end, SYNTAX_DIGITS)) {
-    }
-    return *at > begin;
-}
-
-uint8_t tree_other_kind(const char *text, size_t n)
-{
-    const char *at = text, *end = text + n;
-
-    if ((n == 4 && memcmp(text, "true", n) == 0) || (n == 5 && memcmp(text, "false", n) == 0)) {
-        return TREE_BOOLEAN;
-    }
-    if (!digits_skip(&at, end, "+-")) {
-        return 0;
-    }
-    if (skip(&at, end, ".") && !digits_skip(&at, end, "")) {
-        return 0;
-    }
-    if (skip(&at, end, "eE") && !digits_skip(&at, end, "+-")) {
-        return 0;
-    }
-    return at == end ? TREE_NUMBER : 0;
-}
 
 /* Adds the document that begins at setting number *i to the tree, and advances *i past its
  * settings. */
@@ -57,14 +22,13 @@ static bool document_push(struct tree *tree, const struct settings *settings, si
         const size_t skip = document != 0 ? strcspn(setting->name, "/") + 1 : 0;
         const struct tree_node node = {
             .kind = TREE_STRING,
-            .also = tree_other_kind(setting->value, setting->value_len),
+            .also = scalar_flat_kind(setting->value, setting->value_len),
             .is_text = tree->syntax == DOCUMENT_ENV && !settings_format_has_references(setting),
             .name = tree_copy(tree, setting->name + skip, setting->name_len - skip),
             .name_len = (uint32_t)(setting->name_len - skip),
             .text = tree_copy(tree, setting->value, setting->value_len),
             .n = (uint32_t)setting->value_len,
             .line = (uint32_t)setting->line,
-            .n_nodes = 1,
         };
         if (node.name == NULL || node.text == NULL || !tree_push(tree, &node)) {
             return false;

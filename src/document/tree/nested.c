@@ -16,16 +16,16 @@
  *
  * Writing fails if a name has both a value and keys below it, unless that value is {}, [] or null.
  */
+#include "document/tree/nested.h"
 #include "document/flat/format_flags.h"
 #include "document/tree/bare_text.h"
-#include "document/tree/parse_tree.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 /* The most levels that one name may open. An array value may be nested as many levels again. */
-#define LEVELS_MAX (PARSE_TREE_DEPTH_MAX / 2)
+#define LEVELS_MAX (TREE_FILE_DEPTH_MAX / 2)
 /* A longer name is written as an explicit key ("? name"). Once escaped, it could exceed YAML's
  * limit of 1,024 characters for an implicit key. */
 #define YAML_SIMPLE_BYTES 128
@@ -69,58 +69,55 @@ static bool yaml_versions_agree(const char *literal)
            (strchr(literal, '.') != NULL && (rest[1] == '+' || rest[1] == '-'));
 }
 
+/* Parses a setting's value as an array. Returns NULL if it is none, or is nested too deeply. `tree`
+ * must be all zeros, and the caller frees it. */
+static struct tree_node *array_parse(struct tree *tree, tree_reader *read, const char *text,
+                                     size_t n)
+{
+    tree->purpose = TREE_EXPORT;
+    if (*text != '[' || strlen(text) != n || !read(tree, text, n)) {
+        return NULL;
+    }
+    return tree->open->height <= LEVELS_MAX ? tree->open : NULL;
+}
+
+/* Returns whether the text is an array that tree_to_json() writes with exactly the same bytes. */
+static bool is_written_alike(tree_reader *read, bool marks, const char *text, size_t n)
+{
+    struct tree tree = {0};
+    const struct tree_node *array = array_parse(&tree, read, text, n);
+    struct text json = {0};
+
+    if (array != NULL) {
+        tree_to_json(array, marks, &json);
+    }
+    const bool is_same = json.bytes != NULL && json.n == n && memcmp(json.bytes, text, n) == 0;
+    free(json.bytes);
+    tree_free(&tree);
+    return is_same;
+}
+
 /* Returns whether an import would yield exactly the same bytes if the value were written without
  * quotes. A non-empty object never qualifies, because it would be read back as several settings. */
 static bool reads_back_unquoted(bool is_yaml, const char *value, size_t n)
 {
-    if (n == 0) {
-        return false;
+    if (n > 0 && *value == '[') {
+        return is_written_alike(is_yaml ? tree_read_yaml : tree_read_json, false, value, n);
     }
-    /* Most values are no arrays, and a parser for each would cost far more than the rest. */
-    if (*value != '[') {
-        return (n == 2 && strcmp(value, "{}") == 0) ||
-               (parse_tree_literal_length(value) == n && (!is_yaml || yaml_versions_agree(value)));
-    }
-    struct settings_format_error ignored;
-    struct syntax_cursor cursor = {value, 1, &ignored};
-    struct parse_tree parse_tree = parse_tree_begin(&cursor);
-    parse_tree_parser *const parse = is_yaml ? parse_tree_from_yaml : parse_tree_from_json;
-    const struct parse_tree_node *node = parse(&parse_tree);
-    struct text json = {0};
-    bool is_same = false;
-    if (node != NULL && node->height <= LEVELS_MAX) {
-        parse_tree_to_json(node, false, &json);
-        is_same = json.n == n && memcmp(json.bytes, value, n) == 0;
-    }
-    free(json.bytes);
-    parse_tree_free(&parse_tree);
-    return is_same;
+    return (n == 2 && strcmp(value, "{}") == 0) ||
+           (scalar_is_json(value, n) && (!is_yaml || yaml_versions_agree(value)));
 }
 
-/* Parses the `n` bytes at the parse tree's cursor as a JSON array. Returns NULL if they are not an
- * array, or are nested too deeply. The caller frees the parse tree. */
-static const struct parse_tree_node *array_parse(struct parse_tree *parse_tree, size_t n)
+bool nested_is_array(const char *text, size_t n)
 {
-    const char *text = parse_tree->cursor->at;
-    if (*text != '[' || strlen(text) != n) {
-        return NULL;
-    }
-    const struct parse_tree_node *node = parse_tree_from_json(parse_tree);
-    return node != NULL && node->height <= LEVELS_MAX ? node : NULL;
-}
+    struct tree tree = {0};
+    const bool is_parsed = array_parse(&tree, tree_read_json, text, n) != NULL;
 
-bool parse_tree_is_array(const char *text, size_t n)
-{
-    struct settings_format_error ignored;
-    struct syntax_cursor cursor = {text, 1, &ignored};
-    struct parse_tree parse_tree = parse_tree_begin(&cursor);
-    const bool is_parsed = array_parse(&parse_tree, n) != NULL;
-    parse_tree_free(&parse_tree);
+    tree_free(&tree);
     return is_parsed;
 }
 
-const struct parse_tree_node *parse_tree_list_parse(struct parse_tree *parse_tree,
-                                                    const struct setting *setting)
+struct tree_node *nested_list_parse(struct tree *tree, const struct setting *setting)
 {
     const bool may_be_list = *setting->value == '[' && (setting->shape & SETTING_QUOTED) == 0 &&
                              ((setting->shape & SETTING_BARE) != 0 ||
@@ -128,59 +125,45 @@ const struct parse_tree_node *parse_tree_list_parse(struct parse_tree *parse_tre
     if (!may_be_list) {
         return NULL;
     }
-    return array_parse(parse_tree, setting->value_len);
+    return array_parse(tree, tree_read_json, setting->value, setting->value_len);
 }
 
-bool parse_tree_is_empty_map(const struct setting *setting)
+bool nested_is_empty_map(const struct setting *setting)
 {
     return (setting->shape & SETTING_QUOTED) == 0 && setting->value_len == 2 &&
            memcmp(setting->value, "{}", 2) == 0;
 }
 
-bool parse_tree_is_vacant(const struct setting *setting)
+bool nested_is_vacant(const struct setting *setting)
 {
     if ((setting->shape & SETTING_QUOTED) != 0 || strlen(setting->value) != setting->value_len) {
         return false;
     }
-    const char *word = parse_tree_word(setting->value, setting->value_len);
+    const char *word = scalar_yaml_word(setting->value, setting->value_len);
     const char *value =
         word != NULL && (setting->shape & SETTING_BARE) != 0 ? word : setting->value;
     return strcmp(value, "{}") == 0 || strcmp(value, "[]") == 0 || strcmp(value, "null") == 0;
 }
 
-bool parse_tree_has_marks(const char *text, size_t n)
+bool nested_has_marks(const char *text, size_t n)
 {
-    struct settings_format_error ignored;
-    struct syntax_cursor cursor = {text, 1, &ignored};
-    struct parse_tree parse_tree = parse_tree_begin(&cursor);
-    const struct parse_tree_node *node = NULL;
-    if (strstr(text, "\" ") != NULL) {
-        node = array_parse(&parse_tree, n);
-    }
-    struct text json = {0};
-    if (node != NULL) {
-        parse_tree_to_json(node, true, &json);
-    }
-    const bool is_same = json.bytes != NULL && json.n == n && memcmp(json.bytes, text, n) == 0;
-    free(json.bytes);
-    parse_tree_free(&parse_tree);
-    return is_same;
+    return strstr(text, "\" ") != NULL && is_written_alike(tree_read_json, true, text, n);
 }
 
-uint32_t parse_tree_shape(const struct parse_tree_node *value)
+uint32_t nested_shape(const struct tree_node *value)
 {
     const char *text = value->text;
-    const size_t n = value->text_len;
+    const size_t n = value->n;
 
     if (value->is_bare && bare_text_is_active(text, n)) {
         return SETTING_BARE;
     }
-    if (value->is_bare || value->kind == PARSE_TREE_LITERAL) {
+    if (value->is_bare || value->kind < TREE_STRING) {
         return format_hint_is_typed(text, n) && !reads_back_unquoted(true, text, n) ? SETTING_BARE
                                                                                     : 0;
     }
-    return value->kind == PARSE_TREE_STRING &&
-                   (reads_back_unquoted(false, text, n) || parse_tree_is_array(text, n))
+    return value->kind == TREE_STRING &&
+                   (reads_back_unquoted(false, text, n) || nested_is_array(text, n))
                ? SETTING_QUOTED
                : 0;
 }
@@ -214,7 +197,7 @@ void document_type_set(struct setting *setting, bool is_string)
      * quotes". This value lacks SETTING_BARE so far, so any such spaces are accidental. Remove them
      * before the bit is set. */
     if (!is_string && (setting->shape & SETTING_BARE) == 0 &&
-        parse_tree_has_marks(setting->value, setting->value_len)) {
+        nested_has_marks(setting->value, setting->value_len)) {
         remove_marks(setting);
     }
     setting->shape &= ~(is_string ? SETTING_BARE : SETTING_QUOTED);
@@ -251,71 +234,72 @@ static void name_write(const struct writer *writer, const char *name, size_t n, 
     text_add_string(writer->out, ":");
 }
 
-static bool is_active(const struct parse_tree_node *node)
+static bool is_active(const struct tree_node *node)
 {
-    return node->is_bare && bare_text_is_active(node->text, node->text_len);
+    return node->is_bare && bare_text_is_active(node->text, node->n);
 }
 
 /* Whether the node was active text inside [] or {}, and can stand there again. */
-static bool is_active_in_flow(const struct parse_tree_node *node)
+static bool is_active_in_flow(const struct tree_node *node)
 {
     return node->quoting == QUOTING_FLOW && is_active(node) && strpbrk(node->text, ",[]{}") == NULL;
 }
 
-static void flow_string_write(const struct parse_tree_node *node, bool marks, struct text *out)
+static void flow_string_write(const struct tree_node *node, bool marks, struct text *out)
 {
-    if (marks && node->is_bare && node->text_len > 0 &&
-        (format_hint_is_typed(node->text, node->text_len) || is_active_in_flow(node))) {
-        text_add(out, node->text, node->text_len);
+    if (marks && node->is_bare && node->n > 0 &&
+        (format_hint_is_typed(node->text, node->n) || is_active_in_flow(node))) {
+        text_add(out, node->text, node->n);
     } else {
-        quoting_write(out, node->text, node->text_len, marks ? node->quoting : QUOTING_DEFAULT, 0);
+        quoting_write(out, node->text, node->n, marks ? node->quoting : QUOTING_DEFAULT, 0);
     }
 }
 
 /* Writes parsed JSON in YAML's flow style. */
-static void flow_write(const struct parse_tree_node *node, bool marks, struct text *out)
+static void flow_write(const struct tree_node *node, bool marks, struct text *out)
 {
-    if (node->kind == PARSE_TREE_STRING) {
+    if (node->kind == TREE_STRING) {
         flow_string_write(node, marks, out);
         return;
     }
-    if (node->kind == PARSE_TREE_LITERAL) {
-        text_add(out, node->text, node->text_len);
+    if (node->kind < TREE_STRING) {
+        text_add(out, node->text, node->n);
         return;
     }
-    text_add_string(out, node->kind == PARSE_TREE_ARRAY ? "[" : "{");
-    for (size_t i = 0; i < node->n_members; i++) {
-        const struct parse_tree_node *name = node->members[i].name;
+    text_add_string(out, node->kind == TREE_ARRAY ? "[" : "{");
+    for (size_t i = 0; i < node->n; i++) {
+        const struct tree_node name = tree_name(&node->members[i]);
         text_add_string(out, i > 0 ? ", " : "");
-        if (name != NULL) {
-            text_add_string(out, name->text_len > YAML_SIMPLE_BYTES ? "? " : "");
-            flow_string_write(name, marks, out);
+        if (node->kind == TREE_OBJECT) {
+            text_add_string(out, name.n > YAML_SIMPLE_BYTES ? "? " : "");
+            flow_string_write(&name, marks, out);
             text_add_string(out, ": ");
         }
-        flow_write(node->members[i].value, marks, out);
+        flow_write(&node->members[i], marks, out);
     }
-    text_add_string(out, node->kind == PARSE_TREE_ARRAY ? "]" : "}");
+    text_add_string(out, node->kind == TREE_ARRAY ? "]" : "}");
 }
 
 /* Whether the node is or contains a string that the flow style cannot express: a block, or active
  * text, which braces and commas would end. */
-static bool needs_block_style(const struct parse_tree_node *node, bool marks)
+static bool needs_block_style(const struct tree_node *node, bool marks)
 {
-    for (size_t i = 0; i < node->n_members; i++) {
-        const struct parse_tree_member *member = &node->members[i];
-        if ((member->name != NULL && needs_block_style(member->name, marks)) ||
-            needs_block_style(member->value, marks)) {
+    for (size_t i = 0; i < tree_n_members(node); i++) {
+        const struct tree_node name = tree_name(&node->members[i]);
+        if ((node->kind == TREE_OBJECT && needs_block_style(&name, marks)) ||
+            needs_block_style(&node->members[i], marks)) {
             return true;
         }
     }
     if (marks && is_active(node)) {
         return !is_active_in_flow(node);
     }
-    return quoting_is_block(node->text, node->text_len, marks ? node->quoting : QUOTING_DEFAULT);
+    return node->kind == TREE_STRING &&
+           quoting_is_block(node->text, node->n, marks ? node->quoting : QUOTING_DEFAULT);
 }
 
 /* Writes parsed JSON as YAML, after the dash or colon that it belongs to. */
-static void node_write(const struct writer *writer, const struct parse_tree_node *node, bool marks,
+static void node_write(const struct writer *writer, const struct tree_node *node, bool marks,
                        size_t level)
 {
     if (!needs_block_style(node, marks)) {
@@ -323,22 +307,21 @@ static void node_write(const struct writer *writer, const struct parse_tree_node
         flow_write(node, marks, writer->out);
         return;
     }
-    if (node->kind == PARSE_TREE_STRING) {
+    if (node->kind == TREE_STRING) {
         text_add_string(writer->out, " ");
-        string_write(writer, node->text, node->text_len, marks && is_active(node),
+        string_write(writer, node->text, node->n, marks && is_active(node),
                      marks ? node->quoting : QUOTING_DEFAULT, 2 * (level - 1));
     }
-    for (size_t i = 0; i < node->n_members; i++) {
-        const struct parse_tree_node *name = node->members[i].name;
-        if (name != NULL) {
-            name_write(writer, name->text, name->text_len, level,
-                       marks && parse_tree_needs_mark(name),
-                       marks ? name->quoting : QUOTING_DEFAULT);
+    for (size_t i = 0; i < tree_n_members(node); i++) {
+        const struct tree_node name = tree_name(&node->members[i]);
+        if (node->kind == TREE_OBJECT) {
+            name_write(writer, name.text, name.n, level, marks && tree_needs_mark(&name),
+                       marks ? name.quoting : QUOTING_DEFAULT);
         } else {
             line_begin(writer, level);
             text_add_string(writer->out, "-");
         }
-        node_write(writer, node->members[i].value, marks, level + 1);
+        node_write(writer, &node->members[i], marks, level + 1);
     }
 }
 
@@ -346,26 +329,25 @@ static void node_write(const struct writer *writer, const struct parse_tree_node
  * if the value is not an array. */
 static bool array_write(const struct writer *writer, const struct setting *setting, size_t level)
 {
-    struct settings_format_error ignored;
-    struct syntax_cursor cursor = {setting->value, 1, &ignored};
-    struct parse_tree parse_tree = parse_tree_begin(&cursor);
-    const struct parse_tree_node *node = array_parse(&parse_tree, setting->value_len);
+    struct tree tree = {0};
+    const struct tree_node *node =
+        array_parse(&tree, tree_read_json, setting->value, setting->value_len);
+
     if (node != NULL && writer->is_yaml) {
-        node_write(writer, node, parse_tree_has_marks(setting->value, setting->value_len),
-                   level + 1);
+        node_write(writer, node, nested_has_marks(setting->value, setting->value_len), level + 1);
     } else if (node != NULL) {
         struct text json = {0};
         text_add_string(writer->out, " ");
-        parse_tree_to_json(node, false, &json);
+        tree_to_json(node, false, &json);
         text_add(writer->out, json.failed ? "" : json.bytes, json.failed ? 0 : json.n);
         writer->out->failed |= json.failed;
         free(json.bytes);
     }
-    parse_tree_free(&parse_tree);
+    tree_free(&tree);
     return node != NULL;
 }
 
-bool parse_tree_has_room_for_quoting(const struct setting *setting)
+bool nested_has_room_for_quoting(const struct setting *setting)
 {
     uint32_t next_bit = SETTING_NAME;
 
@@ -388,7 +370,7 @@ bool parse_tree_has_room_for_quoting(const struct setting *setting)
 /* Whether the shape has `bit`, and it stands for a quoting and not for a part of the name. */
 static bool has_quoting(const struct setting *setting, uint32_t bit)
 {
-    return (setting->shape & bit) != 0 && parse_tree_has_room_for_quoting(setting);
+    return (setting->shape & bit) != 0 && nested_has_room_for_quoting(setting);
 }
 
 static enum quoting value_quoting(const struct setting *setting)
@@ -413,7 +395,7 @@ static void value_write(const struct writer *writer, const struct setting *setti
         return;
     }
     text_add_string(writer->out, " ");
-    const char *literal = (setting->shape & SETTING_BARE) != 0 ? parse_tree_word(value, n) : NULL;
+    const char *literal = (setting->shape & SETTING_BARE) != 0 ? scalar_yaml_word(value, n) : NULL;
     if (literal != NULL && !writer->is_yaml) {
         text_add_string(writer->out, literal);
     } else if (is_bare || ((setting->shape & SETTING_QUOTED) == 0 &&
@@ -483,13 +465,13 @@ static bool is_in_brackets(const struct setting *setting, size_t offset)
     return false;
 }
 
-bool parse_tree_opens_level(const struct setting *setting, size_t offset)
+bool nested_opens_level(const struct setting *setting, size_t offset)
 {
     return setting->name[offset] == '/' && !decode_name_bits(setting, offset) &&
            !is_in_brackets(setting, offset);
 }
 
-bool parse_tree_loses_level(const struct setting *setting)
+bool nested_loses_level(const struct setting *setting)
 {
     for (size_t at = 0; at < setting->name_len; at++) {
         if (setting->name[at] == '/' && is_in_brackets(setting, at) &&
@@ -520,7 +502,7 @@ static bool replace_empty_value(const struct writer *writer, struct syntax_turn 
     struct syntax_turn folder = turns[n - 1];
     const struct setting *value = settings_find(writer->settings, folder.first->name, end);
 
-    if (value == NULL || !parse_tree_is_vacant(value)) {
+    if (value == NULL || !nested_is_vacant(value)) {
         return false;
     }
     for (size_t i = n - 1; i-- > 0;) {
@@ -611,7 +593,7 @@ static bool write_child(const struct writer *writer, const struct syntax_turn *t
         value_write(writer, first, level);
         return true;
     }
-    if (value != NULL && !parse_tree_is_vacant(value)) {
+    if (value != NULL && !nested_is_vacant(value)) {
         return syntax_fail_key(
             writer->error, value,
             "it has both a value and keys below it; the format properties can hold that");
@@ -656,7 +638,7 @@ static bool slashes_mark(const struct settings *settings, struct settings *marke
             return false;
         }
         for (size_t at = 0; at < from->name_len; at++) {
-            if (from->name[at] == '/' && !parse_tree_opens_level(from, at)) {
+            if (from->name[at] == '/' && !nested_opens_level(from, at)) {
                 to->name[at] = QUOTING_INNER_SLASH;
             }
         }

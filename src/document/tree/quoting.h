@@ -8,7 +8,7 @@
 
 #include "base/text.h"
 
-/* The marks in stored arrays contain these numbers (see parse_tree.h), so they must not change. */
+/* The marks in stored arrays contain these numbers (see tree.h), so they must not change. */
 enum quoting {
     QUOTING_DEFAULT, /* Double quotes, unless they would break Ruby code */
     QUOTING_SINGLE,

@@ -5,10 +5,10 @@
 #include "base/array.h"
 #include "base/number.h"
 #include "base/plain_text.h"
-#include "base/utf8.h"
-#include "document/flat/settings.h"
+#include "document/flat/syntax.h"
 #include "document/tree/time_limit.h"
 
+#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +18,9 @@
 #define BLOCK_BYTES_MIN 256
 #define BLOCK_BYTES_MAX 8000
 #define INSERTION_MAX   48 /* Up to this many members, insertion sort is faster than qsort() */
+/* A weight in bytes may be at most EXPANSION_BYTES plus EXPANSION_FACTOR times the text's size. */
+#define EXPANSION_BYTES  (32 << 20)
+#define EXPANSION_FACTOR 64
 
 /* A block of the tree's arena. tree_take() allocates from the end of the block towards its start.
  */
@@ -26,13 +29,20 @@ struct tree_block {
     char bytes[];
 };
 
-void tree_free(struct tree *tree)
+/* Frees the memory that was taken after `point`. */
+static void memory_drop(struct tree *tree, const struct tree_point *point)
 {
-    while (tree->blocks != NULL) {
+    while (tree->blocks != point->blocks) {
         struct tree_block *block = tree->blocks;
         tree->blocks = block->older;
         free(block);
     }
+    tree->block_left = point->block_left;
+}
+
+void tree_free(struct tree *tree)
+{
+    memory_drop(tree, &(struct tree_point){0});
     free(tree->open);
 }
 
@@ -42,7 +52,8 @@ void *tree_take(struct tree *tree, size_t bytes)
     if (bytes > tree->block_left) {
         const size_t usual = number_min(BLOCK_BYTES_MIN + 4 * tree->blocks_bytes, BLOCK_BYTES_MAX);
         const size_t size = number_max(bytes, usual);
-        struct tree_block *block = malloc(sizeof(*block) + size);
+        /* The length of a text must fit into a node. */
+        struct tree_block *block = size <= UINT32_MAX ? malloc(sizeof(*block) + size) : NULL;
         if (block == NULL) {
             tree_fail_memory(tree);
             return NULL;
@@ -69,21 +80,17 @@ const char *tree_copy(struct tree *tree, const char *bytes, size_t n)
 
 bool tree_fail(struct tree *tree, size_t line, size_t column, const char *format, ...)
 {
-    struct document_fault *fault = tree->fault;
+    struct document_fault fault = {.line = line, .column = column};
     va_list arguments;
 
-    *fault = (struct document_fault){.line = line, .column = column};
     va_start(arguments, format);
-    vsnprintf(fault->message, sizeof(fault->message), format, arguments);
+    vsnprintf(fault.message, sizeof(fault.message), format, arguments);
     va_end(arguments);
-    /* Sanitize the message. A name from a schema may contain control characters, which could move a
-     * terminal's cursor, or may be cut off within a UTF-8 character. */
-    for (char *c = fault->message; *c != '\0'; c++) {
-        if (utf8_is_control((const unsigned char *)c)) {
-            *c = '?';
-        }
+    if (tree->purpose != TREE_CHECK) {
+        return tree->error != NULL && syntax_fail(tree->error, line, "%s", fault.message);
     }
-    utf8_repair(fault->message, strlen(fault->message));
+    syntax_message_clean(fault.message);
+    *tree->fault = fault;
     return false;
 }
 
@@ -93,10 +100,14 @@ bool tree_fail_memory(struct tree *tree)
     return tree_fail(tree, 0, 0, "out of memory");
 }
 
-/* Copies a parser's error into the tree's fault. An error without a line number means out of
- * memory. `column` is used if the error has none. */
 bool tree_fail_syntax(struct tree *tree, const struct settings_format_error *error, size_t column)
 {
+    if (tree->purpose != TREE_CHECK) {
+        if (tree->error != NULL) {
+            *tree->error = *error;
+        }
+        return false;
+    }
     if (error->line == 0) {
         return tree_fail_memory(tree);
     }
@@ -105,14 +116,29 @@ bool tree_fail_syntax(struct tree *tree, const struct settings_format_error *err
     return false;
 }
 
-bool tree_count(struct tree *tree, size_t n_nodes)
+bool tree_count(struct tree *tree, uint64_t weight, size_t line)
 {
+    tree->weight += weight;
+    if (tree->purpose != TREE_CHECK) {
+        const uint64_t bytes_max = EXPANSION_BYTES + EXPANSION_FACTOR * (uint64_t)tree->text_bytes;
+        return tree->weight <= bytes_max ||
+               tree_fail(tree, line, 0,
+                         "aliases or nested names expand beyond the limit of %zu MiB",
+                         (size_t)(bytes_max >> 20));
+    }
     if (time_limit_is_over()) {
         return tree_fail(tree, 0, 0, TREE_TOO_SLOW);
     }
-    tree->n_nodes += n_nodes;
-    return tree->n_nodes <= TREE_NODES_MAX ||
+    return tree->weight <= TREE_NODES_MAX ||
            tree_fail(tree, 0, 0, "the document has more than %d values", TREE_NODES_MAX);
+}
+
+bool tree_depth_check(struct tree *tree, size_t n_levels, const struct tree_node *place)
+{
+    const size_t n_max = tree->purpose == TREE_CHECK ? TREE_DEPTH_MAX : TREE_FILE_DEPTH_MAX;
+
+    return n_levels <= n_max || tree_fail(tree, place->line, place->column,
+                                          "the document has more than %zu levels", n_max);
 }
 
 bool tree_push(struct tree *tree, const struct tree_node *node)
@@ -123,6 +149,26 @@ bool tree_push(struct tree *tree, const struct tree_node *node)
     }
     tree->open[tree->n_open++] = *node;
     return true;
+}
+
+bool tree_add(struct tree *tree, const struct tree_node *parent, const struct tree_node *member,
+              const struct tree_point *before)
+{
+    if (tree->purpose != TREE_IMPORT) {
+        return tree_push(tree, member);
+    }
+    /* Check the limit on names while parsing, so that the rest of an oversized file takes no memory.
+     * A member of an object counts unless its own members have. An array is one value. */
+    if (parent->kind != TREE_OBJECT) {
+        tree->n_names = before->n_names;
+    } else if (tree->n_names == before->n_names && ++tree->n_names > SETTINGS_NAMES_MAX) {
+        return syntax_fail_names(tree->error, member->line, SETTINGS_NAMES_MAX);
+    }
+    if (tree->only_counts || parent->kind == TREE_PACKED) {
+        memory_drop(tree, before);
+        return true;
+    }
+    return tree_push(tree, member);
 }
 
 int tree_name_order(const struct tree_node *a, const struct tree_node *b)
@@ -148,10 +194,10 @@ static int by_name_and_rank(const void *left, const void *right)
                                               : (a > b) - (a < b);
 }
 
-static void members_sort(const struct tree_node *members, size_t n, const struct tree_node **sorted)
+static void members_sort(struct tree_node *members, size_t n, struct tree_node **sorted)
 {
     for (size_t i = 0; i < n; i++) {
-        const struct tree_node *member = &members[i];
+        struct tree_node *member = &members[i];
         size_t k = i;
         for (; n <= INSERTION_MAX && k > 0 && by_name_and_rank(&sorted[k - 1], &member) > 0; k--) {
             sorted[k] = sorted[k - 1];
@@ -163,13 +209,22 @@ static void members_sort(const struct tree_node *members, size_t n, const struct
     }
 }
 
-/* Copies the members to `kept`, sorted by name, and updates *n. Drops inherited members that are
- * overridden. Fails on any other duplicate name. */
-static bool members_keep(struct tree *tree, const struct tree_node *members, size_t *n,
+static bool duplicate_fail(struct tree *tree, const struct tree_node *first,
+                           const struct tree_node *again)
+{
+    if (tree->purpose == TREE_IMPORT) {
+        return syntax_fail_duplicate(tree->error, again->name, first->line, again->line);
+    }
+    return tree_fail(tree, again->line, again->column,
+                     "duplicate name: it is set before; remove one of the two");
+}
+
+/* Copies an object's members to `kept`, in the order that the tree's purpose demands, and updates *n.
+ * Drops inherited members that are overridden. Fails on any other duplicate name. */
+static bool members_keep(struct tree *tree, struct tree_node *members, size_t *n,
                          struct tree_node *kept)
 {
-    const struct tree_node *few[INSERTION_MAX];
-    const struct tree_node **sorted = few;
+    struct tree_node *few[INSERTION_MAX], **sorted = few;
     size_t n_kept = 0;
 
     if (*n > INSERTION_MAX) {
@@ -179,12 +234,25 @@ static bool members_keep(struct tree *tree, const struct tree_node *members, siz
         }
     }
     members_sort(members, *n, sorted);
+    struct tree_node *winner = sorted[0];
+    for (size_t i = 1; i < *n; i++) {
+        struct tree_node *member = sorted[i];
+        if (tree_name_order(winner, member) != 0) {
+            winner = member;
+        } else if (!member->is_inherited) {
+            return duplicate_fail(tree, winner, member);
+        } else if (member > winner) {
+            member->name = NULL;
+        } else { /* The winner moves to the position where the name first appeared */
+            *member = *winner;
+            winner->name = NULL;
+            winner = member;
+        }
+    }
     for (size_t i = 0; i < *n; i++) {
-        if (i == 0 || tree_name_order(sorted[i - 1], sorted[i]) != 0) {
-            kept[n_kept++] = *sorted[i];
-        } else if (!sorted[i]->is_inherited) {
-            return tree_fail(tree, sorted[i]->line, sorted[i]->column,
-                             "duplicate name: it is set before; remove one of the two");
+        const struct tree_node *member = tree->purpose == TREE_CHECK ? sorted[i] : &members[i];
+        if (member->name != NULL) {
+            kept[n_kept++] = *member;
         }
     }
     *n = n_kept;
@@ -193,24 +261,26 @@ static bool members_keep(struct tree *tree, const struct tree_node *members, siz
 
 bool tree_close(struct tree *tree, size_t first, struct tree_node *parent)
 {
+    assert(first <= tree->n_open && (parent->kind == TREE_ARRAY || parent->kind == TREE_OBJECT));
     size_t n = tree->n_open - first;
     struct tree_node *members = tree_take(tree, n * sizeof(*members));
 
     if (members == NULL) {
         return false;
     }
-    if (n > 0 && parent->kind == TREE_ARRAY) {
+    if (n == 1 || (n > 1 && parent->kind == TREE_ARRAY)) {
         memcpy(members, tree->open + first, n * sizeof(*members));
-    } else if (n > 0 && !members_keep(tree, tree->open + first, &n, members)) {
+    } else if (n > 1 && !members_keep(tree, tree->open + first, &n, members)) {
         return false;
     }
     tree->n_open = first;
     parent->members = members;
     parent->n = (uint32_t)n;
-    parent->n_nodes = 1;
+    parent->weight = tree_own_weight(tree, 0);
     parent->height = 1;
     for (size_t i = 0; i < n; i++) {
-        parent->n_nodes += members[i].n_nodes;
+        parent->weight += members[i].weight;
+        parent->lacks_tag |= members[i].lacks_tag;
         if (members[i].height >= parent->height) {
             parent->height = (uint8_t)(members[i].height + 1);
         }

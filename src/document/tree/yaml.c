@@ -1,43 +1,213 @@
-/* Parses YAML into a tree (see parse_tree.h), using libyaml's events. Supports anchors, aliases and
- * merge keys. Scalars keep their text, and are not converted to numbers or booleans. */
-#include "document/tree/parse_tree.h"
+/* Builds a tree from libyaml's events, with one root for each document. Supports anchors, aliases
+ * and merge keys. A bare scalar gets its kind by the core schema of YAML 1.2. tree.h defines "bare",
+ * "weight" and the purposes. */
+#include "base/number.h"
+#include "document/flat/syntax.h"
+#include "document/tree/quoting.h"
 #include "document/tree/ruby_code.h"
+#include "document/tree/scalar.h"
 
+#include <assert.h>
 #include <search.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <yaml.h>
 
-#define STANDARD_TAGS "tag:yaml.org,2002:"
+/* In TREE_CHECK, a mapping key weighs one value per NAME_NODE_BYTES of its length. Aliases and merge
+ * keys can repeat a long key in a few bytes of input, but each repetition costs time when the keys
+ * are sorted. */
+#define NAME_NODE_BYTES  256
+#define RADIX_DIGITS_MAX 256 /* The most digits that a hexadecimal or octal number may have */
+#define STANDARD_TAGS    "tag:yaml.org,2002:"
 
 struct anchor {
     const char *name;
-    /* NULL while the node is being parsed, so that an alias cannot create a cycle. */
-    const struct parse_tree_node *node;
+    bool is_complete; /* False while the value is being parsed, so that it cannot contain itself */
+    struct tree_node node;
+};
+
+/* A standard tag, and the kind of value that it demands. TREE_KINDS stands for any kind. */
+struct tag {
+    const char *name;
+    enum tree_kind kind;
 };
 
 struct reader {
-    struct parse_tree *parse_tree;
-    /* The cursor stays at the start of the text, but its `line` is updated to that of the current
-     * event. */
-    struct syntax_cursor *cursor;
+    struct tree *tree;
+    const char *text;
     yaml_parser_t parser;
     yaml_event_t event;
+    struct settings_format_error error; /* The error of a helper, for tree_fail_syntax() */
     struct ruby_code_scan code;
     bool is_in_flow; /* The current event lies inside [] or {} */
-    void *anchors;   /* The root of a tsearch() tree of struct anchor */
+    void *anchors;   /* A tsearch() tree of struct anchor, by name */
+    /* The position in the text up to which tabs_search() has scanned. */
+    const char *seen;
+    size_t seen_line, seen_column;
 };
+
+static bool fail_at(const struct reader *reader, const struct tree_node *node, const char *message)
+{
+    return tree_fail(reader->tree, node->line, node->column, "%s", message);
+}
+
+static void warn_at(const struct reader *reader, size_t line, size_t column, const char *message)
+{
+    tree_fail(reader->tree, line + 1, column + 1, "%s", message);
+    reader->tree->tell(reader->tree->fault);
+}
+
+/* Scans the text up to `until`, and warns about tabs outside comments, unless `are_harmless` is
+ * set. */
+static void tabs_search(struct reader *reader, const yaml_mark_t *until, bool are_harmless)
+{
+    bool is_comment = false;
+
+    for (char last = ' '; *reader->seen != '\0' && (reader->seen_line < until->line ||
+                                                    (reader->seen_line == until->line &&
+                                                     reader->seen_column < until->column));
+         last = *reader->seen++) {
+        const char c = *reader->seen;
+        is_comment = c != '\n' && (is_comment || (c == '#' && (unsigned char)last <= ' '));
+        if (c == '\t' && last != '\t' && !is_comment && !are_harmless) {
+            warn_at(reader, reader->seen_line, reader->seen_column,
+                    "PyYAML and SnakeYAML refuse a tab here; use blanks");
+        }
+        reader->seen_line += c == '\n';
+        reader->seen_column =
+            c == '\n' ? 0 : reader->seen_column + ((reader->seen[1] & 0xc0) != 0x80);
+    }
+}
+
+/* Warns about tabs and tags up to the current event that are valid YAML 1.2, but that common
+ * parsers reject. */
+static void warn_about_event(struct reader *reader)
+{
+    const yaml_event_t *event = &reader->event;
+
+    if (event->type == YAML_STREAM_END_EVENT) {
+        tabs_search(reader, &event->end_mark, false);
+    } else if (event->type == YAML_SCALAR_EVENT) {
+        tabs_search(reader, &event->start_mark, false);
+        if (event->data.scalar.tag != NULL && *event->data.scalar.tag == '!') {
+            warn_at(reader, event->start_mark.line, event->start_mark.column,
+                    "! begins a tag, which most parsers refuse or drop; quote a value that "
+                    "begins with !");
+        }
+        tabs_search(reader, &event->end_mark, event->data.scalar.style != YAML_PLAIN_SCALAR_STYLE);
+    }
+}
 
 static bool event_next(struct reader *reader)
 {
     yaml_event_delete(&reader->event);
     if (!yaml_parser_parse(&reader->parser, &reader->event)) {
-        return syntax_fail_yaml(reader->cursor->error, &reader->parser, reader->cursor->at);
+        syntax_fail_yaml(&reader->error, &reader->parser, reader->text);
+        return tree_fail_syntax(reader->tree, &reader->error, 0);
     }
-    reader->cursor->line = reader->event.start_mark.line + 1;
-    return !reader->parse_tree->is_file ||
-           ruby_code_check(&reader->code, &reader->event, reader->cursor->error);
+    if (reader->tree->tell != NULL) {
+        warn_about_event(reader);
+    }
+    return reader->tree->purpose != TREE_IMPORT ||
+           ruby_code_check(&reader->code, &reader->event, &reader->error) ||
+           tree_fail_syntax(reader->tree, &reader->error, 0);
+}
+
+/* Replaces the node's hexadecimal or octal text by decimal digits, which may have leading zeros. */
+static bool radix_convert(const struct reader *reader, struct tree_node *node, unsigned radix)
+{
+    const size_t n = (size_t)node->n * 5 / 4;
+
+    if (node->n - 2 > RADIX_DIGITS_MAX) {
+        return fail_at(reader, node, "this number has more than 256 digits; quote it");
+    }
+    char *digits = tree_take(reader->tree, n);
+    if (digits == NULL) {
+        return false;
+    }
+    memset(digits, '0', n);
+    for (size_t i = 2; i < node->n; i++) {
+        unsigned carry = (unsigned)number_of_hex_digit(node->text[i]);
+        for (size_t k = n; k-- > 0; carry /= 10) {
+            carry += (unsigned)(digits[k] - '0') * radix;
+            digits[k] = (char)('0' + carry % 10);
+        }
+    }
+    node->text = digits;
+    node->n = (uint32_t)n;
+    return true;
+}
+
+/* Returns the standard tag with this name, or NULL. `name` may be NULL. */
+static const struct tag *tag_find(const char *name)
+{
+    static const struct tag tags[] = {
+        {YAML_NULL_TAG, TREE_NULL},          {YAML_BOOL_TAG, TREE_BOOLEAN},
+        {YAML_INT_TAG, TREE_NUMBER},         {YAML_FLOAT_TAG, TREE_NUMBER},
+        {YAML_STR_TAG, TREE_STRING},         {YAML_SEQ_TAG, TREE_ARRAY},
+        {YAML_MAP_TAG, TREE_OBJECT},         {YAML_TIMESTAMP_TAG, TREE_KINDS},
+        {STANDARD_TAGS "merge", TREE_KINDS},
+    };
+
+    for (size_t i = 0; name != NULL && i < sizeof(tags) / sizeof(*tags); i++) {
+        if (strcmp(name, tags[i].name) == 0) {
+            return &tags[i];
+        }
+    }
+    return NULL;
+}
+
+/* Whether the current scalar counts as bare. A tag overrides the quotes. In TREE_CHECK, a tag that
+ * demands no kind, such as !Ref, makes a string. */
+static bool is_bare(const struct reader *reader, const struct tag *tag)
+{
+    if (reader->event.data.scalar.tag == NULL) {
+        return reader->event.data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
+    }
+    return tag != NULL && tag->kind != TREE_STRING &&
+           (tag->kind != TREE_KINDS || reader->tree->purpose != TREE_CHECK);
+}
+
+/* Returns the quoting of the current scalar, which has a placeholder. */
+static enum quoting quoting_of(const struct reader *reader, const struct tree_node *node)
+{
+    const yaml_scalar_style_t style = reader->event.data.scalar.style;
+
+    if (node->is_bare) {
+        return reader->is_in_flow ? QUOTING_FLOW : QUOTING_DEFAULT;
+    }
+    if (style == YAML_LITERAL_SCALAR_STYLE || style == YAML_FOLDED_SCALAR_STYLE) {
+        return QUOTING_BLOCK;
+    }
+    return style == YAML_SINGLE_QUOTED_SCALAR_STYLE ? QUOTING_SINGLE : QUOTING_DEFAULT;
+}
+
+/* Reads the current scalar. Its written text also becomes its name, for use as a mapping key. */
+static bool scalar_read(struct reader *reader, const struct tag *tag, struct tree_node *node)
+{
+    struct tree *tree = reader->tree;
+    const size_t n = reader->event.data.scalar.length;
+    const char *text = tree_copy(tree, (const char *)reader->event.data.scalar.value, n);
+
+    if (text == NULL) {
+        return false;
+    }
+    node->name = node->text = text;
+    node->name_len = node->n = (uint32_t)n;
+    node->weight = tree_own_weight(tree, n);
+    node->is_bare = is_bare(reader, tag);
+    node->kind = node->is_bare ? scalar_yaml_kind(text, n) : TREE_STRING;
+    if (node->is_bare && node->kind == TREE_STRING &&
+        !syntax_check_yaml_scalar(text, node->line, &reader->error)) {
+        return tree_fail_syntax(tree, &reader->error, node->column);
+    }
+    if (tree->purpose == TREE_CHECK) {
+        const unsigned radix = node->kind == TREE_NUMBER ? scalar_yaml_radix(text, n) : 0;
+        return radix == 0 || radix_convert(reader, node, radix);
+    }
+    node->quoting = quoting_has_placeholder(text, n) ? quoting_of(reader, node) : QUOTING_DEFAULT;
+    node->lacks_tag = tag != NULL && strcmp(tag->name, YAML_FLOAT_TAG) == 0 &&
+                      strspn(text, "+-" SYNTAX_DIGITS) == n;
+    return true;
 }
 
 static int by_name(const void *left, const void *right)
@@ -45,132 +215,60 @@ static int by_name(const void *left, const void *right)
     return strcmp(((const struct anchor *)left)->name, ((const struct anchor *)right)->name);
 }
 
-/* Registers an anchor, whose node the caller sets later. If the name is already defined, the new
- * definition replaces the old one for all later aliases. Returns NULL if out of memory. */
+/* Registers an anchor whose value is still to be parsed. If the name exists already, later aliases
+ * refer to the new definition. Returns NULL if out of memory. */
 static struct anchor *anchor_define(struct reader *reader, const char *name)
 {
-    const size_t size = strlen(name) + 1;
-    struct anchor *anchor = malloc(sizeof(*anchor) + size), **found = NULL;
+    struct anchor *anchor = malloc(sizeof(*anchor)), **found = NULL;
 
-    if (anchor != NULL) {
-        anchor->name = memcpy(anchor + 1, name, size);
+    if (anchor != NULL && (anchor->name = tree_copy(reader->tree, name, strlen(name))) != NULL) {
         found = tsearch(anchor, &reader->anchors, by_name);
     }
     if (found == NULL || *found != anchor) {
         free(anchor);
     }
     if (found == NULL) {
-        syntax_fail_memory(reader->cursor->error);
+        tree_fail_memory(reader->tree);
         return NULL;
     }
-    (*found)->node = NULL;
+    (*found)->is_complete = false;
     return *found;
 }
 
-static const struct parse_tree_node *alias_read(const struct reader *reader)
+static bool alias_read(const struct reader *reader, size_t depth, struct tree_node *node)
 {
     const struct anchor wanted = {.name = (const char *)reader->event.data.alias.anchor};
     struct anchor *const *found = tfind(&wanted, &reader->anchors, by_name);
+    const struct tree_node place = *node;
 
-    if (found == NULL || (*found)->node == NULL) {
-        syntax_fail(reader->cursor->error, reader->cursor->line, "%s",
-                    found == NULL
-                        ? "this alias has no anchor before it; quote a value that begins with *"
-                        : "this alias refers to a value that contains it");
-        return NULL;
+    if (found == NULL || !(*found)->is_complete) {
+        return fail_at(reader, &place,
+                       found == NULL
+                           ? "this alias has no anchor before it; quote a value that begins with *"
+                           : "this alias refers to a value that contains it");
     }
-    return (*found)->node;
+    *node = (*found)->node;
+    node->line = place.line;
+    node->column = place.column;
+    return tree_depth_check(reader->tree, depth + node->height, node);
 }
 
-/* Accepts only YAML's standard type tags. Other tags, such as !include or !vault, ask for
- * processing, so dropping them would change the file's meaning. */
-static bool tag_check(const struct reader *reader, const char *tag)
+/* Applies a merge key (<<): pushes the members of a mapping, or of a list of mappings, as inherited
+ * members. */
+static bool merge(const struct reader *reader, const struct tree_node *value)
 {
-    static const char *const known[] = {"str",       "int", "float", "bool", "null",
-                                        "timestamp", "seq", "map",   "merge"};
-    const size_t n = strlen(STANDARD_TAGS);
+    const bool is_list = value->kind == TREE_ARRAY;
 
-    for (size_t i = 0; i < sizeof(known) / sizeof(*known); i++) {
-        if (strncmp(tag, STANDARD_TAGS, n) == 0 && strcmp(tag + n, known[i]) == 0) {
-            return true;
+    for (size_t i = 0; i < (is_list ? value->n : 1); i++) {
+        const struct tree_node *source = is_list ? &value->members[i] : value;
+        if (source->kind != TREE_OBJECT) {
+            return fail_at(reader, value, "the merge key << takes a mapping or a list of mappings");
         }
-    }
-    return syntax_fail(
-        reader->cursor->error, reader->cursor->line,
-        "this tag is not supported in a file that is split into keys. To keep the tag, store the "
-        "file as one value; quote a value that begins with ! only if it is plain text");
-}
-
-static bool is_marked_as_string(const yaml_event_t *scalar)
-{
-    const char *tag = (const char *)scalar->data.scalar.tag;
-
-    return tag != NULL ? strcmp(tag, YAML_STR_TAG) == 0
-                       : scalar->data.scalar.style != YAML_PLAIN_SCALAR_STYLE;
-}
-
-static enum parse_tree_kind plain_kind(const char *text, size_t n)
-{
-    if (parse_tree_word(text, n) != NULL) {
-        return PARSE_TREE_WORD;
-    }
-    return parse_tree_literal_length(text) == n ? PARSE_TREE_LITERAL : PARSE_TREE_STRING;
-}
-
-static enum quoting quoting_of(yaml_scalar_style_t style)
-{
-    if (style == YAML_LITERAL_SCALAR_STYLE || style == YAML_FOLDED_SCALAR_STYLE) {
-        return QUOTING_BLOCK;
-    }
-    return style == YAML_SINGLE_QUOTED_SCALAR_STYLE ? QUOTING_SINGLE : QUOTING_DEFAULT;
-}
-
-static const struct parse_tree_node *scalar_read(const struct reader *reader)
-{
-    const char *text = (const char *)reader->event.data.scalar.value;
-    const size_t n = reader->event.data.scalar.length;
-    struct parse_tree_node *node;
-
-    if (is_marked_as_string(&reader->event)) {
-        node = parse_tree_node_new(reader->parse_tree, PARSE_TREE_STRING, text, n);
-        if (node != NULL && quoting_has_placeholder(text, n)) {
-            node->quoting = quoting_of(reader->event.data.scalar.style);
-        }
-        return node;
-    }
-    const char *tag = (const char *)reader->event.data.scalar.tag;
-    if (!syntax_check_yaml_scalar(text, reader->cursor->line, reader->cursor->error)) {
-        return NULL;
-    }
-    node = parse_tree_node_new(reader->parse_tree, plain_kind(text, n), text, n);
-    if (node != NULL) {
-        node->is_bare = true;
-        if (reader->is_in_flow && quoting_has_placeholder(text, n)) {
-            node->quoting = QUOTING_FLOW;
-        }
-        node->lacks_tag = tag != NULL && strcmp(tag, YAML_FLOAT_TAG) == 0 &&
-                          strspn(text, "+-" SYNTAX_DIGITS) == n;
-    }
-    return node;
-}
-
-/* Applies a merge key (<<): adds the members of `value`, a mapping or a list of mappings, to
- * `object`. */
-static bool merge(const struct reader *reader, struct parse_tree_node *object,
-                  const struct parse_tree_node *value)
-{
-    const bool is_list = value->kind == PARSE_TREE_ARRAY;
-
-    for (size_t i = 0; i < (is_list ? value->n_members : 1); i++) {
-        const struct parse_tree_node *source = is_list ? value->members[i].value : value;
-        if (source->kind != PARSE_TREE_OBJECT) {
-            return syntax_fail(reader->cursor->error, reader->cursor->line,
-                               "the merge key << takes a mapping or a list of mappings");
-        }
-        for (size_t k = 0; k < source->n_members; k++) {
-            struct parse_tree_member member = source->members[k];
+        for (size_t k = 0; k < source->n; k++) {
+            struct tree_node member = source->members[k];
             member.is_inherited = true;
-            if (!parse_tree_add(reader->parse_tree, object, member)) {
+            if (!tree_count(reader->tree, 1 + member.name_len / NAME_NODE_BYTES, value->line) ||
+                !tree_push(reader->tree, &member)) {
                 return false;
             }
         }
@@ -178,244 +276,232 @@ static bool merge(const struct reader *reader, struct parse_tree_node *object,
     return true;
 }
 
-static const struct parse_tree_node *node_read(struct reader *reader, size_t depth);
+static bool value_read(struct reader *reader, size_t depth, struct tree_node *ret_node);
 
-static bool members_read(struct reader *reader, struct parse_tree_node *parent, size_t depth)
+/* Reads a value, and adds it to the tree's weight. The members of an array or object were added when
+ * they were read, unless it is an alias. */
+static bool member_read(struct reader *reader, size_t depth, struct tree_node *ret_node)
+{
+    const bool is_whole =
+        reader->event.type == YAML_ALIAS_EVENT || reader->event.type == YAML_SCALAR_EVENT;
+
+    return value_read(reader, depth, ret_node) &&
+           tree_count(reader->tree, is_whole ? ret_node->weight : tree_own_weight(reader->tree, 0),
+                      ret_node->line);
+}
+
+static bool is_merge_key(const struct reader *reader)
 {
     const yaml_event_t *event = &reader->event;
-    size_t merges = 0;
 
+    if (event->type != YAML_SCALAR_EVENT || reader->tree->only_counts ||
+        strcmp((const char *)event->data.scalar.value, "<<") != 0) {
+        return false;
+    }
+    if (reader->tree->purpose == TREE_CHECK) {
+        return event->data.scalar.plain_implicit;
+    }
+    return is_bare(reader, tag_find((const char *)event->data.scalar.tag));
+}
+
+/* Reads a mapping key with its value. */
+static bool pair_read(struct reader *reader, size_t depth, struct tree_node *ret_member)
+{
+    const bool is_check = reader->tree->purpose == TREE_CHECK;
+    struct tree_node key;
+
+    if (!value_read(reader, depth, &key)) {
+        return false;
+    }
+    if (key.kind >= TREE_ARRAY) {
+        return fail_at(reader, &key,
+                       "a name cannot be a list or mapping; quote a value that begins with {{");
+    }
+    const uint64_t weight = is_check ? key.name_len / NAME_NODE_BYTES : key.name_len;
+    if (!tree_count(reader->tree, weight, key.line) || !event_next(reader) ||
+        !member_read(reader, depth, ret_member)) {
+        return false;
+    }
+    ret_member->name = key.name;
+    ret_member->name_len = key.name_len;
+    ret_member->has_bare_name = key.is_bare;
+    ret_member->name_quoting = key.quoting;
+    ret_member->line = key.line;
+    ret_member->column = key.column;
+    /* A check sorts the names below an alias only once, but an import writes them each time. */
+    ret_member->weight += is_check ? 0 : weight;
+    return true;
+}
+
+/* Reads the member of `parent` that begins at the current event, and adds it to the tree. */
+static bool member_add(struct reader *reader, const struct tree_node *parent, size_t depth,
+                       bool *has_merged)
+{
+    const struct tree_point before = tree_point(reader->tree);
+    struct tree_node member;
+
+    if (parent->kind == TREE_ARRAY) {
+        return member_read(reader, depth, &member) &&
+               tree_add(reader->tree, parent, &member, &before);
+    }
+    const bool is_merge = is_merge_key(reader);
+    if (!pair_read(reader, depth, &member)) {
+        return false;
+    }
+    if (!is_merge) {
+        return tree_add(reader->tree, parent, &member, &before);
+    }
+    if (*has_merged) { /* Parsers disagree on which merge key wins */
+        return fail_at(reader, &member, "duplicate merge key; write <<: [*first, *second]");
+    }
+    *has_merged = true;
+    return merge(reader, &member);
+}
+
+static bool collection_read(struct reader *reader, size_t depth, struct tree_node *node)
+{
+    const yaml_event_t *event = &reader->event;
+    const size_t first = reader->tree->n_open;
+    const bool was_in_flow = reader->is_in_flow;
+    bool has_merged = false;
+
+    assert(event->type == YAML_MAPPING_START_EVENT || event->type == YAML_SEQUENCE_START_EVENT);
+    if (!tree_depth_check(reader->tree, depth + 1, node)) {
+        return false;
+    }
+    node->kind = event->type == YAML_MAPPING_START_EVENT ? TREE_OBJECT : TREE_ARRAY;
+    reader->is_in_flow = node->kind == TREE_OBJECT
+                             ? event->data.mapping_start.style == YAML_FLOW_MAPPING_STYLE
+                             : event->data.sequence_start.style == YAML_FLOW_SEQUENCE_STYLE;
     while (event_next(reader)) {
         if (event->type == YAML_MAPPING_END_EVENT || event->type == YAML_SEQUENCE_END_EVENT) {
-            return parse_tree_close(reader->parse_tree, parent);
+            reader->is_in_flow = was_in_flow;
+            return tree_close(reader->tree, first, node);
         }
-        const size_t line = reader->cursor->line;
-        struct parse_tree_member member = {0};
-        bool is_merge = false;
-        if (parent->kind == PARSE_TREE_OBJECT) {
-            is_merge = event->type == YAML_SCALAR_EVENT && !is_marked_as_string(event) &&
-                       strcmp((const char *)event->data.scalar.value, "<<") == 0;
-            if ((member.name = node_read(reader, depth + 1)) == NULL || !event_next(reader)) {
-                return false;
-            }
-            if (member.name->kind == PARSE_TREE_ARRAY || member.name->kind == PARSE_TREE_OBJECT) {
-                return syntax_fail(
-                    reader->cursor->error, line,
-                    "a name cannot be a list or mapping; quote a value that begins with {{");
-            }
-        }
-        if (is_merge && ++merges > 1) { /* Parsers disagree on which merge key wins */
-            return syntax_fail(reader->cursor->error, line,
-                               "duplicate merge key; write <<: [*first, *second]");
-        }
-        member.value = node_read(reader, depth + 1);
-        if (member.value == NULL) {
-            return false;
-        }
-        if (is_merge) {
-            if (!merge(reader, parent, member.value)) {
-                return false;
-            }
-        } else if (!parse_tree_add(reader->parse_tree, parent, member)) {
-            return false;
+        if (!member_add(reader, node, depth + 1, &has_merged)) {
+            break;
         }
     }
     return false;
 }
 
-static const struct parse_tree_node *collection_read(struct reader *reader, size_t depth)
+/* Reads the value that begins at the current event. Afterwards the current event is the last event
+ * of that value. A tree that only counts has no anchors, and takes each alias for null. */
+static bool value_read(struct reader *reader, size_t depth, struct tree_node *ret_node)
 {
-    const bool is_mapping = reader->event.type == YAML_MAPPING_START_EVENT;
-    struct parse_tree_node *node = parse_tree_node_new(
-        reader->parse_tree, is_mapping ? PARSE_TREE_OBJECT : PARSE_TREE_ARRAY, "", 0);
-    const bool was_in_flow = reader->is_in_flow;
-
-    reader->is_in_flow = is_mapping
-                             ? reader->event.data.mapping_start.style == YAML_FLOW_MAPPING_STYLE
-                             : reader->event.data.sequence_start.style == YAML_FLOW_SEQUENCE_STYLE;
-    if (node == NULL || !members_read(reader, node, depth)) {
-        return NULL;
-    }
-    reader->is_in_flow = was_in_flow;
-    return node;
-}
-
-/* Parses the node that begins at the current event, and stops at the node's last event. Returns
- * NULL on an error. */
-static const struct parse_tree_node *node_read(struct reader *reader, size_t depth)
-{
-    if (reader->event.type == YAML_ALIAS_EVENT) {
-        return alias_read(reader);
-    }
-    /* `data.scalar` is also valid for sequences and mappings: their events begin with the same two
-     * fields. */
-    const char *name = (const char *)reader->event.data.scalar.anchor;
-    const char *tag = (const char *)reader->event.data.scalar.tag;
+    const struct tree *tree = reader->tree;
+    const yaml_event_t *event = &reader->event;
     struct anchor *anchor = NULL;
-    if (!parse_tree_check_depth(reader->parse_tree, depth) ||
-        (tag != NULL && !tag_check(reader, tag)) ||
-        (name != NULL && (anchor = anchor_define(reader, name)) == NULL)) {
-        return NULL;
-    }
-    const struct parse_tree_node *node;
-    if (reader->event.type == YAML_SCALAR_EVENT) {
-        node = scalar_read(reader);
-    } else {
-        node = collection_read(reader, depth);
-    }
-    if (anchor != NULL && anchor->node == NULL) {
-        anchor->node = node;
-    }
-    return node;
-}
 
-/* Adds a YAML document to the root. The members of the first document become the root's own
- * members. Each later document becomes one member, named "---2", "---3" and so on. */
-static bool document_add(struct parse_tree *parse_tree, struct parse_tree_node *root,
-                         const struct parse_tree_node *document, size_t number)
-{
-    if (number > 1) {
-        char text[32];
-        const int n = snprintf(text, sizeof(text), "---%zu", number);
-        const struct parse_tree_node *name =
-            parse_tree_node_new(parse_tree, PARSE_TREE_STRING, text, (size_t)n);
-        return name != NULL &&
-               parse_tree_add(parse_tree, root,
-                              (struct parse_tree_member){.name = name, .value = document});
+    *ret_node = (struct tree_node){.line = (uint32_t)event->start_mark.line + 1,
+                                   .column = (uint32_t)event->start_mark.column + 1};
+    if (event->type == YAML_ALIAS_EVENT) {
+        return tree->only_counts || alias_read(reader, depth, ret_node);
     }
-    for (size_t i = 0; i < document->n_members; i++) {
-        const struct parse_tree_node *name = document->members[i].name;
-        if (syntax_document(name->text, name->text_len) != 0) {
-            return syntax_fail(parse_tree->cursor->error, name->line,
-                               "the name %s is reserved for a further document", name->text);
-        }
-        if (!parse_tree_add(parse_tree, root, document->members[i])) {
+    /* `data.scalar` also works for sequences and mappings: all three structs of the union begin
+     * with `anchor` and `tag`. */
+    const char *name = (const char *)event->data.scalar.anchor;
+    const struct tag *tag = tag_find((const char *)event->data.scalar.tag);
+    /* Other tags, such as !include or !vault, ask for processing, so dropping them would change the
+     * file's meaning. */
+    if (tree->purpose != TREE_CHECK && event->data.scalar.tag != NULL && tag == NULL) {
+        return fail_at(reader, ret_node,
+                       "this tag is not supported in a file that is split into keys. To keep the "
+                       "tag, store the file as one value; quote a value that begins with ! only if "
+                       "it is plain text");
+    }
+    if (name != NULL && !tree->only_counts) {
+        anchor = anchor_define(reader, name);
+        if (anchor == NULL) {
             return false;
         }
     }
-    return true;
+    if (event->type == YAML_SCALAR_EVENT) {
+        if (!scalar_read(reader, tag, ret_node)) {
+            return false;
+        }
+    } else if (!collection_read(reader, depth, ret_node)) {
+        return false;
+    }
+    if (anchor != NULL && !anchor->is_complete) {
+        anchor->node = *ret_node;
+        anchor->is_complete = true;
+    }
+    return tree->purpose != TREE_CHECK || tag == NULL || tag->kind == TREE_KINDS ||
+           tag->kind == ret_node->kind ||
+           fail_at(reader, ret_node, "this value does not have the type that its tag names");
 }
 
-/* Parses all documents into one root object. Empty documents, such as after a trailing ---, are
- * skipped. If a document is not a mapping, only that document is returned. Returns NULL on an
- * error. */
-static const struct parse_tree_node *stream_read(struct reader *reader)
+/* Reads all documents of the stream. Skips empty documents, as after a final "---". If no document
+ * remains, the result is a single null without text. In TREE_CHECK, an anchor ends with its document.
+ * The other purposes stop after a document that is no mapping, because it cannot be split. */
+static bool stream_read(struct reader *reader)
 {
-    struct parse_tree_node *root =
-        parse_tree_node_new(reader->parse_tree, PARSE_TREE_OBJECT, "", 0);
-    size_t n_documents = 0;
+    struct tree *tree = reader->tree;
 
-    while (root != NULL && event_next(reader)) {
+    while (event_next(reader)) {
+        struct tree_node root;
         if (reader->event.type == YAML_STREAM_END_EVENT) {
-            return root;
+            return tree->n_open > 0 ||
+                   tree_push(tree, &(struct tree_node){.kind = TREE_NULL, .text = ""});
         }
         if (reader->event.type != YAML_DOCUMENT_START_EVENT) {
             continue;
         }
-        if (!event_next(reader)) {
+        if (tree->purpose == TREE_CHECK) {
+            tdestroy(reader->anchors, free);
+            reader->anchors = NULL;
+        }
+        if (!event_next(reader) || !member_read(reader, 0, &root)) {
             break;
         }
-        const struct parse_tree_node *node = node_read(reader, 0);
-        if (node == NULL) {
+        const bool is_skipped = tree->only_counts || (root.kind == TREE_NULL && root.n == 0);
+        if (!is_skipped && !tree_push(tree, &root)) {
             break;
         }
-        if (node->kind == PARSE_TREE_WORD && node->text_len == 0) {
-            continue;
-        }
-        if (node->kind != PARSE_TREE_OBJECT) {
-            return node;
-        }
-        if (node->n_members > 0 && !document_add(reader->parse_tree, root, node, ++n_documents)) {
-            break;
-        }
-    }
-    return NULL;
-}
-
-/* Counts the names of the node that begins at the current event, and stops at its last event. A list
- * or an alias counts as one value. Returns false on an error, and at one name too many. */
-static bool node_count(struct reader *reader, size_t depth)
-{
-    struct parse_tree *parse_tree = reader->parse_tree;
-    const yaml_event_t *event = &reader->event;
-    const bool is_mapping = event->type == YAML_MAPPING_START_EVENT;
-    const size_t n_outside = parse_tree->n_values;
-
-    if (!is_mapping && event->type != YAML_SEQUENCE_START_EVENT) {
-        return true;
-    }
-    while (parse_tree_check_depth(parse_tree, depth) && event_next(reader)) {
-        if (event->type == YAML_MAPPING_END_EVENT || event->type == YAML_SEQUENCE_END_EVENT) {
+        if (!is_skipped && tree->purpose != TREE_CHECK && root.kind != TREE_OBJECT) {
             return true;
-        }
-        if (is_mapping && (!node_count(reader, depth + 1) || !event_next(reader))) {
-            return false;
-        }
-        const size_t n_before = parse_tree->n_values;
-        if (!node_count(reader, depth + 1)) {
-            return false;
-        }
-        if (!is_mapping) {
-            parse_tree->n_values = n_outside;
-        } else if (parse_tree->n_values == n_before &&
-                   ++parse_tree->n_values > SETTINGS_NAMES_MAX) {
-            return syntax_fail_names(reader->cursor->error, reader->cursor->line,
-                                     SETTINGS_NAMES_MAX);
         }
     }
     return false;
 }
 
-/* Counts the names of all documents. Returns an empty object, or NULL on an error. */
-static const struct parse_tree_node *stream_count(struct reader *reader)
+static bool text_read(struct tree *tree, const char *text)
 {
-    while (event_next(reader) && node_count(reader, 0)) {
-        if (reader->event.type == YAML_STREAM_END_EVENT) {
-            return parse_tree_node_new(reader->parse_tree, PARSE_TREE_OBJECT, "", 0);
-        }
-    }
-    return NULL;
-}
+    struct reader reader = {.tree = tree, .text = text, .seen = text};
 
-const struct parse_tree_node *parse_tree_from_yaml(struct parse_tree *parse_tree)
-{
-    struct reader reader = {.parse_tree = parse_tree, .cursor = parse_tree->cursor};
-    const char *text = reader.cursor->at;
-
-    if (!syntax_check_yaml_directives(text, reader.cursor->error)) {
-        return NULL;
+    if (!syntax_check_yaml_directives(text, &reader.error)) {
+        return tree_fail_syntax(tree, &reader.error, 0);
     }
     if (!yaml_parser_initialize(&reader.parser)) {
-        syntax_fail_memory(reader.cursor->error);
-        return NULL;
+        return tree_fail_memory(tree);
     }
-    reader.code = ruby_code_scan_begin(text);
-    yaml_parser_set_input_string(&reader.parser, (const unsigned char *)text, strlen(text));
-    const struct parse_tree_node *root;
-    if (parse_tree->only_counts) {
-        root = stream_count(&reader);
-    } else {
-        root = stream_read(&reader);
+    if (tree->purpose == TREE_IMPORT) {
+        reader.code = ruby_code_scan_begin(text);
     }
+    tree->text_bytes = strlen(text);
+    yaml_parser_set_input_string(&reader.parser, (const unsigned char *)text, tree->text_bytes);
+    const bool ok = stream_read(&reader);
     tdestroy(reader.anchors, free);
     yaml_event_delete(&reader.event);
     yaml_parser_delete(&reader.parser);
-    return root;
+    return ok;
 }
 
-bool document_read_yaml(struct syntax_cursor *cursor, struct settings *settings)
+bool tree_read_yaml(struct tree *tree, const char *bytes, size_t n)
 {
-    const char *text = cursor->at;
-    char *message = cursor->error->message;
+    struct settings_format_error error;
+    struct text text = {0};
+    bool ok;
 
-    if (parse_tree_read(parse_tree_from_yaml, cursor, settings)) {
-        return true;
+    if (tree->purpose != TREE_CHECK) {
+        return text_read(tree, bytes);
     }
-    /* Many files with Ruby code are valid YAML only after the code has run. */
-    if (ruby_code_has_any(text, strlen(text), "%") && strstr(message, "as one value") == NULL) {
-        const size_t n = strlen(message);
-        snprintf(message + n, sizeof(cursor->error->message) - n,
-                 "; if Ruby code is the cause, store the file as one value: tierkv put KEY < FILE");
+    if (syntax_file_decode(bytes, n, false, &text, &error)) {
+        ok = text_read(tree, text.bytes);
+    } else {
+        ok = tree_fail_syntax(tree, &error, 0);
     }
-    return false;
+    free(text.bytes);
+    return ok;
 }

@@ -15,7 +15,7 @@
  */
 #include "client/cli/overlays/dotted.h"
 
-#include "document/tree/parse_tree.h"
+#include "document/tree/nested.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,7 +40,7 @@ struct dotter {
  * separate the documents. */
 static bool joins_levels(const struct setting *setting, size_t at)
 {
-    return parse_tree_opens_level(setting, at) &&
+    return nested_opens_level(setting, at) &&
            (syntax_document_of(setting) == 0 || at != strcspn(setting->name, "/"));
 }
 
@@ -66,34 +66,26 @@ static bool property_add(struct dotter *dotter, const char *value, size_t n, uin
     return true;
 }
 
-static bool is_null(const char *text, size_t n)
-{
-    const char *word = parse_tree_word(text, n);
-    return (word != NULL && strcmp(word, "null") == 0) || (n == 4 && memcmp(text, "null", n) == 0);
-}
-
 /* Adds the properties for a parsed value, recursively. As in Spring, null and an empty list give an
  * empty value, and an empty map gives no property. */
-static bool node_add(struct dotter *dotter, const struct parse_tree_node *node)
+static bool node_add(struct dotter *dotter, const struct tree_node *node)
 {
-    if (node->n_members == 0 && node->kind != PARSE_TREE_OBJECT) {
-        const bool is_empty =
-            node->kind == PARSE_TREE_LITERAL && is_null(node->text, node->text_len);
-        return property_add(dotter, node->text, is_empty ? 0 : node->text_len, 0);
+    if (tree_n_members(node) == 0 && node->kind != TREE_OBJECT) {
+        return property_add(dotter, node->text, node->kind == TREE_NULL ? 0 : node->n, 0);
     }
     const size_t n = dotter->name.n;
     bool ok = true;
-    for (size_t i = 0; ok && i < node->n_members; i++) {
-        const struct parse_tree_node *name = node->members[i].name;
-        if (name != NULL) {
-            text_add_string(&dotter->name, name->text[0] == '[' ? "" : ".");
-            text_add(&dotter->name, name->text, name->text_len);
+    for (size_t i = 0; ok && i < node->n; i++) {
+        const struct tree_node *member = &node->members[i];
+        if (node->kind == TREE_OBJECT) {
+            text_add_string(&dotter->name, member->name[0] == '[' ? "" : ".");
+            text_add(&dotter->name, member->name, member->name_len);
         } else {
             char index[32];
             snprintf(index, sizeof(index), "[%zu]", i);
             text_add_string(&dotter->name, index);
         }
-        ok = node_add(dotter, node->members[i].value);
+        ok = node_add(dotter, member);
         dotter->name.n = n;
     }
     return ok;
@@ -110,23 +102,21 @@ static bool setting_add(struct dotter *dotter, const struct setting *setting)
             text_add(&dotter->name, ".", 1);
         }
     }
-    struct settings_format_error ignored;
-    struct syntax_cursor cursor = {setting->value, 1, &ignored};
-    struct parse_tree parse_tree = parse_tree_begin(&cursor);
-    const struct parse_tree_node *list = parse_tree_list_parse(&parse_tree, setting);
+    struct tree tree = {0};
+    const struct tree_node *list = nested_list_parse(&tree, setting);
     /* A null becomes an empty value. ~ counts as null only if it is known to be unquoted YAML,
      * because it could also be a path. */
     const bool is_empty = (setting->shape & SETTING_QUOTED) == 0 &&
-                          is_null(setting->value, setting->value_len) &&
+                          scalar_yaml_kind(setting->value, setting->value_len) == TREE_NULL &&
                           ((setting->shape & SETTING_BARE) != 0 || *setting->value == 'n');
     bool ok = true;
     if (list != NULL) {
         ok = node_add(dotter, list);
-    } else if (!parse_tree_is_empty_map(setting)) {
+    } else if (!nested_is_empty_map(setting)) {
         ok =
             property_add(dotter, setting->value, is_empty ? 0 : setting->value_len, setting->shape);
     }
-    parse_tree_free(&parse_tree);
+    tree_free(&tree);
     return ok;
 }
 
@@ -181,8 +171,7 @@ void dotted_protect(struct settings *settings)
         struct setting *setting = &settings->list[i];
         setting->shape |= format_flags_of_slashes(joining_slashes_find(setting), setting->name,
                                                   setting->name_len);
-        if (parse_tree_is_vacant(setting) ||
-            parse_tree_is_array(setting->value, setting->value_len)) {
+        if (nested_is_vacant(setting) || nested_is_array(setting->value, setting->value_len)) {
             setting->shape |= SETTING_QUOTED;
         }
     }

@@ -8,7 +8,7 @@
  */
 #include "client/cli/overlays/kustomize.h"
 
-#include "document/tree/parse_tree.h"
+#include "document/tree/nested.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -41,27 +41,32 @@ static const struct {
     {"webhooks", "name"},
 };
 
-static const struct parse_tree_node *member_find(const struct parse_tree_node *node,
-                                                 const char *name)
+static const struct tree_node *member_find(const struct tree_node *node, const char *name)
 {
-    for (size_t i = 0; node->kind == PARSE_TREE_OBJECT && i < node->n_members; i++) {
-        if (strcmp(node->members[i].name->text, name) == 0) {
-            return node->members[i].value;
+    for (size_t i = 0; node->kind == TREE_OBJECT && i < node->n; i++) {
+        if (strcmp(node->members[i].name, name) == 0) {
+            return &node->members[i];
         }
     }
     return NULL;
 }
 
-static bool is_marker(const struct parse_tree_node *item)
+/* Returns the text of a scalar, or "" for an array or object. */
+static const char *text_of(const struct tree_node *node)
 {
-    const struct parse_tree_node *patch = member_find(item, "$patch");
-    return patch != NULL && item->n_members == 1 && strcmp(patch->text, "replace") == 0;
+    return node->kind <= TREE_STRING ? node->text : "";
 }
 
-static bool has_marker(const struct parse_tree_node *node)
+static bool is_marker(const struct tree_node *item)
 {
-    for (size_t i = 0; node->kind == PARSE_TREE_ARRAY && i < node->n_members; i++) {
-        if (is_marker(node->members[i].value)) {
+    const struct tree_node *patch = member_find(item, "$patch");
+    return patch != NULL && item->n == 1 && strcmp(text_of(patch), "replace") == 0;
+}
+
+static bool has_marker(const struct tree_node *node)
+{
+    for (size_t i = 0; node->kind == TREE_ARRAY && i < node->n; i++) {
+        if (is_marker(&node->members[i])) {
             return true;
         }
     }
@@ -69,32 +74,34 @@ static bool has_marker(const struct parse_tree_node *node)
 }
 
 /* Whether the node or one below it has a member $patch. The parser has limited the depth. */
-static bool has_patch(const struct parse_tree_node *node)
+static bool has_patch(const struct tree_node *node)
 {
-    for (size_t i = 0; i < node->n_members; i++) {
-        if (has_patch(node->members[i].value)) {
+    for (size_t i = 0; i < tree_n_members(node); i++) {
+        if (has_patch(&node->members[i])) {
             return true;
         }
     }
     return member_find(node, "$patch") != NULL;
 }
 
-/* Removes the markers from all lists of the tree. */
-static void markers_remove(struct parse_tree *parse_tree)
+/* Removes the markers from the node and all lists below it. */
+static void markers_remove(struct tree_node *node)
 {
-    for (struct parse_tree_node *node = parse_tree->newest; node != NULL; node = node->older) {
-        size_t n_kept = 0;
-        for (size_t i = 0; i < node->n_members; i++) {
-            if (node->kind != PARSE_TREE_ARRAY || !is_marker(node->members[i].value)) {
-                node->members[n_kept++] = node->members[i];
-            }
+    uint32_t n_kept = 0;
+
+    for (size_t i = 0; i < node->n; i++) {
+        if (tree_n_members(&node->members[i]) > 0) {
+            markers_remove(&node->members[i]);
         }
-        node->n_members = n_kept;
+        if (node->kind != TREE_ARRAY || !is_marker(&node->members[i])) {
+            node->members[n_kept++] = node->members[i];
+        }
     }
+    node->n = n_kept;
 }
 
 /* Returns the field by which kustomize identifies this item of the list `field`, or NULL. */
-static const char *key_find(const char *field, const struct parse_tree_node *item)
+static const char *key_find(const char *field, const struct tree_node *item)
 {
     for (size_t i = 0; i < sizeof(merged_lists) / sizeof(*merged_lists); i++) {
         if (strcmp(field, merged_lists[i].list) == 0 &&
@@ -106,15 +113,15 @@ static const char *key_find(const char *field, const struct parse_tree_node *ite
 }
 
 /* Returns the item of `list` that has the same value in the field `key` as `item`, or NULL. */
-static const struct parse_tree_node *twin_find(const struct parse_tree_node *list,
-                                               const struct parse_tree_node *item, const char *key)
+static const struct tree_node *twin_find(const struct tree_node *list, const struct tree_node *item,
+                                         const char *key)
 {
-    const struct parse_tree_node *wanted = member_find(item, key);
+    const struct tree_node *wanted = member_find(item, key);
 
-    for (size_t i = 0; wanted != NULL && i < list->n_members; i++) {
-        const struct parse_tree_node *found = member_find(list->members[i].value, key);
-        if (found != NULL && strcmp(found->text, wanted->text) == 0) {
-            return list->members[i].value;
+    for (size_t i = 0; wanted != NULL && i < list->n; i++) {
+        const struct tree_node *found = member_find(&list->members[i], key);
+        if (found != NULL && strcmp(text_of(found), text_of(wanted)) == 0) {
+            return &list->members[i];
         }
     }
     return NULL;
@@ -122,19 +129,19 @@ static const struct parse_tree_node *twin_find(const struct parse_tree_node *lis
 
 /* Whether `after` lacks something of `before` that kustomize would keep. Both are values of
  * `field`, and `after` is NULL if it is missing. The parser has limited the depth. */
-static bool has_lost(const char *field, const struct parse_tree_node *before,
-                     const struct parse_tree_node *after)
+static bool has_lost(const char *field, const struct tree_node *before,
+                     const struct tree_node *after)
 {
     if (after == NULL) {
-        return before->kind != PARSE_TREE_ARRAY || before->n_members > 0;
+        return before->kind != TREE_ARRAY || before->n > 0;
     }
     if (has_marker(after)) {
         return false;
     }
-    for (size_t i = 0; before->kind == after->kind && i < before->n_members; i++) {
-        const struct parse_tree_node *value = before->members[i].value;
-        if (before->kind == PARSE_TREE_OBJECT) {
-            const char *name = before->members[i].name->text;
+    for (size_t i = 0; before->kind == after->kind && i < tree_n_members(before); i++) {
+        const struct tree_node *value = &before->members[i];
+        if (before->kind == TREE_OBJECT) {
+            const char *name = value->name;
             if (has_lost(name, value, member_find(after, name))) {
                 return true;
             }
@@ -149,15 +156,13 @@ static bool has_lost(const char *field, const struct parse_tree_node *before,
 }
 
 /* Whether `list` lacks something of the setting `before` that kustomize would keep. */
-static bool drops_something(const struct setting *before, const struct parse_tree_node *list)
+static bool drops_something(const struct setting *before, const struct tree_node *list)
 {
-    struct settings_format_error ignored;
-    struct syntax_cursor cursor = {before->value, 1, &ignored};
-    struct parse_tree parse_tree = parse_tree_begin(&cursor);
-    const struct parse_tree_node *old_list = parse_tree_list_parse(&parse_tree, before);
+    struct tree tree = {0};
+    const struct tree_node *old_list = nested_list_parse(&tree, before);
     const bool drops = old_list != NULL && has_lost(basename(before->name), old_list, list);
 
-    parse_tree_free(&parse_tree);
+    tree_free(&tree);
     return drops;
 }
 
@@ -168,13 +173,12 @@ static bool patch_refuse(const struct setting *setting, struct settings_format_e
                        setting->name);
 }
 
-/* Checks one setting of an overlay, and adds it to `plain`. The parse tree's cursor points to its
- * value. */
-static bool setting_read(struct parse_tree *parse_tree, const struct settings *lower,
+/* Checks one setting of an overlay, and adds it to `plain`. `tree` is empty, and gets its value. */
+static bool setting_read(struct tree *tree, const struct settings *lower,
                          const struct setting *setting, struct settings *plain,
                          struct settings_format_error *error)
 {
-    const struct parse_tree_node *list = parse_tree_list_parse(parse_tree, setting);
+    struct tree_node *list = nested_list_parse(tree, setting);
     const struct setting *before = settings_find(lower, setting->name, setting->name_len);
 
     if (strcmp(basename(setting->name), "$patch") == 0) {
@@ -184,11 +188,11 @@ static bool setting_read(struct parse_tree *parse_tree, const struct settings *l
     struct setting copy = *setting;
     struct text json = {0};
     if (list != NULL && has_patch(list)) {
-        markers_remove(parse_tree);
+        markers_remove(list);
         if (has_patch(list)) {
             return patch_refuse(setting, error);
         }
-        parse_tree_to_json(list, parse_tree_has_marks(setting->value, setting->value_len), &json);
+        tree_to_json(list, nested_has_marks(setting->value, setting->value_len), &json);
         copy.value = json.bytes;
         copy.value_len = json.n;
     }
@@ -211,11 +215,9 @@ bool kustomize_overlay_read(const struct settings *lower, const struct settings 
     bool ok = true;
 
     for (size_t i = 0; ok && i < upper->n; i++) {
-        struct settings_format_error ignored;
-        struct syntax_cursor cursor = {upper->list[i].value, 1, &ignored};
-        struct parse_tree parse_tree = parse_tree_begin(&cursor);
-        ok = setting_read(&parse_tree, lower, &upper->list[i], plain, ret_error);
-        parse_tree_free(&parse_tree);
+        struct tree tree = {0};
+        ok = setting_read(&tree, lower, &upper->list[i], plain, ret_error);
+        tree_free(&tree);
     }
     return ok;
 }

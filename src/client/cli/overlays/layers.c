@@ -43,7 +43,7 @@
 #include "client/cli/overlays/kustomize.h"
 #include "client/cli/overlays/pairing.h"
 #include "client/cli/overlays/spring.h"
-#include "document/tree/parse_tree.h"
+#include "document/tree/nested.h"
 
 #include <string.h>
 

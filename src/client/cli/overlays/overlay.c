@@ -11,7 +11,7 @@
  */
 #include "client/cli/overlays/overlay.h"
 
-#include "document/tree/parse_tree.h"
+#include "document/tree/nested.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -29,8 +29,7 @@ static size_t stem_next(const struct setting *setting, size_t after, enum overla
         return 0;
     }
     size_t n = after + 1;
-    while (n < setting->name_len &&
-           !(kind == OVERLAY_NESTED && parse_tree_opens_level(setting, n)) &&
+    while (n < setting->name_len && !(kind == OVERLAY_NESTED && nested_opens_level(setting, n)) &&
            !(kind == OVERLAY_INDEXED && setting->name[n] == '[' &&
              isdigit((unsigned char)setting->name[n + 1]))) {
         n++;
@@ -62,7 +61,7 @@ static bool stems_collect(const struct settings *upper, enum overlay_kind kind,
             if (stem == NULL) {
                 return false;
             }
-            const bool is_map = n < one->name_len || parse_tree_is_empty_map(one);
+            const bool is_map = n < one->name_len || nested_is_empty_map(one);
             stem->shape = kind == OVERLAY_NESTED && is_map ? STEM_MAP : 0;
             stem->place = UINT32_MAX;
         }
@@ -104,8 +103,7 @@ static bool upper_add(struct settings *all, const struct setting *one, const str
     uint32_t place = UINT32_MAX;
     for (size_t n = 0; (n = stem_next(one, n, kind)) > 0;) {
         const struct setting *stem = stem_find(stems, one, n);
-        if (n == one->name_len && (stem->shape & STEM_SHARED) != 0 &&
-            parse_tree_is_empty_map(one)) {
+        if (n == one->name_len && (stem->shape & STEM_SHARED) != 0 && nested_is_empty_map(one)) {
             return true;
         }
         place = stem->place < place ? stem->place : place;

@@ -8,7 +8,7 @@
 #include "document/flat/unicode.h"
 #include "document/json/body_value.h"
 #include "document/tree/bare_text.h"
-#include "document/tree/parse_tree.h"
+#include "document/tree/nested.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -97,14 +97,14 @@ bool overlay_format_write(const struct overlay_format *format, const struct sett
     return fields_write(format->write, settings, ret_text, ret_n, ret_error);
 }
 
-static bool has_ambiguous_item(const struct parse_tree_node *node)
+static bool has_ambiguous_item(const struct tree_node *node)
 {
-    for (size_t i = 0; i < node->n_members; i++) {
-        if (has_ambiguous_item(node->members[i].value)) {
+    for (size_t i = 0; i < tree_n_members(node); i++) {
+        if (has_ambiguous_item(&node->members[i])) {
             return true;
         }
     }
-    return node->is_bare && bare_text_is_ambiguous(node->text, node->text_len);
+    return node->is_bare && bare_text_is_ambiguous(node->text, node->n);
 }
 
 /* Whether the value is or contains bare text of YAML whose type depends on the parser. */
@@ -113,15 +113,13 @@ static bool is_ambiguous(const struct setting *setting)
     if ((setting->shape & SETTING_BARE) == 0) {
         return false;
     }
-    if (!parse_tree_has_marks(setting->value, setting->value_len)) {
+    if (!nested_has_marks(setting->value, setting->value_len)) {
         return bare_text_is_ambiguous(setting->value, setting->value_len);
     }
-    struct settings_format_error ignored;
-    struct syntax_cursor cursor = {setting->value, 1, &ignored};
-    struct parse_tree parse_tree = parse_tree_begin(&cursor);
-    const struct parse_tree_node *list = parse_tree_list_parse(&parse_tree, setting);
+    struct tree tree = {0};
+    const struct tree_node *list = nested_list_parse(&tree, setting);
     const bool has_item = list != NULL && has_ambiguous_item(list);
-    parse_tree_free(&parse_tree);
+    tree_free(&tree);
     return has_item;
 }
 

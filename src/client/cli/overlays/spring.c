@@ -1,7 +1,7 @@
 /* Compares the names of settings by the rules of Spring Boot. */
 #include "client/cli/overlays/spring.h"
 
-#include "document/tree/parse_tree.h"
+#include "document/tree/nested.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -14,7 +14,7 @@ bool spring_is_condition(const struct setting *setting, bool is_nested)
 {
     const size_t skip = syntax_document_folder_len(setting);
     return syntax_is_condition(setting->name + skip, setting->name_len - skip, is_nested) &&
-           setting->value_len > 0 && !parse_tree_is_vacant(setting);
+           setting->value_len > 0 && !nested_is_vacant(setting);
 }
 
 /* Writes the first `n` bytes of a name in lower case, without dashes and underscores, and with one
@@ -118,12 +118,12 @@ static const struct setting *clash_find(const struct setting *one, const struct 
                                         bool is_other_earlier)
 {
     for (size_t at = 0; at < one->name_len; at++) {
-        if (!parse_tree_opens_level(one, at)) {
+        if (!nested_opens_level(one, at)) {
             continue;
         }
         const struct setting *value = settings_find(other, one->name, at);
         if (value != NULL &&
-            !(is_other_earlier ? parse_tree_is_vacant(value) : parse_tree_is_empty_map(value))) {
+            !(is_other_earlier ? nested_is_vacant(value) : nested_is_empty_map(value))) {
             return value;
         }
     }
@@ -315,7 +315,7 @@ unsigned spring_directives_lost(const struct settings *layers, size_t n)
         for (size_t i = 0; i < layers[lower].n; i++) {
             const struct setting *one = &layers[lower].list[i];
             const unsigned bit = directive_or_variable_of(one);
-            const char *at = bit != 0 && !parse_tree_is_vacant(one) ? one->value : "";
+            const char *at = bit != 0 && !nested_is_vacant(one) ? one->value : "";
             for (size_t length; (length = entry_find(&at)) > 0; at += length) {
                 lost |= entry_is_lost(one, at, length, &layers[lower + 1], n - lower - 1) ? bit : 0;
             }

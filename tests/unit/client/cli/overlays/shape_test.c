@@ -2,6 +2,7 @@
 #include "client/cli/overlays/shape.h"
 
 #include "client/cli/overlays/overlay_format.h"
+#include "document/tree/nested.h"
 #include "lib/test.h"
 
 #include <string.h>
