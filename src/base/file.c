@@ -323,56 +323,57 @@ int file_write(int fd, const void *bytes, size_t n_bytes, uint64_t offset)
     return 0;
 }
 
-int file_truncate(int fd, uint64_t bytes)
+/* Changes a file's size or blocks with `call`, and repeats that if a signal interrupts it. */
+static int space_change(const struct file_op *op, int (*call)(const struct file_op *op))
 {
-    const struct file_op op = {.kind = FILE_TRUNCATE, .fd = fd, .bytes = bytes};
     unsigned tries = 0;
     int result;
     do {
         result = -1;
-        if (operation_allowed(&op)) {
-            result = ftruncate(fd, (off_t)bytes);
+        if (operation_allowed(op)) {
+            result = call(op);
         }
     } while (call_interrupted(result, &tries));
     return result;
 }
 
-int file_allocate(int fd, int mode, uint64_t offset, uint64_t bytes)
+static int truncate_once(const struct file_op *op)
 {
-    const struct file_op op = {
-        .kind = FILE_ALLOCATE, .fd = fd, .flags = mode, .offset = offset, .bytes = bytes};
-    unsigned tries = 0;
-    int result;
-    do {
-        result = -1;
-        if (operation_allowed(&op)) {
-            result = fallocate(fd, mode, (off_t)offset, (off_t)bytes);
-        }
-    } while (call_interrupted(result, &tries));
-    return result;
+    return ftruncate(op->fd, (off_t)op->bytes);
 }
 
-static int blocks_reserve(int fd, off_t offset, off_t bytes)
+static int allocate_once(const struct file_op *op)
 {
-    int error = posix_fallocate(fd, offset, bytes);
+    return fallocate(op->fd, op->flags, (off_t)op->offset, (off_t)op->bytes);
+}
+
+/* Unlike the other calls, posix_fallocate(3) returns its error. */
+static int reserve_once(const struct file_op *op)
+{
+    const int error = posix_fallocate(op->fd, (off_t)op->offset, (off_t)op->bytes);
     if (error != 0) {
         errno = error;
     }
     return error == 0 ? 0 : -1;
 }
 
+int file_truncate(int fd, uint64_t bytes)
+{
+    const struct file_op op = {.kind = FILE_TRUNCATE, .fd = fd, .bytes = bytes};
+    return space_change(&op, truncate_once);
+}
+
+int file_allocate(int fd, int mode, uint64_t offset, uint64_t bytes)
+{
+    const struct file_op op = {
+        .kind = FILE_ALLOCATE, .fd = fd, .flags = mode, .offset = offset, .bytes = bytes};
+    return space_change(&op, allocate_once);
+}
+
 int file_reserve(int fd, uint64_t offset, uint64_t bytes)
 {
     const struct file_op op = {.kind = FILE_ALLOCATE, .fd = fd, .offset = offset, .bytes = bytes};
-    unsigned tries = 0;
-    int result;
-    do {
-        result = -1;
-        if (operation_allowed(&op)) {
-            result = blocks_reserve(fd, (off_t)offset, (off_t)bytes);
-        }
-    } while (call_interrupted(result, &tries));
-    return result;
+    return space_change(&op, reserve_once);
 }
 
 /* ---- Durability ---- */

@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 /* A write takes a further entry only if it then stays within this size. */
@@ -56,6 +57,19 @@ void log_segments_remove(struct log *log, size_t from, size_t to)
                 (log->n_segments - to) * sizeof(*log->segments));
         log->n_segments -= to - from;
     }
+}
+
+struct log_segment *log_segment_replace(struct log *log, uint64_t number, uint64_t first,
+                                        uint64_t bytes)
+{
+    size_t kept = log->n_segments;
+    while (kept > 0 && log->segments[kept - 1].first >= first) {
+        kept--;
+    }
+    log_segments_remove(log, kept, log->n_segments);
+    /* A start orders the segments by their numbers. */
+    assert(kept == 0 || log->segments[kept - 1].number < number);
+    return log_segment_add(log, number, first, bytes);
 }
 
 int log_mark(struct log_segment *segment, uint64_t index, uint64_t offset)
@@ -347,14 +361,8 @@ void log_receipt_give(struct log *log, uint64_t last_term)
 static int write_finish(struct log *log, struct log_write *write)
 {
     if (write->begins) {
-        size_t kept = log->n_segments;
-        while (kept > 0 && log->segments[kept - 1].first >= write->first) {
-            kept--;
-        }
-        log_segments_remove(log, kept, log->n_segments);
-        /* A start orders the segments by their numbers. */
-        assert(kept == 0 || log->segments[kept - 1].number < write->segment);
-        struct log_segment *begun = log_segment_add(log, write->segment, write->first, log->room);
+        struct log_segment *begun =
+            log_segment_replace(log, write->segment, write->first, log->room);
         if (begun == NULL) {
             return -ENOMEM;
         }
@@ -499,9 +507,8 @@ void log_append(struct log *log, struct log_append *append)
     if (log->error != 0) {
         /* Wake the caller, so that it calls log_reap and gets the error. No write completion will
          * signal event_fd for this request. */
-        uint64_t one = 1;
-        ssize_t written = write(log->options.event_fd, &one, sizeof(one));
-        (void)written; /* Ignore a failure: it means that event_fd is readable already */
+        (void)eventfd_write(log->options.event_fd,
+                            1); /* Ignore a failure: it means that event_fd is readable already */
     }
 }
 

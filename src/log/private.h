@@ -131,6 +131,9 @@ struct log {
 /* Appends a segment to log->segments. Returns NULL if out of memory. */
 struct log_segment *log_segment_add(struct log *log, uint64_t number, uint64_t first,
                                     uint64_t bytes);
+/* Like log_segment_add, but first discards the segments that begin at `first` or later. */
+struct log_segment *log_segment_replace(struct log *log, uint64_t number, uint64_t first,
+                                        uint64_t bytes);
 /* Discards the segments at the positions [from, to) of log->segments. */
 void log_segments_remove(struct log *log, size_t from, size_t to);
 /* Adds a mark for entry `index`, unless the previous mark is less than LOG_MARK_BYTES away. */

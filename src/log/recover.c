@@ -126,13 +126,7 @@ static int note_unknown_end(struct recovery *recovery, size_t at)
 static int segment_place(struct log *log, uint64_t number, const struct log_segment_header *header,
                          uint64_t bytes)
 {
-    uint64_t first = header->index + 1;
-    size_t kept = log->n_segments;
-    while (kept > 0 && log->segments[kept - 1].first >= first) {
-        kept--;
-    }
-    log_segments_remove(log, kept, log->n_segments);
-    struct log_segment *segment = log_segment_add(log, number, first, bytes);
+    struct log_segment *segment = log_segment_replace(log, number, header->index + 1, bytes);
     if (segment == NULL) {
         return -ENOMEM;
     }

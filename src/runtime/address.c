@@ -4,21 +4,16 @@
 
 #include <arpa/inet.h>
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 static bool port_parse(const char *text, uint16_t *ret_port)
 {
-    unsigned long port = 0;
-    size_t length = strlen(text);
-    if (length == 0 || length > 5) {
+    const size_t length = strlen(text);
+    if (length == 0 || length > 5 || strspn(text, "0123456789") != length) {
         return false;
     }
-    for (size_t i = 0; i < length; i++) {
-        if (!isdigit((unsigned char)text[i])) {
-            return false;
-        }
-        port = port * 10 + (unsigned long)(text[i] - '0');
-    }
+    const unsigned long port = strtoul(text, NULL, 10);
     if (port > UINT16_MAX) {
         return false;
     }

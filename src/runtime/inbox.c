@@ -73,14 +73,11 @@ static void producer_leave(struct inbox *inbox)
 
 static void signal_consumer(struct inbox *inbox)
 {
-    const uint64_t one = 1;
-    ssize_t n;
-    atomic_fetch_add(&inbox->signals, one);
-    do {
-        n = write(inbox->fd, &one, sizeof(one));
-    } while (n < 0 && errno == EINTR);
-    /* EAGAIN: the counter is at its maximum, so that the descriptor is readable already. */
-    assert(n == (ssize_t)sizeof(one) || errno == EAGAIN);
+    atomic_fetch_add(&inbox->signals, 1);
+    const int result = eventfd_write(inbox->fd, 1);
+    /* EAGAIN: the counter is at its maximum, so that the descriptor is readable already. The
+ * descriptor never blocks, so no signal interrupts the call. */
+    assert(result == 0 || errno == EAGAIN);
 }
 
 /* Reverses a linked list, and returns its new first item. */
@@ -132,12 +129,9 @@ void inbox_wake(struct inbox *inbox)
 
 static void signals_reset(struct inbox *inbox)
 {
-    uint64_t count = 0;
-    ssize_t n;
-    do {
-        n = read(inbox->fd, &count, sizeof(count));
-    } while (n < 0 && errno == EINTR);
-    assert(n == (ssize_t)sizeof(count) || errno == EAGAIN);
+    eventfd_t count = 0;
+    const int result = eventfd_read(inbox->fd, &count);
+    assert(result == 0 || errno == EAGAIN);
     atomic_fetch_sub(&inbox->signals, count);
 }
 

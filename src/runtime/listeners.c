@@ -2,6 +2,7 @@
  * is 127.0.0.1 and ::1. Clients may try any of them, so a server must listen on all. */
 #include "runtime/listeners.h"
 
+#include "base/file.h"
 #include "runtime/resolver.h"
 
 #include <arpa/inet.h>
@@ -111,10 +112,7 @@ static int listener_add(struct listeners *listeners, const union socket_name *na
         bind_exactly(fd, name, listeners->ipv6_only) != 0 ||
         (exclusive && sharing_set(fd, listeners->shared) != 0) ||
         getsockname(fd, &bound.any, &length) != 0) {
-        int error = errno;
-        close(fd);
-        errno = error;
-        return -1;
+        return file_close(fd, -1);
     }
     listeners->port =
         ntohs(bound.any.sa_family == AF_INET6 ? bound.v6.sin6_port : bound.v4.sin_port);
@@ -225,9 +223,7 @@ int listeners_listen(const struct listeners *shared, int backlog, struct listene
         if (getsockname(shared->fds[i], &name.any, &length) != 0 ||
             listener_add(&listeners, &name, false) != 0 ||
             listeners_start(listeners.fds[i], backlog) != 0) {
-            int error = errno;
             listeners_close(&listeners);
-            errno = error;
             return -1;
         }
     }
@@ -250,9 +246,7 @@ int listeners_bind_udp(const struct listeners *tcp, struct listeners *ret_udp)
         }
         /* Bind without SO_REUSEADDR, which for UDP would let two programs share the port. */
         if (fd < 0 || bind_exactly(fd, &name, udp.ipv6_only) != 0) {
-            int error = errno;
             listeners_close(&udp);
-            errno = error;
             return -1;
         }
     }
@@ -263,6 +257,6 @@ int listeners_bind_udp(const struct listeners *tcp, struct listeners *ret_udp)
 void listeners_close(struct listeners *listeners)
 {
     while (listeners->n > 0) {
-        close(listeners->fds[--listeners->n]);
+        (void)file_close(listeners->fds[--listeners->n], -1); /* Keeps errno */
     }
 }

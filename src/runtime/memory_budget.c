@@ -55,11 +55,6 @@ static const struct share operations_share = {100, 8 * MIB, 64 * MIB};
 static const struct share log_cache_share = {40, 2 * MIB, 64 * MIB};
 static const struct share hot_share = {1000, 8 * MIB, UINT64_MAX};
 
-static uint64_t without(uint64_t whole, uint64_t part)
-{
-    return whole > part ? whole - part : 0;
-}
-
 static struct share share_raised(struct share share, uint64_t least)
 {
     share.least = number_max(share.least, least);
@@ -72,9 +67,8 @@ static void part_fill(struct memory_part *part, const struct share *share, uint6
     if (part->fixed) {
         return;
     }
-    part->bytes = left / 1000 * share->permille + left % 1000 * share->permille / 1000;
-    part->bytes = part->bytes > share->least ? part->bytes : share->least;
-    part->bytes = part->bytes < share->most ? part->bytes : share->most;
+    const uint64_t bytes = left / 1000 * share->permille + left % 1000 * share->permille / 1000;
+    part->bytes = number_clamp(bytes, share->least, share->most);
 }
 
 uint64_t memory_budget_default(uint64_t container_bytes, uint64_t machine_bytes, bool hot_fixed)
@@ -93,9 +87,9 @@ uint64_t memory_budget_recent(uint64_t log_cache_bytes)
 uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, uint64_t loops,
                              struct memory_budget *budget)
 {
-    const uint64_t excess = without(write_bytes_max, MEMORY_BUDGET_WRITE_BYTES_USUAL);
+    const uint64_t excess = number_minus(write_bytes_max, MEMORY_BUDGET_WRITE_BYTES_USUAL);
     const uint64_t program = PROGRAM_BYTES + WRITE_COPIES * excess;
-    const uint64_t left = without(without(memory_bytes, program), memory_bytes / 8);
+    const uint64_t left = number_minus(number_minus(memory_bytes, program), memory_bytes / 8);
     const struct share buffers =
         share_raised(buffers_share, buffers_share.least + BODY_COPIES * excess);
     const struct share operations = share_raised(operations_share, write_bytes_max);
@@ -104,14 +98,14 @@ uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, ui
     uint64_t others = budget->buffers.bytes + budget->operations.bytes + loops * LOOP_BYTES;
     struct share log_cache = log_cache_share;
     if (budget->hot.fixed) {
-        const uint64_t room = without(left, others + budget->hot.bytes) / LOG_FACTOR;
+        const uint64_t room = number_minus(left, others + budget->hot.bytes) / LOG_FACTOR;
         log_cache.most =
             number_min(log_cache.most, room > LOG_PRESSED_BYTES ? room : LOG_PRESSED_BYTES);
     }
     part_fill(&budget->log_cache, &log_cache, left);
     others += LOG_FACTOR * budget->log_cache.bytes;
     others += budget->hot.fixed ? 0 : memory_budget_recent(budget->log_cache.bytes);
-    const uint64_t rest = without(left, others);
+    const uint64_t rest = number_minus(left, others);
     part_fill(&budget->hot, &hot_share, rest - rest / INDEX_DIVISOR);
     return (program + others + budget->hot.bytes) / 7 * 8;
 }
