@@ -7,6 +7,7 @@
  * truncates or replaces what the files have beyond that point.
  */
 #include "base/bytes.h"
+#include "base/error_text.h"
 #include "base/file.h"
 #include "base/number.h"
 #include "checkpoint/progress.h"
@@ -58,6 +59,11 @@ struct install {
     uint64_t heat_end; /* 64-bit words written to the heat file so far */
     XXH3_state_t *heat_hash;
 };
+
+/* Writes the message and the cause from errno to the error text. Returns the TIERS_ code for it. */
+#define file_fail(install, ...)                                                                    \
+    uring_status(error_text_errno((install)->receiver.error_text,                                  \
+                                  (install)->receiver.error_text_size, __VA_ARGS__))
 
 /* ---- Storing the received rows in the new index ---- */
 
@@ -183,15 +189,13 @@ static int installed_segment_end(struct install *install)
     if (install->segment_fd < 0) {
         return 0;
     }
-    int cause = file_sync(install->segment_fd) == 0 ? 0 : errno;
-    close(install->segment_fd);
+    const int result = file_close(install->segment_fd, file_sync(install->segment_fd));
     install->segment_fd = -1;
-    if (cause == 0) {
-        return 0;
+    if (result != 0) {
+        return file_fail(install, "cannot sync cold segment %016llx",
+                         (unsigned long long)install->segment);
     }
-    return checkpoint_fail(&install->receiver, uring_status(cause),
-                           "cannot sync cold segment %016llx: %s",
-                           (unsigned long long)install->segment, strerror(cause));
+    return 0;
 }
 
 static int segment_begin(struct install *install, uint64_t id)
@@ -204,9 +208,7 @@ static int segment_begin(struct install *install, uint64_t id)
     cold_name_print(id, name);
     install->segment_fd = file_open(install->cold_fd, name, install->create_flags, 0600);
     if (install->segment_fd < 0) {
-        int cause = errno;
-        return checkpoint_fail(&install->receiver, uring_status(cause),
-                               "cannot create cold segment %s: %s", name, strerror(cause));
+        return file_fail(install, "cannot create cold segment %s", name);
     }
     install->segment = id;
     install->segment_end = 0;
@@ -231,10 +233,7 @@ static int segment_store(struct install *install)
     if (file_write(install->segment_fd, in + CHECKPOINT_SEGMENT_PREFIX_BYTES, n,
                    install->segment_end) != 0 ||
         (is_step && file_write_back(install->segment_fd) != 0)) {
-        int cause = errno;
-        return checkpoint_fail(&install->receiver, uring_status(cause),
-                               "cannot write cold segment %016llx: %s", (unsigned long long)id,
-                               strerror(cause));
+        return file_fail(install, "cannot write cold segment %016llx", (unsigned long long)id);
     }
     install->segment_end += n;
     return 0;
@@ -244,9 +243,7 @@ static int heat_put(struct install *install, const void *bytes, size_t n, uint64
 {
     if (file_write(install->heat_fd, bytes, n, offset) != 0 ||
         XXH3_64bits_update(install->heat_hash, bytes, n) != XXH_OK) {
-        int cause = errno;
-        return checkpoint_fail(&install->receiver, uring_status(cause),
-                               "cannot write the heat file: %s", strerror(cause));
+        return file_fail(install, "cannot write the heat file");
     }
     return 0;
 }
@@ -300,9 +297,7 @@ static int heat_store(struct install *install)
 
 static int progress_fail(const struct install *install)
 {
-    const int cause = errno;
-    return checkpoint_fail(&install->receiver, uring_status(cause),
-                           "cannot make the progress durable: %s", strerror(cause));
+    return file_fail(install, "cannot make the progress durable");
 }
 
 /* Syncs the index and the current segment, and then writes the progress file. Does nothing until
@@ -480,9 +475,7 @@ static int install_end(struct install *install)
         return error;
     }
     if (file_sync(install->cold_fd) != 0) {
-        int cause = errno;
-        return checkpoint_fail(&install->receiver, uring_status(cause),
-                               "cannot sync the cold directory: %s", strerror(cause));
+        return file_fail(install, "cannot sync the cold directory");
     }
     if (install->noted.offset != 0 && checkpoint_progress_remove(install->warm_dir) != 0) {
         return progress_fail(install);
@@ -496,9 +489,7 @@ static int directory_make(const struct install *install, const char *path)
 {
     if ((file_folder_make(AT_FDCWD, path, 0700) != 0 && errno != EEXIST) ||
         file_parent_sync(path) != 0) {
-        int cause = errno;
-        return checkpoint_fail(&install->receiver, uring_status(cause),
-                               "cannot create the directory %s: %s", path, strerror(cause));
+        return file_fail(install, "cannot create the directory %s", path);
     }
     return 0;
 }
@@ -514,15 +505,11 @@ static int directories_open(struct install *install, const char *warm_dir, const
     }
     install->cold_fd = file_open(AT_FDCWD, cold_dir, O_RDONLY | O_DIRECTORY, 0);
     if (install->cold_fd < 0) {
-        int cause = errno;
-        return checkpoint_fail(&install->receiver, uring_status(cause), "cannot open %s: %s",
-                               cold_dir, strerror(cause));
+        return file_fail(install, "cannot open %s", cold_dir);
     }
     install->warm_fd = file_open(AT_FDCWD, warm_dir, O_RDONLY | O_DIRECTORY, 0);
     if (install->warm_fd < 0) {
-        int cause = errno;
-        return checkpoint_fail(&install->receiver, uring_status(cause), "cannot open %s: %s",
-                               warm_dir, strerror(cause));
+        return file_fail(install, "cannot open %s", warm_dir);
     }
     struct stat warm, cold;
     install->shares_disk = fstat(install->warm_fd, &warm) != 0 ||

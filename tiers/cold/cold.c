@@ -26,7 +26,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,14 +37,6 @@
 /* cold_open searches this many of the newest segments for a compression dictionary to reuse. */
 #define DICTIONARY_LOOKS_MAX 16
 
-void cold_note(struct cold *cold, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(cold->error_text, sizeof(cold->error_text), format, arguments);
-    va_end(arguments);
-}
-
 const char *cold_error_text(const struct cold *cold)
 {
     return cold->error_text;
@@ -53,9 +44,7 @@ const char *cold_error_text(const struct cold *cold)
 
 int cold_segment_open(const struct cold *cold, uint64_t id, int *ret_fd)
 {
-    char name[COLD_NAME_BYTES];
-    cold_name_print(id, name);
-    int fd = file_open(cold->files.directory_fd, name, O_RDONLY, 0);
+    const int fd = cold_files_descriptor(&cold->files, id, O_RDONLY);
     if (fd < 0) {
         return errno == ENOENT ? TIERS_STALE : uring_status(errno);
     }
@@ -136,15 +125,8 @@ static void dictionary_find(struct cold *cold)
 {
     const struct cold_files *files = &cold->files;
     for (size_t i = files->n; i > 0 && files->n - i < DICTIONARY_LOOKS_MAX; i--) {
-        struct cold_file *file = NULL;
-        uint64_t bytes;
-        if (cold_files_acquire(&cold->files, files->items[i - 1]->id, &file, &bytes) != 0) {
-            continue;
-        }
-        int status =
-            cold_dictionaries_get(&cold->dictionaries, &cold->files, file, 0, &cold->dictionary);
-        cold_files_release(&cold->files, file);
-        if (status == 0) {
+        if (cold_dictionaries_of_segment(cold, files->items[i - 1]->id, 0, &cold->dictionary) ==
+            0) {
             return;
         }
     }
@@ -553,14 +535,8 @@ void cold_samples_forget(struct cold *cold)
 
 int cold_segment_dictionary(struct cold *cold, uint64_t id, uint64_t *ret_checksum)
 {
-    struct cold_file *file = NULL;
     struct cold_dictionary *dictionary = NULL;
-    uint64_t bytes = 0;
-    int status = cold_files_acquire(&cold->files, id, &file, &bytes);
-    if (status == 0) {
-        status = cold_dictionaries_get(&cold->dictionaries, &cold->files, file, 0, &dictionary);
-        cold_files_release(&cold->files, file);
-    }
+    const int status = cold_dictionaries_of_segment(cold, id, 0, &dictionary);
     if (status == 0) {
         *ret_checksum = dictionary->checksum;
         cold_dictionary_release(dictionary);

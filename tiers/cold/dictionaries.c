@@ -4,6 +4,7 @@
 
 #include "base/file.h"
 #include "cold/header.h"
+#include "cold/internal.h"
 #include "uring/uring.h"
 
 #include <assert.h>
@@ -72,21 +73,6 @@ bool cold_dictionaries_has(struct cold_dictionaries *set, uint32_t id)
     return has;
 }
 
-/* Reads whole blocks into an aligned buffer, as direct I/O demands. */
-static int blocks_read(struct cold_files *files, const struct cold_file *file, unsigned char *bytes,
-                       size_t n_bytes, uint64_t offset)
-{
-    ssize_t n = file_read(file->fd, bytes, n_bytes, offset);
-    if (n < 0 && errno == EINVAL) {
-        cold_files_refuse_direct(files, file->fd);
-        n = file_read(file->fd, bytes, n_bytes, offset);
-    }
-    if (n < 0) {
-        return uring_status(errno);
-    }
-    return (size_t)n == n_bytes ? 0 : TIERS_CORRUPT;
-}
-
 /* Loads the dictionary that follows the segment's header. It must have the id `id`, unless that is
  * 0. `bytes` is an aligned scratch buffer. */
 static int dictionary_load(struct cold_dictionaries *set, struct cold_files *files,
@@ -94,7 +80,7 @@ static int dictionary_load(struct cold_dictionaries *set, struct cold_files *fil
                            struct cold_dictionary **ret_dictionary)
 {
     struct cold_header header;
-    int status = blocks_read(files, file, bytes, COLD_BLOCK_BYTES, 0);
+    int status = cold_files_read(files, file, bytes, COLD_BLOCK_BYTES, 0);
     if (status == 0) {
         status = cold_header_read(file->id, bytes, &header);
     }
@@ -110,8 +96,8 @@ static int dictionary_load(struct cold_dictionaries *set, struct cold_files *fil
     }
     struct cold_dictionary *dictionary = loaded_dictionary_find(set, there);
     if (dictionary == NULL) {
-        status = blocks_read(files, file, bytes, (size_t)cold_align_up(header.dictionary_bytes),
-                             COLD_BLOCK_BYTES);
+        status = cold_files_read(files, file, bytes, (size_t)cold_align_up(header.dictionary_bytes),
+                                 COLD_BLOCK_BYTES);
         if (status != 0) {
             return status;
         }
@@ -146,5 +132,31 @@ int cold_dictionaries_get(struct cold_dictionaries *set, struct cold_files *file
     }
     int status = dictionary_load(set, files, file, id, bytes, ret_dictionary);
     free(bytes);
+    return status;
+}
+
+int cold_dictionaries_of_record(struct cold *cold, const struct cold_file *file,
+                                const unsigned char *record,
+                                struct cold_dictionary **ret_dictionary)
+{
+    const uint32_t id = cold_record_dictionary(record);
+    if (id == 0) {
+        return 0;
+    }
+    const int status =
+        cold_dictionaries_get(&cold->dictionaries, &cold->files, file, id, ret_dictionary);
+    return status == TIERS_NOT_FOUND ? TIERS_CORRUPT : status;
+}
+
+int cold_dictionaries_of_segment(struct cold *cold, uint64_t segment, uint32_t id,
+                                 struct cold_dictionary **ret_dictionary)
+{
+    struct cold_file *file = NULL;
+    uint64_t bytes = 0;
+    int status = cold_files_acquire(&cold->files, segment, &file, &bytes);
+    if (status == 0) {
+        status = cold_dictionaries_get(&cold->dictionaries, &cold->files, file, id, ret_dictionary);
+        cold_files_release(&cold->files, file);
+    }
     return status;
 }

@@ -36,6 +36,15 @@ void cold_dictionaries_put(struct cold_dictionaries *set, struct cold_dictionary
 [[nodiscard]] int cold_dictionaries_get(struct cold_dictionaries *set, struct cold_files *files,
                                         const struct cold_file *file, uint32_t id,
                                         struct cold_dictionary **ret_dictionary);
+/* Like cold_dictionaries_get, for a segment that the caller has not acquired. Also returns the
+ * errors of cold_files_acquire. */
+[[nodiscard]] int cold_dictionaries_of_segment(struct cold *cold, uint64_t segment, uint32_t id,
+                                               struct cold_dictionary **ret_dictionary);
+/* Gets the dictionary that a record or a pack of this file names, if it names one. Returns
+ * TIERS_CORRUPT if the segment lacks it. */
+[[nodiscard]] int cold_dictionaries_of_record(struct cold *cold, const struct cold_file *file,
+                                              const unsigned char *record,
+                                              struct cold_dictionary **ret_dictionary);
 
 /* Returns true if the dictionary with this id is in the cache. */
 bool cold_dictionaries_has(struct cold_dictionaries *set, uint32_t id);

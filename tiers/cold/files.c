@@ -99,37 +99,15 @@ static void file_remove(struct cold_file *file)
     file_free(file);
 }
 
-static void idle_add(struct cold_files *files, struct cold_file *file)
-{
-    file->idle_previous = files->idle_last;
-    file->idle_next = NULL;
-    if (files->idle_last != NULL) {
-        files->idle_last->idle_next = file;
-    } else {
-        files->idle_first = file;
-    }
-    files->idle_last = file;
-    files->n_idle++;
-}
-
 static void idle_file_remove(struct cold_files *files, struct cold_file *file)
 {
-    if (file->idle_previous != NULL) {
-        file->idle_previous->idle_next = file->idle_next;
-    } else {
-        files->idle_first = file->idle_next;
-    }
-    if (file->idle_next != NULL) {
-        file->idle_next->idle_previous = file->idle_previous;
-    } else {
-        files->idle_last = file->idle_previous;
-    }
+    TAILQ_REMOVE(&files->idle, file, in_idle);
     files->n_idle--;
 }
 
 static void removable_add(struct cold_files *files, struct cold_file *file)
 {
-    file->idle_next = files->removable;
+    file->next_removable = files->removable;
     files->removable = file;
 }
 
@@ -187,6 +165,13 @@ static int open_maybe_direct(struct cold_files *files, const char *name, int fla
         flags &= ~O_EXCL;
     }
     return file_open(files->directory_fd, name, flags, 0640);
+}
+
+int cold_files_descriptor(const struct cold_files *files, uint64_t id, int flags)
+{
+    char name[COLD_NAME_BYTES];
+    cold_name_print(id, name);
+    return file_open(files->directory_fd, name, flags, 0);
 }
 
 int cold_files_create(struct cold_files *files, uint64_t id, struct cold_file **ret_file,
@@ -263,9 +248,7 @@ void cold_files_shorten(struct cold_files *files, uint64_t id, uint64_t bytes)
     file_drop(files, file, bytes);
     pthread_mutex_unlock(&files->lock);
 
-    char name[COLD_NAME_BYTES];
-    cold_name_print(id, name);
-    file->cut_fd = file_open(files->directory_fd, name, O_WRONLY, 0);
+    file->cut_fd = cold_files_descriptor(files, id, O_WRONLY);
     cold_files_sweep(files);
 }
 
@@ -306,7 +289,7 @@ void cold_files_sweep(struct cold_files *files)
     files->removable = NULL;
     pthread_mutex_unlock(&files->lock);
     while (file != NULL) {
-        struct cold_file *next = file->idle_next;
+        struct cold_file *next = file->next_removable;
         uint64_t bytes = file->bytes - file->kept_bytes;
         file_remove(file);
         atomic_fetch_sub(&files->dropped_bytes, bytes);
@@ -356,9 +339,7 @@ void cold_files_follow(struct cold_files *files, const struct cold_file *file)
 
 void cold_files_cut(struct cold_files *files, const struct cold_file *file)
 {
-    char name[COLD_NAME_BYTES];
-    cold_name_print(file->id, name);
-    int fd = file_open(files->directory_fd, name, O_WRONLY, 0);
+    const int fd = cold_files_descriptor(files, file->id, O_WRONLY);
     if (fd == -1) {
         return;
     }
@@ -431,9 +412,10 @@ void cold_files_release(struct cold_files *files, struct cold_file *file)
     if (file->users == 0 && file->deleted) {
         removable_add(files, file);
     } else if (file->users == 0 && file->fd != -1) {
-        idle_add(files, file);
+        TAILQ_INSERT_TAIL(&files->idle, file, in_idle);
+        files->n_idle++;
         if (files->n_idle > COLD_DESCRIPTORS_MAX) {
-            struct cold_file *oldest = files->idle_first;
+            struct cold_file *oldest = TAILQ_FIRST(&files->idle);
             idle_file_remove(files, oldest);
             fd_unused = oldest->fd;
             oldest->fd = -1;

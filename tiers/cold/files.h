@@ -15,6 +15,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <sys/queue.h>
 
 #define COLD_DESCRIPTORS_MAX 256
 
@@ -35,10 +36,9 @@ struct cold_file {
     uint32_t dictionary; /* Id of the segment's dictionary if dictionary_known; 0: none */
     int cut_fd; /* Descriptor with which the mover truncates a deleted or shortened file, or -1 */
 
-    /* Links of the idle list: open files without users, least recently used first. Deleted files
-     * without users are in the list `removable`, by idle_next. */
-    struct cold_file *idle_previous;
-    struct cold_file *idle_next;
+    /* A file without users is in the list `idle` if it is open, or in `removable` if deleted. */
+    TAILQ_ENTRY(cold_file) in_idle;
+    struct cold_file *next_removable;
 };
 
 struct cold_files {
@@ -54,8 +54,7 @@ struct cold_files {
     struct cold_file **items; /* All segments, sorted by ascending id */
     size_t n;
     size_t capacity;
-    struct cold_file *idle_first;
-    struct cold_file *idle_last;
+    TAILQ_HEAD(, cold_file) idle; /* Least recently used first */
     size_t n_idle;
     struct cold_file *removable;
 };
@@ -129,5 +128,8 @@ void cold_files_refuse_direct(struct cold_files *files, int fd);
  * too short. Any thread may call this. */
 [[nodiscard]] int cold_files_read(struct cold_files *files, const struct cold_file *file,
                                   void *bytes, size_t n_bytes, uint64_t offset);
+
+/* Opens a segment's file anew, without O_DIRECT. Returns what file_open returns. */
+[[nodiscard]] int cold_files_descriptor(const struct cold_files *files, uint64_t id, int flags);
 
 #endif

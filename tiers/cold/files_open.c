@@ -306,6 +306,7 @@ int cold_files_open(struct cold_files *files, const struct cold_options *options
     const char *directory = options->directory;
     memset(files, 0, sizeof(*files));
     files->directory_fd = -1;
+    TAILQ_INIT(&files->idle);
     atomic_init(&files->direct, options->direct_io);
     pthread_mutex_init(&files->lock, NULL);
 

@@ -174,13 +174,7 @@ static int dictionary_get(struct cold *cold, uint64_t segment, const unsigned ch
     if (id == 0) {
         return 0;
     }
-    struct cold_file *file = NULL;
-    uint64_t file_bytes = 0;
-    int status = cold_files_acquire(&cold->files, segment, &file, &file_bytes);
-    if (status == 0) {
-        status = cold_dictionaries_get(&cold->dictionaries, &cold->files, file, id, ret_dictionary);
-        cold_files_release(&cold->files, file);
-    }
+    const int status = cold_dictionaries_of_segment(cold, segment, id, ret_dictionary);
     return status == TIERS_NOT_FOUND ? TIERS_CORRUPT : status;
 }
 

@@ -6,6 +6,7 @@
 #ifndef TIERS_COLD_INTERNAL_H
 #define TIERS_COLD_INTERNAL_H
 
+#include "base/error_text.h"
 #include "cold/cold.h"
 #include "cold/dictionaries.h"
 #include "cold/files.h"
@@ -165,7 +166,8 @@ bool cold_room_has(const struct cold *cold, uint64_t bytes, uint64_t *ret_spare_
 /* ---- Error messages ---- */
 
 /* Stores a sentence for cold_error_text. */
-void cold_note(struct cold *cold, const char *format, ...) __attribute__((format(printf, 2, 3)));
+#define cold_note(cold, ...)                                                                       \
+    error_text_print((cold)->error_text, sizeof((cold)->error_text), __VA_ARGS__)
 
 /* Stores a sentence for cold_error_text, and evaluates to `status`. */
 #define cold_fail(cold, status, ...) (cold_note((cold), __VA_ARGS__), (status))

@@ -215,15 +215,10 @@ static int place_decode(struct cold_piece *piece, const struct cold_location *pl
         return 0;
     }
     const unsigned char *bytes = piece->bytes + (place->offset - piece->begin);
-    const uint32_t id = cold_record_dictionary(bytes);
     struct cold_dictionary *dictionary = NULL;
-    int status = 0;
-    if (id != 0) {
-        status = cold_dictionaries_get(&piece->cold->dictionaries, &piece->cold->files, piece->file,
-                                       id, &dictionary);
-    }
+    int status = cold_dictionaries_of_record(piece->cold, piece->file, bytes, &dictionary);
     if (status != 0) {
-        return status == TIERS_NOT_FOUND ? TIERS_CORRUPT : status;
+        return status;
     }
     if (is_pack) {
         status = cold_pack_decode(piece->pack, bytes, place->bytes, dictionary);

@@ -198,12 +198,7 @@ static int request_decode(const struct cold_request *request, struct fetch *fetc
     }
     const unsigned char *bytes = fetch->bytes + (location->offset - fetch->offset);
     struct cold_dictionary *dictionary = NULL;
-    const uint32_t id = cold_record_dictionary(bytes);
-    int status = 0;
-    if (id != 0) {
-        status = cold_dictionaries_get(&reader->cold->dictionaries, &reader->cold->files,
-                                       request->file, id, &dictionary);
-    }
+    int status = cold_dictionaries_of_record(reader->cold, request->file, bytes, &dictionary);
     if (status != 0) {
         return status;
     }

@@ -35,10 +35,7 @@ bool tiers_cold_is_away(struct tiers *tiers, const struct tiers_damaged *version
 {
     struct warm_read *read;
     struct warm_item item;
-    if (warm_read_open(tiers->warm, &read) != 0) {
-        return true;
-    }
-    int error = warm_read_begin(read);
+    int error = warm_snapshot_open(tiers->warm, &read);
     if (error == 0) {
         error = warm_get(read, version->space, version->key, version->key_len, &item);
     }

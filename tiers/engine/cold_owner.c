@@ -100,10 +100,8 @@ int cold_owner_lock(const char *cold_dir, int *ret_lock_fd, char *error_text,
 {
     const int fd = file_open(AT_FDCWD, cold_dir, O_RDONLY | O_DIRECTORY, 0);
     if (fd < 0) {
-        const int cause = errno;
-        error_text_print(error_text, error_text_size, "cannot open %s: %s", cold_dir,
-                         strerror(cause));
-        return uring_status(cause);
+        return uring_status(
+            error_text_errno(error_text, error_text_size, "cannot open %s", cold_dir));
     }
     /* Ignore errors other than EWOULDBLOCK: they mean that the file system cannot lock directories.
      */
@@ -242,7 +240,7 @@ static int check_records(struct warm *warm, struct cold *cold, const struct warm
                          size_t n, bool is_marked, bool *ret_is_own)
 {
     struct warm_read *read = NULL;
-    int error = warm_read_open(warm, &read);
+    int error = warm_snapshot_open(warm, &read);
     if (error != 0) {
         return error;
     }
@@ -250,14 +248,10 @@ static int check_records(struct warm *warm, struct cold *cold, const struct warm
     while (live > 0 && segments[live - 1].live_bytes == 0) {
         live--;
     }
-    error = warm_read_begin(read);
-    if (error == 0) {
-        if (live > 0) {
-            error = check_live_segment(cold, read, &segments[live - 1], ret_is_own);
-        } else {
-            error = check_unknown_segments(cold, read, segments, n, is_marked, ret_is_own);
-        }
-        warm_read_end(read);
+    if (live > 0) {
+        error = check_live_segment(cold, read, &segments[live - 1], ret_is_own);
+    } else {
+        error = check_unknown_segments(cold, read, segments, n, is_marked, ret_is_own);
     }
     warm_read_close(read);
     return error;

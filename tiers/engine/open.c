@@ -71,15 +71,6 @@ void tiers_options_init(struct tiers_options *options)
         .hot_bytes = HOT_BYTES_DEFAULT, .warm_bytes = WARM_BYTES_DEFAULT, .policy = POLICY_DEFAULT};
 }
 
-/* Returns the default size of a flush. It depends on hot_bytes, because the records of a flush stay
- * in memory until the flush ends. */
-static uint64_t flush_bytes_default(uint64_t hot_bytes)
-{
-    uint64_t bytes = hot_bytes / 16;
-    bytes = bytes < FLUSH_BYTES_MAX ? bytes : FLUSH_BYTES_MAX;
-    return bytes > FLUSH_BYTES_MIN ? bytes : FLUSH_BYTES_MIN;
-}
-
 static bool policy_is_auto(const struct tiers_options *options)
 {
     return options->policy != NULL && strcmp(options->policy, "auto") == 0;
@@ -150,7 +141,8 @@ int engine_options_complete(struct tiers_options *options, char *error_text, siz
     }
 #define DEFAULT(field, value) options->field = options->field != 0 ? options->field : (value)
     DEFAULT(cold_segment_bytes, SEGMENT_BYTES_DEFAULT);
-    DEFAULT(flush_bytes, flush_bytes_default(options->hot_bytes));
+    /* The records of a flush stay in memory until it ends, so its size depends on hot_bytes. */
+    DEFAULT(flush_bytes, number_clamp(options->hot_bytes / 16, FLUSH_BYTES_MIN, FLUSH_BYTES_MAX));
     DEFAULT(dirty_bytes_max, options->hot_bytes / 2);
     DEFAULT(flush_interval_ms, FLUSH_INTERVAL_MS_DEFAULT);
     DEFAULT(read_depth_max, READ_DEPTH_DEFAULT);
@@ -205,17 +197,13 @@ static int folder_make(const char *path, char *error_text, size_t error_text_siz
             continue;
         }
         if (!there || (file_parent_sync(part) != 0 && (made || errno != EACCES))) {
-            int cause = errno;
-            error_text_print(error_text, error_text_size, "cannot create the directory %s: %s",
-                             part, strerror(cause));
-            return folder_status(cause);
+            return folder_status(error_text_errno(error_text, error_text_size,
+                                                  "cannot create the directory %s", part));
         }
     }
     struct stat status;
     if (stat(path, &status) != 0) {
-        int cause = errno;
-        error_text_print(error_text, error_text_size, "cannot open %s: %s", path, strerror(cause));
-        return folder_status(cause);
+        return folder_status(error_text_errno(error_text, error_text_size, "cannot open %s", path));
     }
     if (!S_ISDIR(status.st_mode)) {
         error_text_print(error_text, error_text_size, "%s is not a directory", path);
@@ -275,11 +263,6 @@ done:
     return error;
 }
 
-static uint64_t subtract_or_zero(uint64_t bytes, uint64_t free_bytes)
-{
-    return bytes > free_bytes ? bytes - free_bytes : 0;
-}
-
 static void hot_reserve_renew(struct tiers *tiers)
 {
     hot_reserve(tiers->hot, tiers->overhead_bytes + tiers->lent_bytes + tiers->loan_bytes);
@@ -293,19 +276,19 @@ void engine_memory_reserve(struct tiers *tiers)
 {
     struct warm_usage usage;
     warm_usage(tiers->warm, &usage);
-    tiers->overhead_bytes = subtract_or_zero(
+    tiers->overhead_bytes = number_minus(
         heat_bytes(tiers->heat) + usage.filter_bytes + tiers->refetch_bytes, HEAT_SIZE_FREE_BYTES);
     hot_reserve_renew(tiers);
 }
 
 uint64_t engine_memory_spare(struct tiers *tiers)
 {
-    return subtract_or_zero(tiers->budgets.hot_limit_bytes / 2, tiers->overhead_bytes);
+    return number_minus(tiers->budgets.hot_limit_bytes / 2, tiers->overhead_bytes);
 }
 
 uint64_t tiers_hot_loan_max(struct tiers *tiers)
 {
-    return subtract_or_zero(engine_memory_spare(tiers), tiers->lent_bytes);
+    return number_minus(engine_memory_spare(tiers), tiers->lent_bytes);
 }
 
 void tiers_hot_loan_set(struct tiers *tiers, uint64_t bytes)
@@ -391,9 +374,7 @@ static void engine_free(struct tiers *tiers)
     if (tiers->preload_pool != NULL) {
         reader_pool_close(tiers->preload_pool);
     }
-    if (tiers->apply_read != NULL) {
-        warm_read_close(tiers->apply_read);
-    }
+    warm_read_close(tiers->apply_read);
     if (tiers->dirty != NULL) {
         dirty_close(tiers->dirty);
     }

@@ -79,11 +79,7 @@ static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *fr
     if (error) {
         return error;
     }
-    error = warm_read_open(tiers->warm, &snapshot);
-    if (error != 0) {
-        goto done;
-    }
-    error = warm_read_begin(snapshot);
+    error = warm_snapshot_open(tiers->warm, &snapshot);
     if (error != 0) {
         goto done;
     }
@@ -96,12 +92,9 @@ static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *fr
         warm_read_skip_damage(snapshot);
     }
     error = rows_visit(tiers, &rows, first, &start, scan == SCAN_VALUES, visit, context);
-    warm_read_end(snapshot);
 
 done:
-    if (snapshot != NULL) {
-        warm_read_close(snapshot);
-    }
+    warm_read_close(snapshot);
     dirty_view_close(view);
     return error;
 }

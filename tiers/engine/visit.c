@@ -72,8 +72,6 @@ int tiers_each(struct tiers *tiers, enum tiers_space space,
     tiers_reader_close(reader);
 
 done:
-    if (read != NULL) {
-        warm_read_close(read);
-    }
+    warm_read_close(read);
     return stopped != 0 ? stopped : error;
 }

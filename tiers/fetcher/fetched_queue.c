@@ -62,64 +62,6 @@ void fetched_queue_hand_over(struct fetched_queue *queue)
 
 /* ---- Functions for the mover thread ---- */
 
-/* Checks that the index still has this version of the key, and that its value is cold. Returns 1 if
- * so, 0 if not, or a negative error. The cold location is not compared, because the digest covers
- * the value and all metadata. */
-static int record_is_cold(struct warm_write *write, const struct tiers_record *record)
-{
-    struct warm_item item;
-    int error =
-        warm_write_get(write, record->space, tiers_record_key(record), record->key_len, &item);
-    if (error) {
-        return error == TIERS_NOT_FOUND ? 0 : error;
-    }
-    return item.cold && item.digest == tiers_record_digest(record) &&
-           item.meta.mod_revision == tiers_record_meta(record)->mod_revision;
-}
-
-/* Promotes the records that are still cold, in one transaction. The records must be in key order. A
- * key may occur twice, but is written only once. */
-static int records_write(struct tiers *tiers, const struct tiers_record *const *records, size_t n)
-{
-    struct warm_write *write = NULL;
-    const struct tiers_record *written = NULL;
-    uint64_t keys = 0, bytes = 0;
-    int error = warm_write_begin(tiers->warm, &write);
-    if (error) {
-        return error;
-    }
-    warm_write_cause_set(write, WARM_CAUSE_PROMOTION);
-    for (size_t i = 0; i < n && error == 0; i++) {
-        const bool is_repeated =
-            written != NULL && record_key_equals(records[i], written->space,
-                                                 tiers_record_key(written), written->key_len);
-        if (is_repeated) {
-            continue;
-        }
-        error = record_is_cold(write, records[i]);
-        if (error > 0) {
-            written = records[i];
-            error = warm_put_record(write, written);
-            keys++;
-            bytes += written->value_len;
-        }
-    }
-    if (error || keys == 0) {
-        warm_write_abort(write);
-        return error;
-    }
-    error = warm_write_commit(write);
-    if (error) {
-        return error;
-    }
-    engine_count(&tiers->counters.promoted_warm_keys, keys);
-    engine_count(&tiers->counters.promoted_warm_bytes, bytes);
-    for (size_t i = 0; i < n; i++) {
-        mover_promoted_note(tiers, records[i]);
-    }
-    return 0;
-}
-
 static void first_remove(struct fetched_queue *queue, size_t n)
 {
     size_t bytes = 0;
@@ -144,8 +86,7 @@ size_t fetched_queue_promote(struct fetched_queue *queue, struct mover *mover)
     if (n == 0 || engine_now_ms(tiers) < queue->retry_ms) {
         return 0;
     }
-    dirty_records_sort(queue->records, n);
-    const int error = records_write(tiers, queue->records, n);
+    const int error = mover_records_promote(tiers, queue->records, n, &(uint64_t){UINT64_MAX});
     if (error) {
         mover_index_failed(mover, error, "cold values could not be promoted");
         queue->retry_ms = engine_now_ms(tiers) + RETRY_MS;

@@ -17,6 +17,7 @@
  */
 #include "fetcher/fetcher.h"
 
+#include "base/number.h"
 #include "base/thread.h"
 #include "fetcher/fill.h"
 #include "fetcher/hints.h"
@@ -442,17 +443,10 @@ static uint64_t save_in_use_step(struct fetcher *fetcher)
 
 /* ---- The fetcher thread's loop, start and stop ---- */
 
-static uint64_t sooner(uint64_t a_ms, uint64_t b_ms)
-{
-    return a_ms < b_ms ? a_ms : b_ms;
-}
-
 static void set_list_limits(struct fetcher *fetcher)
 {
-    uint64_t list_bytes = fetcher->tiers->budgets.hot_bytes / LIST_SHARE;
-    list_bytes = list_bytes < LIST_BYTES_MAX ? list_bytes : LIST_BYTES_MAX;
-    list_bytes = list_bytes > LIST_BYTES_MIN ? list_bytes : LIST_BYTES_MIN;
-    fetcher->hinted.bytes_max = fetcher->kept.bytes_max = (size_t)list_bytes;
+    fetcher->hinted.bytes_max = fetcher->kept.bytes_max = number_clamp(
+        fetcher->tiers->budgets.hot_bytes / LIST_SHARE, LIST_BYTES_MIN, LIST_BYTES_MAX);
 }
 
 uint64_t fetcher_step(struct fetcher *fetcher)
@@ -466,13 +460,13 @@ uint64_t fetcher_step(struct fetcher *fetcher)
         read_ahead_expire(tiers->read_ahead, engine_now_ms(tiers));
     }
     uint64_t wait_ms = hints_use(fetcher) ? 0 : FETCHER_IDLE_MS;
-    wait_ms = sooner(wait_ms, hints_gather_step(tiers));
-    wait_ms = sooner(wait_ms, keep_warm_walk_step(tiers, fetcher->read, &fetcher->kept));
+    wait_ms = number_min(wait_ms, hints_gather_step(tiers));
+    wait_ms = number_min(wait_ms, keep_warm_walk_step(tiers, fetcher->read, &fetcher->kept));
     if (refetch_look_up_step(tiers->refetch, fetcher->read)) {
         wait_ms = 0;
     }
-    wait_ms = sooner(wait_ms, fetch_step(fetcher));
-    wait_ms = sooner(wait_ms, save_in_use_step(fetcher));
+    wait_ms = number_min(wait_ms, fetch_step(fetcher));
+    wait_ms = number_min(wait_ms, save_in_use_step(fetcher));
 
     const uint64_t now_ms = engine_now_ms(tiers);
     const uint64_t unsaved_ms = now_ms - fetcher->heat_saved_ms;

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+#define XXH_INLINE_ALL /* For a state of the hash on the stack */
 #include <xxhash.h>
 
 #define VERSION_AT  7
@@ -67,26 +68,15 @@ static bool words_read(int fd, struct heat *heat, XXH3_state_t *hash, bool load)
 
 static bool heat_file_intact(int fd, struct heat *heat)
 {
+    XXH3_state_t hash;
+    (void)XXH3_64bits_reset(&hash);
+    if (!header_fits(fd, heat, &hash) || !words_read(fd, heat, &hash, false)) {
+        return false;
+    }
     unsigned char sum[8];
-    XXH3_state_t *hash = XXH3_createState();
-    bool ok = false;
-    if (hash == NULL || XXH3_64bits_reset(hash) != XXH_OK) {
-        goto done;
-    }
-    if (!header_fits(fd, heat, hash)) {
-        goto done;
-    }
-    if (!words_read(fd, heat, hash, false)) {
-        goto done;
-    }
-    const uint64_t sum_offset = HEAT_FILE_HEADER_BYTES + (uint64_t)heat_words(heat) * 8;
-    if (file_read(fd, sum, sizeof(sum), sum_offset) != (ssize_t)sizeof(sum)) {
-        goto done;
-    }
-    ok = bytes_little_endian_get(sum, 8) == XXH3_64bits_digest(hash);
-done:
-    XXH3_freeState(hash);
-    return ok;
+    return file_read(fd, sum, sizeof(sum), hashes_offset(heat) - sizeof(sum)) ==
+               (ssize_t)sizeof(sum) &&
+           bytes_little_endian_get(sum, 8) == XXH3_64bits_digest(&hash);
 }
 
 static void hashes_read(int fd, struct heat *heat)
@@ -151,25 +141,14 @@ static bool heat_file_write(int fd, const struct heat *heat)
     unsigned char sum[8];
     header[VERSION_AT] = HEAT_FILE_VERSION;
     bytes_little_endian_put(header + 8, heat_words(heat), 8);
-    XXH3_state_t *hash = XXH3_createState();
-    bool ok = false;
-    if (hash == NULL || XXH3_64bits_reset(hash) != XXH_OK) {
-        goto done;
+    XXH3_state_t hash;
+    (void)XXH3_64bits_reset(&hash);
+    (void)XXH3_64bits_update(&hash, header, sizeof(header));
+    if (file_write(fd, header, sizeof(header), 0) != 0 || !words_write(fd, heat, &hash)) {
+        return false;
     }
-    if (XXH3_64bits_update(hash, header, sizeof(header)) != XXH_OK) {
-        goto done;
-    }
-    if (file_write(fd, header, sizeof(header), 0) != 0) {
-        goto done;
-    }
-    if (!words_write(fd, heat, hash)) {
-        goto done;
-    }
-    bytes_little_endian_put(sum, XXH3_64bits_digest(hash), 8);
-    ok = file_write(fd, sum, sizeof(sum), sizeof(header) + (uint64_t)heat_words(heat) * 8) == 0;
-done:
-    XXH3_freeState(hash);
-    return ok;
+    bytes_little_endian_put(sum, XXH3_64bits_digest(&hash), 8);
+    return file_write(fd, sum, sizeof(sum), hashes_offset(heat) - sizeof(sum)) == 0;
 }
 
 /* Writes the key hashes that `next` supplies, from offset `at` on. Returns the end offset, or 0 on

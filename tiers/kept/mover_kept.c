@@ -191,13 +191,9 @@ static int pendings_keep(struct tiers *tiers, struct keeping *keeping,
                          struct kept_pending *const *list, size_t n)
 {
     const bool fetches = !residency_assumed(&tiers->residency);
-    int error = warm_read_open(tiers->warm, &keeping->before);
-    if (error) {
-        return error;
-    }
+    int error = warm_snapshot_open(tiers->warm, &keeping->before);
     keeping->bytes_max = bytes_allowed(tiers);
     keeping->index_bytes_max = number_max(tiers->budgets.warm_bytes / INDEX_SHARE, INDEX_BYTES_MIN);
-    error = warm_read_begin(keeping->before);
     for (size_t i = 0; i < n && error == 0; i++) {
         if (fetches && i % FETCH_DISTANCE == 0) {
             pages_fetch(keeping, list + i, n - i);
@@ -249,11 +245,7 @@ static int write_end(struct warm_write *write, int error)
     if (write == NULL) {
         return error;
     }
-    if (error) {
-        warm_write_abort(write);
-        return error;
-    }
-    return warm_write_commit(write);
+    return warm_write_end(write, error);
 }
 
 /* Deletes the kept versions that `names` identify by key and revision, in one transaction. Compares
@@ -346,11 +338,7 @@ static int range_remove(struct mover *mover, const struct kept_erasure *range, b
     struct warm_write *write = NULL;
     struct warm_read *read = NULL;
     uint64_t n_removed = 0;
-    int error = warm_read_open(warm, &read);
-    if (error) {
-        return error;
-    }
-    error = warm_read_begin(read);
+    int error = warm_snapshot_open(warm, &read);
     for (size_t i = 0; i < STEP_KEYS && error == 0; i++) {
         struct warm_item item;
         error = range_next(state, read, range, &item);

@@ -60,11 +60,7 @@ int tiers_kept_find(struct tiers *tiers, const void *key, size_t key_len, uint64
         (!is_pending && warm_kept_totals(tiers->warm).n == 0)) {
         return TIERS_NOT_FOUND;
     }
-    int error = warm_read_open(tiers->warm, &read);
-    if (error) {
-        return error;
-    }
-    error = warm_read_begin(read);
+    int error = warm_snapshot_open(tiers->warm, &read);
     if (error == 0) {
         if (is_pending) {
             error = item_find(read, key, key_len, revision, &item);
@@ -93,11 +89,7 @@ int tiers_kept_each(struct tiers *tiers, const void *after, size_t after_len,
     if (!atomic_load(&tiers->kept->has_begun)) {
         return TIERS_BUSY;
     }
-    int error = warm_read_open(tiers->warm, &read);
-    if (error) {
-        return error;
-    }
-    error = warm_read_begin(read);
+    int error = warm_snapshot_open(tiers->warm, &read);
     for (bool is_enough = false; error == 0 && !is_enough;) {
         struct warm_item item;
         error = warm_next(read, WARM_SPACE_KEPT, after, after_len, &after, &after_len, &item);

@@ -142,11 +142,7 @@ int mover_copies_commit(struct mover *mover, struct warm_write *write, int error
     if (error == 0) {
         error = rows_write(&mover->copies, write);
     }
-    if (error) {
-        warm_write_abort(write);
-        return error;
-    }
-    error = warm_write_commit(write);
+    error = warm_write_end(write, error);
     if (error == 0) {
         mover->copies.n_pending = 0;
     }

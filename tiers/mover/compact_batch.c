@@ -53,9 +53,7 @@ void compact_batch_close(struct compact_batch *batch)
     if (batch == NULL) {
         return;
     }
-    if (batch->read != NULL) {
-        warm_read_close(batch->read);
-    }
+    warm_read_close(batch->read);
     free(batch->moved);
     free(batch->keys);
     free(batch);

@@ -17,28 +17,21 @@ static int row_remove(struct mover *mover, uint64_t id, bool *ret_dropped)
         return error;
     }
     error = warm_segment_get(write, id, &segment);
-    if (error) {
-        goto roll_back;
-    }
-    if (segment.live_bytes > 0) {
+    if (error == 0 && segment.live_bytes > 0) {
+        warm_write_abort(write);
         *ret_dropped = false;
-        goto roll_back;
+        return 0;
     }
-    error = warm_segment_delete(write, id);
-    if (error) {
-        goto roll_back;
+    if (error == 0) {
+        error = warm_segment_delete(write, id);
     }
-    error = warm_write_commit(write);
+    error = warm_write_end(write, error);
     if (error) {
         return error;
     }
     mover_copies_forget(mover, id);
     *ret_dropped = true;
     return 0;
-
-roll_back:
-    warm_write_abort(write);
-    return error;
 }
 
 int mover_segment_drop(struct mover *mover, uint64_t id, bool *ret_dropped)
@@ -70,11 +63,7 @@ static int row_shorten(struct mover *mover, uint64_t id, uint64_t bytes)
         return error;
     }
     error = warm_segment_put(write, id, bytes);
-    if (error) {
-        warm_write_abort(write);
-        return error;
-    }
-    error = warm_write_commit(write);
+    error = warm_write_end(write, error);
     if (error == 0) {
         mover_copies_forget(mover, id);
     }

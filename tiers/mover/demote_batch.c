@@ -52,20 +52,10 @@ struct demote_batch *demote_batch_open(struct mover *mover)
     batch->keys = malloc(KEYS_BYTES);
     if (batch->candidates == NULL || batch->keys == NULL ||
         warm_read_open(mover->tiers->warm, &batch->read) != 0) {
-        free(batch->keys);
-        free(batch->candidates);
-        free(batch);
+        demote_batch_close(batch);
         return NULL;
     }
     return batch;
-}
-
-static void snapshot_end(struct demote_batch *batch)
-{
-    if (batch->reading) {
-        warm_read_end(batch->read);
-        batch->reading = false;
-    }
 }
 
 void demote_batch_close(struct demote_batch *batch)
@@ -73,7 +63,6 @@ void demote_batch_close(struct demote_batch *batch)
     if (batch == NULL) {
         return;
     }
-    snapshot_end(batch);
     warm_read_close(batch->read);
     free(batch->keys);
     free(batch->candidates);
@@ -218,7 +207,7 @@ static void update_decision(const struct demote_batch *batch)
 
 static void batch_reset(struct demote_batch *batch, uint64_t leaving_bytes)
 {
-    snapshot_end(batch);
+    warm_read_rest(batch->read);
     batch->leaving_bytes = leaving_bytes;
     batch->n = 0;
     batch->n_visited = 0;
@@ -243,7 +232,6 @@ static void collect_begin(struct demote_batch *batch, uint64_t leaving_bytes)
     controller_histogram_fade(&batch->mover->hand.histogram, mover_warm_budget(batch->mover));
     batch->copies.step = COLD_COPIES_LOOK_UP;
     batch->copies.error = warm_read_begin(batch->read);
-    batch->reading = batch->copies.error == 0;
 }
 
 /* Collects items until the batch has visited `n_max` or is full, the keys end, or an error occurs. */
@@ -375,7 +363,7 @@ void demote_batch_drop(struct demote_batch *batch)
         batch->mover->hand.histogram = batch->hand_before.histogram;
         batch->mover->hand.decision = batch->hand_before.decision;
         batch->collected = false;
-        snapshot_end(batch);
+        warm_read_rest(batch->read);
     }
 }
 

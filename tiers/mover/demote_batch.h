@@ -48,7 +48,6 @@ struct demote_candidate {
 struct demote_batch {
     struct mover *mover;
     struct warm_read *read;
-    bool reading;   /* `read` has an open snapshot */
     bool collected; /* The candidates were collected ahead, but the batch is not prepared yet */
     struct demote_hand hand_before;
     uint64_t leaving_bytes; /* Space in the warm tier that earlier batches are about to free */

@@ -105,21 +105,16 @@ static int generation_write(struct tiers *tiers, struct dirty_generation *genera
     warm_write_cause_set(write, WARM_CAUSE_FLUSH);
     error = records_flush(write, generation, !residency_assumed(&tiers->residency), flushed);
     if (error) {
-        goto roll_back;
+        goto done;
     }
     error = mover_kept_flush(tiers, write, generation->position.index, &flushed->kept_lost);
     if (error) {
-        goto roll_back;
+        goto done;
     }
     error = warm_set_position(write, &generation->position);
-    if (error) {
-        goto roll_back;
-    }
-    return warm_write_commit(write);
 
-roll_back:
-    warm_write_abort(write);
-    return error;
+done:
+    return warm_write_end(write, error);
 }
 
 /* Marks the records clean, in small batches that fit into the processor's cache. */

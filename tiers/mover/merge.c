@@ -80,17 +80,12 @@
 
 #define DUPLICATES_FREE_BYTES_MIN (32u << 20)
 
-static uint64_t most(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 static bool is_calm(struct mover *mover)
 {
     struct mover_merges *merges = &mover->merges;
     const uint64_t now_ms = engine_now_ms(mover->tiers);
     const uint64_t flushed = atomic_load(&mover->tiers->counters.flushed_bytes);
-    merges->busy_until_ms = number_min(most(merges->busy_until_ms, now_ms) +
+    merges->busy_until_ms = number_min(number_max(merges->busy_until_ms, now_ms) +
                                            (flushed - merges->flushed_seen) / BUSY_BYTES_PER_MS,
                                        now_ms + BUSY_MS_MAX);
     merges->flushed_seen = flushed;
@@ -100,13 +95,14 @@ static bool is_calm(struct mover *mover)
 
 uint64_t mover_garbage_tolerated(const struct warm_usage *usage)
 {
-    return most((usage->block_bytes - usage->garbage_bytes) / 32, GARBAGE_BYTES_MIN);
+    return number_max((usage->block_bytes - usage->garbage_bytes) / 32, GARBAGE_BYTES_MIN);
 }
 
 /* Whether flushes are blocked by a lack of space that a merge could free. */
 static bool garbage_is_in_the_way(const struct mover *mover, const struct warm_usage *usage)
 {
-    const uint64_t spare = most((usage->map_bytes - usage->used_bytes) / 2, GARBAGE_BYTES_MIN);
+    const uint64_t spare =
+        number_max((usage->map_bytes - usage->used_bytes) / 2, GARBAGE_BYTES_MIN);
     return atomic_load(&mover->tiers->no_space) && !mover->merges.has_met_damage &&
            usage->garbage_bytes > number_min(mover_garbage_tolerated(usage), spare);
 }
@@ -132,9 +128,9 @@ static uint64_t flood_garbage_max(struct mover *mover, const struct warm_usage *
     const uint64_t live = usage->block_bytes - usage->garbage_bytes;
     const uint64_t needed = usage->used_bytes - usage->garbage_bytes;
     const uint64_t memory =
-        (most(tiers->residency.available_bytes, needed) - needed) / FLOOD_MEMORY_SHARE;
+        (number_max(tiers->residency.available_bytes, needed) - needed) / FLOOD_MEMORY_SHARE;
     const uint64_t disk = warm_disk_free_bytes(tiers->warm) / FLOOD_DISK_SHARE;
-    const uint64_t budget = most(mover_warm_budget(mover), needed) - needed;
+    const uint64_t budget = number_max(mover_warm_budget(mover), needed) - needed;
     const uint64_t bytes = number_min(number_min(live / 4 * 3, budget), number_min(memory, disk));
     return bytes > live / 4 ? bytes : 0;
 }
@@ -148,8 +144,9 @@ static uint64_t garbage_max(struct mover *mover, const struct warm_usage *usage,
     const uint64_t load = mover_warm_load(mover, usage) + mover_promote_waiting_bytes(mover);
     const uint64_t tolerated = mover_garbage_tolerated(usage);
     const uint64_t room = budget > load ? budget - load : 0;
-    return most(tolerated, calm ? number_min(live / 8, room)
-                                : number_min(live / 4, most(room + budget / 8, live / 8)));
+    return number_max(tolerated,
+                      calm ? number_min(live / 8, room)
+                           : number_min(live / 4, number_max(room + budget / 8, live / 8)));
 }
 
 /* Whether a major merge is due, because garbage, newer runs or Bloom filters exceed their limits.
@@ -160,8 +157,8 @@ static bool major_is_due(struct mover *mover, const struct warm_usage *usage, bo
     const uint64_t base_bytes = usage->block_bytes - usage->newer_bytes;
     return garbage_is_in_the_way(mover, usage) ||
            usage->garbage_bytes >
-               most(garbage_max(mover, usage, calm), flood_garbage) / 8 * eighths ||
-           usage->newer_bytes > most(base_bytes, GARBAGE_BYTES_MIN) / 8 * eighths ||
+               number_max(garbage_max(mover, usage, calm), flood_garbage) / 8 * eighths ||
+           usage->newer_bytes > number_max(base_bytes, GARBAGE_BYTES_MIN) / 8 * eighths ||
            usage->filter_bytes > mover->tiers->budgets.hot_bytes / FILTERS_SHARE / 8 * eighths;
 }
 
@@ -170,8 +167,9 @@ static bool major_is_due(struct mover *mover, const struct warm_usage *usage, bo
 static uint64_t step_bytes_max(struct mover *mover, const struct warm_usage *usage)
 {
     const bool grows = usage->runs > RUNS_BUSY && flood_garbage_max(mover, usage) > 0;
-    return most(WARM_MERGE_BYTES,
-                grows ? number_min(mover->tiers->budgets.flush_bytes / 2, FLOOD_STEP_BYTES) : 0);
+    return number_max(WARM_MERGE_BYTES,
+                      grows ? number_min(mover->tiers->budgets.flush_bytes / 2, FLOOD_STEP_BYTES)
+                            : 0);
 }
 
 /* Returns the size of the next merge step, at least 1. It shrinks after failures, and when the LMDB
@@ -334,8 +332,8 @@ static bool holes_are_due(struct mover *mover, const struct warm_usage *usage, b
     merges->free_bytes_left = number_min(merges->free_bytes_left, free_bytes);
     const uint64_t gain = free_bytes - merges->free_bytes_left;
     return (merges->are_holes_asked && merges->rounds_asked == 0) ||
-           gain > (calm ? most(FREE_BYTES_CALM, usage->used_bytes / 8)
-                        : most(FREE_BYTES_BUSY, usage->used_bytes / 2)) ||
+           gain > (calm ? number_max(FREE_BYTES_CALM, usage->used_bytes / 8)
+                        : number_max(FREE_BYTES_BUSY, usage->used_bytes / 2)) ||
            (gain > FREE_BYTES_SHORT && (warm_disk_free_bytes(warm) < DISK_SHORT_BYTES ||
                                         atomic_load(&mover->tiers->no_space)));
 }

@@ -46,17 +46,9 @@ static int key_visit(struct tiers *tiers, struct mover_survey *survey, struct wa
 static int keys_visit(struct tiers *tiers, struct mover_survey *survey, uint64_t n)
 {
     struct warm_read *read = NULL;
-    int error = warm_read_open(tiers->warm, &read);
-
-    if (error != 0) {
-        return error;
-    }
-    error = warm_read_begin(read);
-    if (error == 0) {
-        for (uint64_t i = 0; i < n && error == 0; i++) {
-            error = key_visit(tiers, survey, read);
-        }
-        warm_read_end(read);
+    int error = warm_snapshot_open(tiers->warm, &read);
+    for (uint64_t i = 0; i < n && error == 0; i++) {
+        error = key_visit(tiers, survey, read);
     }
     warm_read_close(read);
     return error;

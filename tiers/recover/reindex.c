@@ -474,17 +474,12 @@ static int check_keys(struct attempt *attempt)
     struct warm *warm = attempt->reindex.warm;
     struct warm_read *read = NULL;
     struct sums sums[WARM_SPACE_KEPT + 1] = {0};
-    int error = warm_read_open(warm, &read);
-    if (error == 0) {
-        error = warm_read_begin(read);
-    }
+    int error = warm_snapshot_open(warm, &read);
     attempt->is_whole = !attempt->reindex.lacks_blocks;
     for (enum tiers_space space = 0; space <= WARM_SPACE_KEPT && error == 0; space++) {
         error = sum_key_space(attempt, read, space, &sums[space]);
     }
-    if (read != NULL) {
-        warm_read_close(read);
-    }
+    warm_read_close(read);
     if (error != 0) {
         return error;
     }

@@ -594,10 +594,10 @@ bool tiers_index_hides(struct tiers *tiers, const void *from, size_t from_len, c
 {
     struct warm_read *read = NULL;
     struct warm_item item;
-    if (from_len > TIERS_LONG_KEY_BYTES_MAX || warm_read_open(tiers->warm, &read) != 0) {
+    if (from_len > TIERS_LONG_KEY_BYTES_MAX) {
         return false;
     }
-    int error = warm_read_begin(read);
+    int error = warm_snapshot_open(tiers->warm, &read);
     if (error == 0 && from_len > 0) {
         error = warm_get(read, TIERS_SPACE_USER, from, from_len, &item);
     }

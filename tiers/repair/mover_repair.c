@@ -40,13 +40,6 @@ static int shown_len(size_t key_len)
 
 /* ---- Storing good copies ---- */
 
-static int copies_compare(const void *a, const void *b)
-{
-    const struct tiers_record *second = *(const struct tiers_record *const *)b;
-    return dirty_compare(*(const struct tiers_record *const *)a, second->space,
-                         tiers_record_key(second), second->key_len);
-}
-
 /* Writes the good copies, which must be in key order, in one transaction. Writes only a copy whose
  * digest (the hash of key, value and metadata) matches the index, so at most one version of each
  * key. ret_written[i] says whether copy i matched. */
@@ -72,11 +65,7 @@ static int copies_write(struct warm *warm, const struct tiers_record **copies, s
             error = warm_put_record(write, copies[i]);
         }
     }
-    if (error) {
-        warm_write_abort(write);
-        return error;
-    }
-    return warm_write_commit(write);
+    return warm_write_end(write, error);
 }
 
 /* Stores the waiting good copies, and takes their values off the list of damaged values. Returns
@@ -90,7 +79,7 @@ static bool cold_copies_step(struct mover *mover)
     if (n == 0) {
         return false;
     }
-    qsort(copies, n, sizeof(const struct tiers_record *), copies_compare);
+    dirty_records_sort(copies, n);
     const int error = copies_write(tiers->warm, copies, n, written);
     const struct tiers_record *last = NULL;
     size_t n_written = 0;
@@ -119,12 +108,8 @@ static int replaced_remove(struct tiers *tiers, size_t *ret_n_left)
 {
     struct tiers_damaged damaged;
     struct warm_read *read = NULL;
-    int error = warm_read_open(tiers->warm, &read);
-    if (error) {
-        return error;
-    }
+    int error = warm_snapshot_open(tiers->warm, &read);
     size_t i = 0;
-    error = warm_read_begin(read);
     while (error == 0 && damage_at(tiers->damage, i, &damaged)) {
         struct warm_item item;
         error = warm_get(read, damaged.space, damaged.key, damaged.key_len, &item);
@@ -237,7 +222,7 @@ static int item_search(struct mover *mover, struct search *search, struct warm_i
 static int items_search(struct mover *mover, struct search *search)
 {
     struct mover_repair *repair = &mover->repair;
-    int error = warm_read_begin(search->read);
+    int error = warm_snapshot_open(mover->tiers->warm, &search->read);
     for (size_t bytes = 0; error == 0 && bytes < SEARCH_BYTES &&
                            damage_pending(mover->tiers->damage) < DAMAGE_PENDING_MANY;) {
         const void *key = NULL;
@@ -257,11 +242,8 @@ static bool search_step(struct mover *mover)
 {
     struct mover_repair *repair = &mover->repair;
     struct search search = {0};
-    int error = warm_read_open(mover->tiers->warm, &search.read);
-    if (error == 0) {
-        error = items_search(mover, &search);
-        warm_read_close(search.read);
-    }
+    int error = items_search(mover, &search);
+    warm_read_close(search.read);
     const bool is_at_end = error == TIERS_NOT_FOUND;
     if (is_at_end) {
         error = 0;

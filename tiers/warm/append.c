@@ -25,11 +25,7 @@ int warm_row_delete(struct warm_write *write, enum warm_tree tree, const MDB_val
                     uint64_t part)
 {
     warm_sum_add(write, tree, key, -part);
-    const int rc = warm_table_delete(&write->view, tree, key);
-    if (rc == MDB_NOTFOUND) {
-        return DAMAGE_FOUND(TIERS_CORRUPT);
-    }
-    return warm_write_error(write, rc);
+    return warm_write_error(write, warm_required(warm_table_delete(&write->view, tree, key)));
 }
 
 void warm_appender_begin(struct warm_appender *appender, struct warm_run *run)

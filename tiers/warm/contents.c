@@ -34,10 +34,7 @@ static int databases_open(struct warm *warm, MDB_txn *txn, bool *ret_made)
     for (size_t i = 0; i < sizeof(trees) / sizeof(*trees) && rc == 0; i++) {
         rc = mdb_dbi_open(txn, trees[i].name, *ret_made ? MDB_CREATE : 0, trees[i].dbi);
     }
-    if (rc == MDB_NOTFOUND) {
-        return DAMAGE_FOUND(TIERS_CORRUPT);
-    }
-    return warm_error(rc);
+    return warm_error(warm_required(rc));
 }
 
 int warm_run_trees_open(struct warm *warm, MDB_txn *txn, unsigned flags)
@@ -83,24 +80,19 @@ static uint64_t rows_count(MDB_txn *txn, MDB_dbi tree)
 static int rows_total(struct warm *warm, MDB_txn *txn)
 {
     struct warm_totals *totals = &warm->runs->totals;
-    MDB_val key = warm_val(WARM_META_LONG_KEYS, strlen(WARM_META_LONG_KEYS));
-    MDB_val row;
-    const int rc = mdb_get(txn, warm->meta, &key, &row);
-    if (rc != (warm->format == WARM_FORMAT_LONG_KEYS ? 0 : MDB_NOTFOUND)) {
-        if (rc == 0 || rc == MDB_NOTFOUND) {
-            return DAMAGE_FOUND(TIERS_CORRUPT);
-        }
-        return warm_error(rc);
+    const int error =
+        warm_meta_numbers_get(txn, warm->meta, WARM_META_LONG_KEYS, &totals->long_keys, 1);
+    if (error != 0 && error != TIERS_NOT_FOUND) {
+        return error;
     }
-    int error = 0;
-    if (rc == 0) {
-        error = warm_number_decode(&key, &row, &totals->long_keys);
+    if ((error == 0) != (warm->format == WARM_FORMAT_LONG_KEYS)) {
+        return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     totals->system_keys = rows_count(txn, warm->trees[WARM_TREE_SYSTEM]);
     totals->keys =
         rows_count(txn, warm->trees[WARM_TREE_USER]) + totals->system_keys + totals->long_keys;
     totals->rows = totals->keys;
-    return error;
+    return 0;
 }
 
 static int runs_load(struct warm *warm, MDB_txn *txn)
@@ -113,10 +105,7 @@ static int runs_load(struct warm *warm, MDB_txn *txn)
     }
     const int rc = warm_run_trees_open(warm, txn, 0);
     if (rc != 0) {
-        if (rc == MDB_NOTFOUND) {
-            return DAMAGE_FOUND(TIERS_CORRUPT);
-        }
-        return warm_error(rc);
+        return warm_error(warm_required(rc));
     }
     atomic_store(&warm->has_long_keys[WARM_TREE_BLOCKS],
                  warm_long_any(txn, warm->trees[WARM_TREE_BLOCKS]));
@@ -128,29 +117,18 @@ static int runs_load(struct warm *warm, MDB_txn *txn)
  * only if there are no keys, and the id only if there are no segments. */
 static int meta_load(struct warm *warm, MDB_txn *txn)
 {
-    MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
-    MDB_val found;
-    int rc = mdb_get(txn, warm->meta, &key, &found);
-    if (rc == 0) {
-        const int error = warm_position_decode(&found, &warm->position);
-        if (error) {
-            return error;
-        }
-    } else if (rc != MDB_NOTFOUND || warm->runs->totals.keys > 0) {
+    int error = warm_position_get(txn, warm->meta, &warm->position);
+    if (error != 0 && (error != TIERS_NOT_FOUND || warm->runs->totals.keys > 0)) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     if (warm->format < WARM_FORMAT_RUNS) {
         warm->runs->totals.sum = warm->position.state_hash;
     }
-    key = warm_val(WARM_META_INEXACT, strlen(WARM_META_INEXACT));
-    warm->is_inexact = mdb_get(txn, warm->meta, &key, &found) == 0;
+    MDB_val row;
+    warm->is_inexact = warm_meta_get(txn, warm->meta, WARM_META_INEXACT, &row) == 0;
     warm->next_segment = 1;
-    key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
-    rc = mdb_get(txn, warm->meta, &key, &found);
-    if (rc == 0) {
-        return warm_next_segment_decode(&found, &warm->next_segment);
-    }
-    if (rc != MDB_NOTFOUND || rows_count(txn, warm->segments) > 0) {
+    error = warm_meta_numbers_get(txn, warm->meta, WARM_META_NEXT_SEGMENT, &warm->next_segment, 1);
+    if (error != 0 && (error != TIERS_NOT_FOUND || rows_count(txn, warm->segments) > 0)) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     return 0;
@@ -192,10 +170,7 @@ static int dictionaries_load(struct warm *warm, MDB_txn *txn)
     MDB_val row;
     const int rc = warm_dictionaries_get(txn, warm->meta, &row);
     if (rc != 0) {
-        if (rc == MDB_NOTFOUND) {
-            return DAMAGE_FOUND(TIERS_CORRUPT);
-        }
-        return warm_error(rc);
+        return warm_error(warm_required(rc));
     }
     return warm_dictionaries_load(&warm->dictionaries, &row);
 }

@@ -92,44 +92,28 @@ int warm_copy_row_decode(enum warm_copy_table table, struct warm_copy_row *row,
     return error;
 }
 
-static int position_load(struct warm_copy *copy, const struct warm_view *view)
+/* Begins the snapshot, and reads its position and format. A new index has no position yet. */
+static int snapshot_take(struct warm_copy *copy, struct warm *warm)
 {
-    MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
-    MDB_val found;
-    int rc = mdb_get(view->txn, view->warm->meta, &key, &found);
-    if (rc == MDB_NOTFOUND) {
-        /* No log position is stored, because no write has ever been flushed to this index. */
-        return 0;
-    }
-    if (rc != 0) {
-        return warm_error(rc);
-    }
-    return warm_position_decode(&found, &copy->position);
-}
-
-/* Takes the copy's snapshot, and reads its position and format. */
-static int snapshot_begin(struct warm_copy *copy)
-{
-    int error = warm_read_begin(copy->read);
+    int error = warm_snapshot_open(warm, &copy->read);
     if (error) {
         return error;
     }
-    const struct warm_view *view = warm_read_view(copy->read);
-    error = position_load(copy, view);
-    if (error) {
+    MDB_txn *txn = warm_read_view(copy->read)->txn;
+    error = warm_position_get(txn, warm->meta, &copy->position);
+    if (error != 0 && error != TIERS_NOT_FOUND) {
         return error;
     }
-    return warm_format_get(view->warm, view->txn, &copy->format);
+    return warm_format_get(warm, txn, &copy->format);
 }
 
 int warm_copy_open(struct warm *warm, struct warm_copy **ret_copy)
 {
     struct warm_copy *copy = calloc(1, sizeof(*copy));
-    if (copy == NULL || warm_read_open(warm, &copy->read) != 0) {
-        free(copy);
+    if (copy == NULL) {
         return TIERS_NO_MEMORY;
     }
-    const int error = snapshot_begin(copy);
+    const int error = snapshot_take(copy, warm);
     if (error) {
         warm_copy_close(copy);
         return error;
@@ -298,9 +282,7 @@ struct warm_read *warm_copy_read(struct warm_copy *copy)
 
 const char *warm_copy_directory(struct warm_copy *copy)
 {
-    const char *directory = "";
-    (void)mdb_env_get_path(warm_read_view(copy->read)->warm->env, &directory);
-    return directory;
+    return warm_read_view(copy->read)->warm->directory;
 }
 
 /* ---- Writing the copied rows to a new index ---- */
@@ -338,10 +320,8 @@ int warm_fill_open(const char *directory, uint64_t map_bytes, struct warm_fill *
 
 static void read_close(struct warm_fill *fill)
 {
-    if (fill->read != NULL) {
-        warm_read_close(fill->read);
-        fill->read = NULL;
-    }
+    warm_read_close(fill->read);
+    fill->read = NULL;
 }
 
 void warm_fill_close(struct warm_fill *fill)
@@ -388,9 +368,7 @@ static int fill_commit(struct warm_fill *fill)
     int error = warm_write_commit(fill->write);
     fill->write = NULL;
     fill->bytes = 0;
-    mdb_filehandle_t fd;
-    if (error == 0 && mdb_env_get_fd(fill->warm->env, &fd) == MDB_SUCCESS &&
-        file_write_back(fd) != 0) {
+    if (error == 0 && file_write_back(fill->warm->fd) != 0) {
         error = warm_error(errno);
     }
     return error;
@@ -408,11 +386,8 @@ int warm_fill_commit(struct warm_fill *fill)
  * these rows, an index with keys and segments cannot be opened again. */
 static int placeholders_put(struct warm_write *write)
 {
-    unsigned char next[WARM_NEXT_SEGMENT_ROW_BYTES];
-    MDB_val key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
-    MDB_val data = warm_val(next, sizeof(next));
-    warm_next_segment_encode(write->next_segment, next);
-    const int rc = mdb_put(write->view.txn, write->view.warm->meta, &key, &data, 0);
+    const int rc = warm_meta_numbers_put(write->view.txn, write->view.warm->meta,
+                                         WARM_META_NEXT_SEGMENT, &write->next_segment, 1);
     if (rc != 0) {
         return warm_write_error(write, rc);
     }
@@ -522,11 +497,7 @@ int warm_fill_read(struct warm_fill *fill, struct warm_read **ret_read)
     if (error) {
         return error;
     }
-    error = warm_read_open(fill->warm, &fill->read);
-    if (error) {
-        return error;
-    }
-    error = warm_read_begin(fill->read);
+    error = warm_snapshot_open(fill->warm, &fill->read);
     if (error) {
         return error;
     }

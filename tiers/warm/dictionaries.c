@@ -113,10 +113,10 @@ static MDB_val key_of(bool is_duplicate)
 
 int warm_dictionaries_get(MDB_txn *txn, MDB_dbi meta, MDB_val *ret_row)
 {
-    MDB_val key = key_of(false), duplicate_key = key_of(true), duplicate;
-    const int rc = mdb_get(txn, meta, &key, ret_row);
+    MDB_val duplicate;
+    const int rc = warm_meta_get(txn, meta, WARM_META_DICTIONARIES, ret_row);
     if (rc == 0 && !warm_dictionaries_intact(ret_row) &&
-        mdb_get(txn, meta, &duplicate_key, &duplicate) == 0) {
+        warm_meta_get(txn, meta, WARM_META_DICTIONARIES_DUPLICATE, &duplicate) == 0) {
         *ret_row = duplicate;
     }
     return rc;

@@ -45,11 +45,7 @@ int warm_filter_files_row_put(const struct warm_view *view)
     if (any == 0) {
         return 0;
     }
-    unsigned char bytes[8 * (WARM_RUNS_MAX + 1)];
-    MDB_val key = warm_val(META_FILTERS, strlen(META_FILTERS));
-    MDB_val row = warm_val(bytes, 8 * (runs->n + 1));
-    warm_numbers_encode(&key, numbers, runs->n, bytes);
-    return mdb_put(view->txn, view->warm->meta, &key, &row, 0);
+    return warm_meta_numbers_put(view->txn, view->warm->meta, META_FILTERS, numbers, runs->n);
 }
 
 /* Whether `run` has a filter file that no run of the list `runs` has. */
@@ -66,11 +62,9 @@ static bool file_is_unlisted(const struct warm_run *run, const struct warm_runs 
 void warm_filter_files_save(const struct warm *warm, const struct warm_runs *before)
 {
     char path[WARM_PATH_BYTES];
-    const char *directory = "";
-    (void)mdb_env_get_path(warm->env, &directory); /* This call fails only for NULL arguments */
     for (size_t i = 1; i < before->n; i++) {
         if (file_is_unlisted(&before->runs[i], warm->runs)) {
-            (void)file_unlink(AT_FDCWD, path_of(directory, &before->runs[i], path));
+            (void)file_unlink(AT_FDCWD, path_of(warm->directory, &before->runs[i], path));
         }
     }
     for (size_t i = 1; i < warm->runs->n; i++) {
@@ -78,7 +72,7 @@ void warm_filter_files_save(const struct warm *warm, const struct warm_runs *bef
         if (!file_is_unlisted(run, before)) {
             continue;
         }
-        const int fd = file_open(AT_FDCWD, path_of(directory, run, path),
+        const int fd = file_open(AT_FDCWD, path_of(warm->directory, run, path),
                                  O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, WARM_FILE_MODE);
         if (fd >= 0) {
             const MDB_val words = words_of(run->filter);
@@ -117,9 +111,9 @@ void warm_filter_files_load(const struct warm *warm, MDB_txn *txn, const char *d
     struct warm_runs *runs = warm->runs;
     assert(atomic_load(&runs->references) == 1);
     uint64_t numbers[WARM_RUNS_MAX];
-    MDB_val key = warm_val(META_FILTERS, strlen(META_FILTERS)), row;
-    if (runs->n < 2 || mdb_get(txn, warm->meta, &key, &row) != 0 ||
-        warm_numbers_decode(&key, &row, numbers, runs->n) != 0 || numbers[0] != transaction) {
+    if (runs->n < 2 ||
+        warm_meta_numbers_get(txn, warm->meta, META_FILTERS, numbers, runs->n) != 0 ||
+        numbers[0] != transaction) {
         return;
     }
     for (size_t i = 1; i < runs->n; i++) {

@@ -190,10 +190,7 @@ int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
     struct warm_entry large;
     const int rc = warm_table_get(view, WARM_TREE_VALUES, &entry->item, &row);
     if (rc != 0) {
-        if (rc == MDB_NOTFOUND) {
-            return DAMAGE_FOUND(TIERS_CORRUPT);
-        }
-        return warm_error(rc);
+        return warm_error(warm_required(rc));
     }
     if (warm_key_space(&entry->key) == TIERS_SPACE_SYSTEM) {
         warm_duplicate_choose_value(view, &entry->item, &row);

@@ -16,21 +16,15 @@ int warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format)
 {
     unsigned char row[FORMAT_ROW_BYTES] = FORMAT_MAGIC;
     bytes_little_endian_put(row + 8, format, 8);
-    MDB_val key = warm_val(WARM_META_FORMAT, strlen(WARM_META_FORMAT));
-    MDB_val value = warm_val(row, sizeof(row));
-    return mdb_put(txn, warm->meta, &key, &value, 0);
+    return warm_meta_put(txn, warm->meta, WARM_META_FORMAT, row, sizeof(row));
 }
 
 int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format)
 {
-    MDB_val key = warm_val(WARM_META_FORMAT, strlen(WARM_META_FORMAT));
     MDB_val found;
-    int rc = mdb_get(txn, warm->meta, &key, &found);
+    const int rc = warm_meta_get(txn, warm->meta, WARM_META_FORMAT, &found);
     if (rc != 0) {
-        if (rc == MDB_NOTFOUND) {
-            return DAMAGE_FOUND(TIERS_CORRUPT);
-        }
-        return warm_error(rc);
+        return warm_error(warm_required(rc));
     }
     const unsigned char *row = found.mv_data;
     if (found.mv_size != FORMAT_ROW_BYTES || memcmp(row, FORMAT_MAGIC, 8) != 0) {
@@ -46,12 +40,11 @@ int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format)
 
 int warm_converted_put(const struct warm *warm, MDB_txn *txn)
 {
-    MDB_val key = warm_val(CONVERTED_KEY, strlen(CONVERTED_KEY)), row = warm_val("", 0);
-    return mdb_put(txn, warm->meta, &key, &row, 0);
+    return warm_meta_put(txn, warm->meta, CONVERTED_KEY, "", 0);
 }
 
 bool warm_converted_get(const struct warm *warm, MDB_txn *txn)
 {
-    MDB_val key = warm_val(CONVERTED_KEY, strlen(CONVERTED_KEY)), row;
-    return mdb_get(txn, warm->meta, &key, &row) == 0;
+    MDB_val row;
+    return warm_meta_get(txn, warm->meta, CONVERTED_KEY, &row) == 0;
 }

@@ -46,11 +46,10 @@ static bool lookup_fails(const struct warm_hidden_keys *finder, const MDB_val *k
     const MDB_val plain = warm_key_plain(key);
     struct warm_read *read = NULL;
     struct warm_item item;
-    if (plain.mv_size > TIERS_LONG_KEY_BYTES_MAX || warm_read_open(finder->warm, &read) != 0) {
+    if (plain.mv_size > TIERS_LONG_KEY_BYTES_MAX || warm_snapshot_open(finder->warm, &read) != 0) {
         return true;
     }
     const bool fails =
-        warm_read_begin(read) != 0 ||
         warm_get(read, warm_key_space(key), plain.mv_data, plain.mv_size, &item) == TIERS_CORRUPT;
     warm_read_close(read);
     return fails;
@@ -66,11 +65,10 @@ static void last_sound_find(struct warm_hidden_keys *finder, const MDB_val *name
     const MDB_val reported = warm_val(name->mv_data, 2 + TIERS_HIDDEN_KEY_BYTES);
     struct warm_read *read = NULL;
     finder->last_sound.len = 0;
-    if (warm_read_open(finder->warm, &read) != 0) {
+    if (warm_snapshot_open(finder->warm, &read) != 0) {
         return;
     }
-    for (size_t n = warm_read_begin(read) == 0 ? reported.mv_size - 1 : 0;
-         n > 0 && finder->last_sound.len == 0; n--) {
+    for (size_t n = reported.mv_size - 1; n > 0 && finder->last_sound.len == 0; n--) {
         MDB_val at = warm_val(name->mv_data, n), data;
         for (int i = 0;
              i < STEPS_MAX && warm_find_block(warm_read_view(read), i > 0, &at, &data) == 0 &&

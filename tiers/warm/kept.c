@@ -41,23 +41,16 @@ void warm_kept_count(struct warm_write *write, size_t key_len, const struct warm
 int warm_kept_put(const struct warm_kept *kept, MDB_txn *txn, MDB_dbi meta)
 {
     uint64_t numbers[NUMBERS];
-    unsigned char bytes[sizeof(numbers) + sizeof(uint64_t)];
-    MDB_val key = warm_val(META_KEPT, strlen(META_KEPT)), row = warm_val(bytes, sizeof(bytes));
     memcpy(numbers, kept, sizeof(numbers));
-    warm_numbers_encode(&key, numbers, NUMBERS, bytes);
-    return mdb_put(txn, meta, &key, &row, 0);
+    return warm_meta_numbers_put(txn, meta, META_KEPT, numbers, NUMBERS);
 }
 
 int warm_kept_load(struct warm *warm, MDB_txn *txn)
 {
     uint64_t numbers[NUMBERS] = {0};
-    MDB_val key = warm_val(META_KEPT, strlen(META_KEPT)), row;
     int error = 0;
     if (warm->format >= WARM_FORMAT_KEPT) {
-        error = warm_error(mdb_get(txn, warm->meta, &key, &row));
-        if (error == 0) {
-            error = warm_numbers_decode(&key, &row, numbers, NUMBERS);
-        }
+        error = warm_meta_numbers_get(txn, warm->meta, META_KEPT, numbers, NUMBERS);
     }
     memcpy(&warm->kept, numbers, sizeof(numbers));
     warm->runs->has_kept = warm->kept.n_cold > 0;

@@ -385,11 +385,7 @@ int warm_filters_step(struct warm *warm, uint64_t bytes)
     if (runs == NULL) {
         return TIERS_NO_MEMORY;
     }
-    int error = warm_read_open(warm, &read);
-    if (error) {
-        goto done;
-    }
-    error = warm_read_begin(read);
+    int error = warm_snapshot_open(warm, &read);
     while (error == 0 && bytes > 0 && unfiltered_find(runs) != 0) {
         struct warm_run *run = &runs->runs[unfiltered_find(runs)];
         error = filter_fill(warm_read_view(read), run, &warm->last_filtered, &bytes);
@@ -405,7 +401,6 @@ int warm_filters_step(struct warm *warm, uint64_t bytes)
         runs = before;
         pthread_mutex_unlock(&warm->mutex);
     }
-done:
     warm_runs_release(runs);
     return error;
 }

@@ -52,6 +52,8 @@ struct warm_span {
 
 struct warm {
     MDB_env *env;
+    int fd;                /* The descriptor of data.mdb. It belongs to `env` */
+    const char *directory; /* It belongs to `env` */
     MDB_dbi main;
     MDB_dbi trees[WARM_TREES]; /* "blocks" and "values" exist only from WARM_FORMAT_RUNS on */
     MDB_dbi segments;
@@ -206,6 +208,11 @@ static inline bool warm_is_alone(const struct warm *warm)
  * TIERS_CORRUPT, notes the caller as the place that has found the damage (base/damage_site.h). */
 #define warm_error(lmdb_error) warm_error_at(lmdb_error, __FILE__, __LINE__)
 [[nodiscard]] int warm_error_at(int lmdb_error, const char *file, int line);
+/* Turns MDB_NOTFOUND into MDB_CORRUPTED, for a row or a tree that must exist. */
+static inline int warm_required(int lmdb_error)
+{
+    return lmdb_error == MDB_NOTFOUND ? MDB_CORRUPTED : lmdb_error;
+}
 
 /* Writes the row that names the format. Returns an error of LMDB. */
 [[nodiscard]] int warm_format_put(const struct warm *warm, MDB_txn *txn, uint64_t format);
@@ -256,12 +263,12 @@ void warm_kept_count(struct warm_write *write, size_t key_len, const struct warm
  * in a format that has it. */
 [[nodiscard]] int warm_kept_load(struct warm *warm, MDB_txn *txn);
 
-/* Counts a cold record as live in its segment, because an item now points to it. If the segment has
- * no row yet, one is made; the caller may set the segment's size later in the transaction. */
-[[nodiscard]] int warm_segment_live_add(struct warm_write *write, const struct warm_item *item);
-/* Subtracts a live record, because the item that pointed to it is gone. If the segment's row did
- * not count the record, this call or the commit fails with TIERS_CORRUPT. */
-[[nodiscard]] int warm_segment_live_remove(struct warm_write *write, const struct warm_item *item);
+/* Counts a cold record in its segment, when an item begins (`sign` 1) or ceases (-1) to point to it.
+ * If the segment has no row yet, one is made; the caller may set its size later in the transaction.
+ * If the row did not count a record that is subtracted, this call or the commit fails with
+ * TIERS_CORRUPT. */
+[[nodiscard]] int warm_segment_live_count(struct warm_write *write, const struct warm_item *item,
+                                          int sign);
 /* Writes the buffered `changes` into the rows of their segments. Call it before the commit. */
 [[nodiscard]] int warm_segment_changes_put(struct warm_write *write);
 

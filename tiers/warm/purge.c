@@ -30,28 +30,14 @@ bool warm_purge_has_row(const void *key, size_t key_len)
            key_compare(key, key_len, META_PURGED, strlen(META_PURGED)) == 0;
 }
 
-/* Commits the transaction, or aborts it if `lmdb_error` is not 0. */
-static int transaction_end(struct warm_write *write, int lmdb_error)
-{
-    const int error = warm_write_error(write, lmdb_error);
-    if (error) {
-        warm_write_abort(write);
-        return error;
-    }
-    return warm_write_commit(write);
-}
-
 /* ---- Reading and storing the serial number of the last finished purge ---- */
 
 uint64_t warm_purged_get(struct warm *warm)
 {
     MDB_txn *txn = NULL;
-    MDB_val key = warm_val(META_PURGED, strlen(META_PURGED)), row;
     uint64_t serial = 0;
     if (mdb_txn_begin(warm->env, NULL, MDB_RDONLY, &txn) == 0) {
-        if (mdb_get(txn, warm->meta, &key, &row) == 0) {
-            (void)warm_number_decode(&key, &row, &serial);
-        }
+        (void)warm_meta_numbers_get(txn, warm->meta, META_PURGED, &serial, 1);
         mdb_txn_abort(txn);
     }
     return serial;
@@ -60,14 +46,13 @@ uint64_t warm_purged_get(struct warm *warm)
 int warm_purged_put(struct warm *warm, uint64_t serial)
 {
     struct warm_write *write = NULL;
-    unsigned char bytes[WARM_NUMBER_ROW_BYTES];
-    MDB_val key = warm_val(META_PURGED, strlen(META_PURGED)), row = warm_val(bytes, sizeof(bytes));
-    warm_number_encode(&key, serial, bytes);
     const int error = warm_transaction_begin(warm, &write);
     if (error) {
         return error;
     }
-    return transaction_end(write, mdb_put(write->view.txn, warm->meta, &key, &row, 0));
+    return warm_write_end(write,
+                          warm_write_error(write, warm_meta_numbers_put(write->view.txn, warm->meta,
+                                                                        META_PURGED, &serial, 1)));
 }
 
 /* ---- Storing and searching the keys whose values have trained each dictionary ---- */
@@ -129,7 +114,7 @@ int warm_sample_keys_put(struct warm *warm, const struct cold_dictionary *dictio
         bytes_little_endian_put(mempcpy(row.mv_data, dictionary->sample_keys, n),
                                 XXH3_64bits(dictionary->sample_keys, n), CHECK_BYTES);
     }
-    return transaction_end(write, rc);
+    return warm_write_end(write, warm_write_error(write, rc));
 }
 
 int warm_sample_keys_forget(struct warm *warm, const struct record_ranges *keys)
@@ -139,7 +124,7 @@ int warm_sample_keys_forget(struct warm *warm, const struct record_ranges *keys)
     if (error) {
         return error;
     }
-    return transaction_end(write, rows_delete(write, keys, SIZE_MAX));
+    return warm_write_end(write, warm_write_error(write, rows_delete(write, keys, SIZE_MAX)));
 }
 
 int warm_sample_keys_find(struct warm *warm, uint64_t checksum)

@@ -185,10 +185,7 @@ static int item_count(struct warm_write *write, const MDB_val *key, const struct
     if (!item->cold) {
         return 0;
     }
-    if (sign > 0) {
-        return warm_segment_live_add(write, item);
-    }
-    return warm_segment_live_remove(write, item);
+    return warm_segment_live_count(write, item, sign);
 }
 
 /* Saves the key's hash for the new run's Bloom filter, whose size is known only at the end of the

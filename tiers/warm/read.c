@@ -52,8 +52,26 @@ int warm_read_open(struct warm *warm, struct warm_read **ret_read)
     return 0;
 }
 
+int warm_snapshot_open(struct warm *warm, struct warm_read **ret_read)
+{
+    struct warm_read *read = NULL;
+    int error = warm_read_open(warm, &read);
+    if (error == 0) {
+        error = warm_read_begin(read);
+    }
+    if (error) {
+        warm_read_close(read);
+        return error;
+    }
+    *ret_read = read;
+    return 0;
+}
+
 void warm_read_close(struct warm_read *read)
 {
+    if (read == NULL) {
+        return;
+    }
     warm_read_rest(read);
     for (size_t i = 0; i < WARM_TREES; i++) {
         if (read->view.cursors[i] != NULL) {

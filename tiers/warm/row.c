@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/damage_site.h"
+#include "warm/private.h"
 
 #include <string.h>
 #include <xxhash.h>
@@ -84,34 +85,47 @@ int warm_number_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_nu
     return warm_numbers_decode(key, data, ret_number, 1);
 }
 
-void warm_position_encode(const struct tiers_position *position,
-                          unsigned char ret_bytes[WARM_POSITION_ROW_BYTES])
+int warm_meta_get(MDB_txn *txn, MDB_dbi meta, const char *name, MDB_val *ret_row)
 {
-    const MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
-    const uint64_t numbers[] = {position->index, position->revision, position->state_hash};
-    warm_numbers_encode(&key, numbers, 3, ret_bytes);
+    MDB_val key = warm_val(name, strlen(name));
+    return mdb_get(txn, meta, &key, ret_row);
 }
 
-int warm_position_decode(const MDB_val *data, struct tiers_position *ret_position)
+int warm_meta_put(MDB_txn *txn, MDB_dbi meta, const char *name, const void *bytes, size_t n_bytes)
 {
-    const MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
-    uint64_t numbers[NUMBERS_MAX];
-    if (warm_numbers_decode(&key, data, numbers, 3) != 0) {
-        return DAMAGE_FOUND(TIERS_CORRUPT);
+    MDB_val key = warm_val(name, strlen(name)), row = warm_val(bytes, n_bytes);
+    return mdb_put(txn, meta, &key, &row, 0);
+}
+
+int warm_meta_numbers_get(MDB_txn *txn, MDB_dbi meta, const char *name, uint64_t *ret_numbers,
+                          size_t n)
+{
+    MDB_val key = warm_val(name, strlen(name)), row;
+    const int error = warm_error(mdb_get(txn, meta, &key, &row));
+    if (error) {
+        return error;
     }
-    *ret_position = (struct tiers_position){
-        .index = numbers[0], .revision = numbers[1], .state_hash = numbers[2]};
-    return 0;
+    return warm_numbers_decode(&key, &row, ret_numbers, n);
 }
 
-void warm_next_segment_encode(uint64_t id, unsigned char ret_bytes[WARM_NEXT_SEGMENT_ROW_BYTES])
+int warm_meta_numbers_put(MDB_txn *txn, MDB_dbi meta, const char *name, const uint64_t *numbers,
+                          size_t n)
 {
-    const MDB_val key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
-    warm_numbers_encode(&key, &id, 1, ret_bytes);
+    MDB_val key = warm_val(name, strlen(name)), row = {.mv_size = 8 * n + CHECK_BYTES};
+    const int rc = mdb_put(txn, meta, &key, &row, MDB_RESERVE);
+    if (rc == 0) {
+        warm_numbers_encode(&key, numbers, n, row.mv_data);
+    }
+    return rc;
 }
 
-int warm_next_segment_decode(const MDB_val *data, uint64_t *ret_id)
+int warm_position_get(MDB_txn *txn, MDB_dbi meta, struct tiers_position *ret_position)
 {
-    const MDB_val key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
-    return warm_numbers_decode(&key, data, ret_id, 1);
+    uint64_t numbers[NUMBERS_MAX] = {0};
+    const int error = warm_meta_numbers_get(txn, meta, WARM_META_POSITION, numbers, 3);
+    if (error == 0) {
+        *ret_position = (struct tiers_position){
+            .index = numbers[0], .revision = numbers[1], .state_hash = numbers[2]};
+    }
+    return error;
 }

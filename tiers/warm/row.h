@@ -24,10 +24,8 @@
 /* Key of the row that counts the keys above LMDB's length limit. */
 #define WARM_META_LONG_KEYS "long_keys"
 
-#define WARM_NUMBER_ROW_BYTES       16
-#define WARM_POSITION_ROW_BYTES     32
-#define WARM_NEXT_SEGMENT_ROW_BYTES 16
-#define WARM_SEGMENT_ROW_BYTES      32
+#define WARM_NUMBER_ROW_BYTES  16
+#define WARM_SEGMENT_ROW_BYTES 32
 
 /* A row of the tree of segments. Its key is the id as a big-endian u64, so that rows are in id
  * order. */
@@ -54,7 +52,7 @@ void warm_segment_key(uint64_t id, unsigned char ret_key[WARM_SEGMENT_KEY_BYTES]
 uint64_t warm_segment_id(const MDB_val *key);
 
 /* The following functions encode and decode one kind of row each. They take the row's key for the
- * checksum, unless that key is a constant. Decoders return 0 or TIERS_CORRUPT. */
+ * checksum. Decoders return 0 or TIERS_CORRUPT. */
 void warm_numbers_encode(const MDB_val *key, const uint64_t *numbers, size_t n, unsigned char *out);
 [[nodiscard]] int warm_numbers_decode(const MDB_val *key, const MDB_val *data,
                                       uint64_t *ret_numbers, size_t n);
@@ -66,10 +64,19 @@ void warm_segment_row_encode(const struct warm_segment_row *row,
 void warm_number_encode(const MDB_val *key, uint64_t number,
                         unsigned char ret_bytes[WARM_NUMBER_ROW_BYTES]);
 [[nodiscard]] int warm_number_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_number);
-void warm_position_encode(const struct tiers_position *position,
-                          unsigned char ret_bytes[WARM_POSITION_ROW_BYTES]);
-[[nodiscard]] int warm_position_decode(const MDB_val *data, struct tiers_position *ret_position);
-void warm_next_segment_encode(uint64_t id, unsigned char ret_bytes[WARM_NEXT_SEGMENT_ROW_BYTES]);
-[[nodiscard]] int warm_next_segment_decode(const MDB_val *data, uint64_t *ret_id);
+
+/* The following functions read and write the row `name` of the tree "meta". Unless a comment says
+ * otherwise, they return an error of LMDB. */
+[[nodiscard]] int warm_meta_get(MDB_txn *txn, MDB_dbi meta, const char *name, MDB_val *ret_row);
+[[nodiscard]] int warm_meta_put(MDB_txn *txn, MDB_dbi meta, const char *name, const void *bytes,
+                                size_t n_bytes);
+[[nodiscard]] int warm_meta_numbers_put(MDB_txn *txn, MDB_dbi meta, const char *name,
+                                        const uint64_t *numbers, size_t n);
+/* These two return a TIERS_ code: TIERS_NOT_FOUND without the row, and TIERS_CORRUPT if it is
+ * damaged or has another count of numbers. */
+[[nodiscard]] int warm_meta_numbers_get(MDB_txn *txn, MDB_dbi meta, const char *name,
+                                        uint64_t *ret_numbers, size_t n);
+[[nodiscard]] int warm_position_get(MDB_txn *txn, MDB_dbi meta,
+                                    struct tiers_position *ret_position);
 
 #endif

@@ -160,11 +160,5 @@ int warm_runs_put(const struct warm_runs *runs, MDB_txn *txn, MDB_dbi meta)
         numbers[n++] = runs->runs[i].entries;
         numbers[n++] = runs->runs[i].weight;
     }
-    MDB_val key = warm_val(WARM_META_RUNS, strlen(WARM_META_RUNS));
-    MDB_val row = {.mv_size = 8 * (n + 1)};
-    const int rc = mdb_put(txn, meta, &key, &row, MDB_RESERVE);
-    if (rc == 0) {
-        warm_numbers_encode(&key, numbers, n, row.mv_data);
-    }
-    return rc;
+    return warm_meta_numbers_put(txn, meta, WARM_META_RUNS, numbers, n);
 }

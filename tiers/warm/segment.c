@@ -102,30 +102,16 @@ static int change_find(struct warm_write *write, uint64_t id,
     return 0;
 }
 
-int warm_segment_live_add(struct warm_write *write, const struct warm_item *item)
+int warm_segment_live_count(struct warm_write *write, const struct warm_item *item, int sign)
 {
-    const uint32_t share = cold_share(&item->location, item->value_len);
+    const int64_t bytes = sign * (int64_t)cold_share(&item->location, item->value_len);
     struct warm_segment_change *change = NULL;
-    int error = change_find(write, item->location.segment, &change);
+    const int error = change_find(write, item->location.segment, &change);
     if (error == 0) {
-        change->bytes += share;
-        change->records++;
-        write->usage.cold_live_bytes += share;
-        write->usage.cold_keys++;
-    }
-    return error;
-}
-
-int warm_segment_live_remove(struct warm_write *write, const struct warm_item *item)
-{
-    const uint32_t share = cold_share(&item->location, item->value_len);
-    struct warm_segment_change *change = NULL;
-    int error = change_find(write, item->location.segment, &change);
-    if (error == 0) {
-        change->bytes -= share;
-        change->records--;
-        write->usage.cold_live_bytes -= share;
-        write->usage.cold_keys--;
+        change->bytes += bytes;
+        change->records += sign;
+        write->usage.cold_live_bytes += (uint64_t)bytes;
+        write->usage.cold_keys += (uint64_t)sign;
     }
     return error;
 }
@@ -164,16 +150,10 @@ int warm_segment_put(struct warm_write *write, uint64_t id, uint64_t bytes)
     if (error || id < write->next_segment) {
         return error;
     }
-    unsigned char next_bytes[WARM_NEXT_SEGMENT_ROW_BYTES];
-    warm_next_segment_encode(id + 1, next_bytes);
-    MDB_val key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
-    MDB_val data = warm_val(next_bytes, sizeof(next_bytes));
-    error =
-        warm_write_error(write, mdb_put(write->view.txn, write->view.warm->meta, &key, &data, 0));
-    if (error == 0) {
-        write->next_segment = id + 1;
-    }
-    return error;
+    write->next_segment = id + 1;
+    return warm_write_error(write,
+                            warm_meta_numbers_put(write->view.txn, write->view.warm->meta,
+                                                  WARM_META_NEXT_SEGMENT, &write->next_segment, 1));
 }
 
 int warm_segment_delete(struct warm_write *write, uint64_t id)

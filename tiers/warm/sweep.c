@@ -168,11 +168,7 @@ static int pass_continue(struct warm_write *write)
     assert(write->sweep_state.passes > 0);
     struct warm_sweep_state *sweep_state = &write->sweep_state;
     struct sweep sweep = {.write = write};
-    int error = warm_read_open(write->view.warm, &sweep.read);
-    if (error) {
-        return error;
-    }
-    error = warm_read_begin(sweep.read);
+    int error = warm_snapshot_open(write->view.warm, &sweep.read);
     while (error == 0 && sweep.work_bytes < STEP_BYTES) {
         const void *key = NULL;
         size_t key_len = 0;
@@ -204,9 +200,5 @@ int warm_sweep_step(struct warm *warm)
     if (write->sweep_state.passes > 0) {
         error = pass_continue(write);
     }
-    if (error) {
-        warm_write_abort(write);
-        return error;
-    }
-    return warm_write_commit(write);
+    return warm_write_end(write, error);
 }

@@ -72,9 +72,8 @@ static bool row_decode(const MDB_val *row, uint64_t transaction,
 void warm_sweep_state_load(struct warm_sweep_state *sweep_state, MDB_txn *txn, MDB_dbi meta,
                            bool has_user_keys)
 {
-    MDB_val key = warm_val(WARM_META_SUMS, strlen(WARM_META_SUMS));
     MDB_val row;
-    if (mdb_get(txn, meta, &key, &row) != 0 ||
+    if (warm_meta_get(txn, meta, WARM_META_SUMS, &row) != 0 ||
         !row_decode(&row, mdb_txn_id(txn) - 1, sweep_state)) {
         *sweep_state = (struct warm_sweep_state){.counted = !has_user_keys};
         warm_sweep_state_pass_add(sweep_state);
@@ -98,7 +97,5 @@ int warm_sweep_state_put(const struct warm_sweep_state *sweep_state, MDB_txn *tx
     size_t n = LAST_KEY_AT + sweep_state->last_key_len;
     memcpy(bytes + LAST_KEY_AT, sweep_state->last_key, sweep_state->last_key_len);
     bytes_little_endian_put(bytes + n, XXH3_64bits(bytes, n), CHECK_BYTES);
-    MDB_val key = warm_val(WARM_META_SUMS, strlen(WARM_META_SUMS));
-    MDB_val row = warm_val(bytes, n + CHECK_BYTES);
-    return mdb_put(txn, meta, &key, &row, 0);
+    return warm_meta_put(txn, meta, WARM_META_SUMS, bytes, n + CHECK_BYTES);
 }

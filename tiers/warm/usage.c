@@ -86,9 +86,8 @@ uint64_t warm_usage_free_bytes(struct warm *warm)
 {
     struct warm_usage usage;
     warm_usage(warm, &usage);
-    mdb_filehandle_t fd;
     struct stat status;
-    if (mdb_env_get_fd(warm->env, &fd) != 0 || fstat(fd, &status) != 0) {
+    if (fstat(warm->fd, &status) != 0) {
         return 0;
     }
     uint64_t taken = (uint64_t)status.st_blocks * 512;

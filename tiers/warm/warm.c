@@ -73,20 +73,10 @@ static int digests_add(struct warm_read *read, enum tiers_space space, uint64_t 
 static int all_digests_add(struct warm *warm, uint64_t *digests)
 {
     struct warm_read *read = NULL;
-    int error = warm_read_open(warm, &read);
-    if (error) {
-        return error;
+    int error = warm_snapshot_open(warm, &read);
+    for (enum tiers_space space = 0; space <= TIERS_SPACE_SYSTEM && error == 0; space++) {
+        error = digests_add(read, space, digests);
     }
-    error = warm_read_begin(read);
-    if (error) {
-        goto done;
-    }
-    error = digests_add(read, TIERS_SPACE_USER, digests);
-    if (error) {
-        goto done;
-    }
-    error = digests_add(read, TIERS_SPACE_SYSTEM, digests);
-done:
     warm_read_close(read);
     return error;
 }

@@ -184,6 +184,9 @@ void warm_sync_skip(struct warm *warm);
 uint64_t warm_segment_next_id(struct warm *warm);
 
 [[nodiscard]] int warm_read_open(struct warm *warm, struct warm_read **ret_read);
+/* Like warm_read_open followed by warm_read_begin. */
+[[nodiscard]] int warm_snapshot_open(struct warm *warm, struct warm_read **ret_read);
+/* Also ends a snapshot that is begun. NULL is ignored. */
 void warm_read_close(struct warm_read *read);
 /* warm_read_begin takes the newest snapshot, and warm_read_end releases it. A snapshot pins pages:
  * end it soon. */
@@ -346,6 +349,9 @@ void warm_kept_lose(struct warm_write *write, uint64_t until);
  * the engine must stop. */
 [[nodiscard]] int warm_write_commit(struct warm_write *write);
 void warm_write_abort(struct warm_write *write);
+/* Commits if `error`, the result of the work in the transaction, is 0. Otherwise aborts, and
+ * returns `error`. */
+[[nodiscard]] int warm_write_end(struct warm_write *write, int error);
 
 /* Lists all segments in id order. The caller frees *ret_segments. */
 [[nodiscard]] int warm_segments(struct warm *warm, struct warm_segment **ret_segments,

@@ -39,9 +39,8 @@
 
 uint64_t warm_disk_free_bytes(const struct warm *warm)
 {
-    mdb_filehandle_t fd;
     struct statvfs disk;
-    if (mdb_env_get_fd(warm->env, &fd) != 0 || fstatvfs(fd, &disk) != 0 || disk.f_blocks == 0) {
+    if (fstatvfs(warm->fd, &disk) != 0 || disk.f_blocks == 0) {
         return UINT64_MAX;
     }
     return (uint64_t)disk.f_bavail * disk.f_frsize;
@@ -56,10 +55,8 @@ bool warm_disk_is_short(const struct warm *warm)
  * way to notice a quota. */
 static bool quota_short(struct warm *warm)
 {
-    const char *directory;
     char path[WARM_PATH_BYTES];
-    if (mdb_env_get_path(warm->env, &directory) != 0 ||
-        snprintf(path, sizeof(path), "%s/probe", directory) >= (int)sizeof(path)) {
+    if (snprintf(path, sizeof(path), "%s/probe", warm->directory) >= (int)sizeof(path)) {
         return false;
     }
     int cause = 0;
@@ -123,14 +120,10 @@ static int trees_add(struct warm *warm)
         return error;
     }
     error = warm_write_error(write, warm_run_trees_open(warm, write->view.txn, MDB_CREATE));
-    if (error) {
-        warm_write_abort(write);
-        return error;
-    }
     /* Schedule another compression pass, because formats without runs leave short values
      * uncompressed. */
     warm_sweep_state_pass_add(&write->sweep_state);
-    return warm_write_commit(write);
+    return warm_write_end(write, error);
 }
 
 int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write)
@@ -216,8 +209,7 @@ static int meta_rows_put(struct warm_write *write)
         }
     }
     if (warm->is_inexact) {
-        MDB_val key = warm_val(WARM_META_INEXACT, strlen(WARM_META_INEXACT)), row = warm_val("", 0);
-        rc = mdb_put(txn, warm->meta, &key, &row, 0);
+        rc = warm_meta_put(txn, warm->meta, WARM_META_INEXACT, "", 0);
         if (rc != 0) {
             return rc;
         }
@@ -304,14 +296,21 @@ int warm_write_commit(struct warm_write *write)
     return error;
 }
 
+int warm_write_end(struct warm_write *write, int error)
+{
+    if (error) {
+        warm_write_abort(write);
+        return error;
+    }
+    return warm_write_commit(write);
+}
+
 int warm_set_position(struct warm_write *write, const struct tiers_position *position)
 {
-    unsigned char bytes[WARM_POSITION_ROW_BYTES];
-    warm_position_encode(position, bytes);
-    MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
-    MDB_val data = warm_val(bytes, sizeof(bytes));
-    int error =
-        warm_write_error(write, mdb_put(write->view.txn, write->view.warm->meta, &key, &data, 0));
+    const uint64_t numbers[] = {position->index, position->revision, position->state_hash};
+    const int error =
+        warm_write_error(write, warm_meta_numbers_put(write->view.txn, write->view.warm->meta,
+                                                      WARM_META_POSITION, numbers, 3));
     if (error == 0) {
         write->position = *position;
     }

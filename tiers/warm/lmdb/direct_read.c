@@ -38,12 +38,12 @@ struct warm_direct_pages {
 
 int direct_descriptor(struct warm *warm)
 {
-    int fd = atomic_load(&warm->direct_fd), mapped;
-    if (fd != WARM_NOT_OPENED || mdb_env_get_fd(warm->env, &mapped) != 0) {
+    int fd = atomic_load(&warm->direct_fd);
+    if (fd != WARM_NOT_OPENED) {
         return fd;
     }
     char path[32];
-    snprintf(path, sizeof(path), "/proc/self/fd/%d", mapped);
+    snprintf(path, sizeof(path), "/proc/self/fd/%d", warm->fd);
     const int opened = file_open(AT_FDCWD, path, O_RDONLY | O_DIRECT, 0);
     if (atomic_compare_exchange_strong(&warm->direct_fd, &fd, opened)) {
         return opened;

@@ -37,9 +37,7 @@ static int named_open(const char *directory, const char *name, char *error_text,
     }
     int fd = file_open(AT_FDCWD, path, O_RDWR | O_CREAT, WARM_FILE_MODE);
     if (fd < 0) {
-        int cause = errno;
-        error_text_print(error_text, error_text_size, "cannot open %s: %s", path, strerror(cause));
-        return warm_error(cause);
+        return warm_error(error_text_errno(error_text, error_text_size, "cannot open %s", path));
     }
     *ret_fd = fd;
     return 0;
@@ -106,7 +104,9 @@ static int environment_create(struct warm *warm, const char *directory, uint64_t
     if ((rc = mdb_env_set_mapsize(env, map_bytes)) != 0 ||
         (rc = mdb_env_set_maxreaders(env, READERS_MAX)) != 0 ||
         (rc = mdb_env_set_maxdbs(env, 8)) != 0 || (rc = warm_cursors_guard(env)) != 0 ||
-        (rc = mdb_env_open(env, directory, MDB_NOTLS | MDB_NORDAHEAD, WARM_FILE_MODE)) != 0) {
+        (rc = mdb_env_open(env, directory, MDB_NOTLS | MDB_NORDAHEAD, WARM_FILE_MODE)) != 0 ||
+        (rc = mdb_env_get_fd(env, &warm->fd)) != 0 ||
+        (rc = mdb_env_get_path(env, &warm->directory)) != 0) {
         mdb_env_close(env);
         return rc;
     }
@@ -123,22 +123,18 @@ static int file_pad(struct warm *warm, const char *directory, char *error_text,
 {
     MDB_envinfo info;
     MDB_stat stat;
-    mdb_filehandle_t fd;
     int rc = mdb_env_info(warm->env, &info);
-    if (rc != 0 || (rc = mdb_env_stat(warm->env, &stat)) != 0 ||
-        (rc = mdb_env_get_fd(warm->env, &fd)) != 0) {
+    if (rc != 0 || (rc = mdb_env_stat(warm->env, &stat)) != 0) {
         return warm_error(rc);
     }
     warm->page_bytes = stat.ms_psize;
-    warm->moves_extents = warm_extents_move(fd);
+    warm->moves_extents = warm_extents_move(warm->fd);
     off_t bytes = (off_t)(((uint64_t)info.me_last_pgno + 1) * stat.ms_psize);
     struct stat file;
-    if (fstat(fd, &file) != 0 ||
-        (file.st_size < bytes && file_truncate(fd, (uint64_t)bytes) != 0)) {
-        int cause = errno;
-        error_text_print(error_text, error_text_size, "cannot extend %s/data.mdb: %s", directory,
-                         strerror(cause));
-        return warm_error(cause);
+    if (fstat(warm->fd, &file) != 0 ||
+        (file.st_size < bytes && file_truncate(warm->fd, (uint64_t)bytes) != 0)) {
+        return warm_error(
+            error_text_errno(error_text, error_text_size, "cannot extend %s/data.mdb", directory));
     }
     return 0;
 }
@@ -237,14 +233,9 @@ int warm_environment_open(struct warm *warm, const char *directory, uint64_t map
 
 int warm_environment_sync_names(const char *directory, char *error_text, size_t error_text_size)
 {
-    int fd = file_open(AT_FDCWD, directory, O_RDONLY | O_DIRECTORY, 0);
-    int cause = fd == -1 || file_sync(fd) != 0 ? errno : 0;
-    if (fd != -1) {
-        close(fd);
+    if (file_path_sync(directory) != 0) {
+        return warm_error(error_text_errno(error_text, error_text_size,
+                                           "cannot sync the directory %s", directory));
     }
-    if (cause != 0) {
-        error_text_print(error_text, error_text_size, "cannot sync the directory %s: %s", directory,
-                         strerror(cause));
-    }
-    return warm_error(cause);
+    return 0;
 }

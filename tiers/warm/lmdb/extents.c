@@ -115,8 +115,7 @@ static int ranges_rewrite(struct warm *warm, int fd, struct fiemap *map, void *b
 
 int warm_extents_rewrite_step(struct warm *warm, struct warm_rewrite *rewrite)
 {
-    mdb_filehandle_t fd = -1;
-    (void)mdb_env_get_fd(warm->env, &fd); /* This call fails only for NULL arguments */
+    const int fd = warm->fd;
     if (!disk_has_room(warm, fd)) {
         return TIERS_NO_SPACE;
     }

@@ -171,12 +171,12 @@ static int path_check(struct warm_pages *pages, const struct layout_tree *tree,
 static int leaves_check(const struct warm_view *view, const MDB_val *key)
 {
     const struct warm *warm = view->warm;
-    struct warm_pages pages = {.name = "",
+    struct warm_pages pages = {.fd = warm->fd,
+                               .name = "",
                                .meta = {.page_bytes = (uint32_t)warm->page_bytes,
                                         .last_page = warm->map_bytes / warm->page_bytes}};
     MDB_val name = warm_val(WARM_BLOCKS_TREE, strlen(WARM_BLOCKS_TREE)), row;
-    if (mdb_get(view->txn, warm->main, &name, &row) != 0 || row.mv_size != LAYOUT_TREE_BYTES ||
-        mdb_env_get_fd(warm->env, &pages.fd) != 0) {
+    if (mdb_get(view->txn, warm->main, &name, &row) != 0 || row.mv_size != LAYOUT_TREE_BYTES) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     const struct layout_tree tree = layout_tree_get(row.mv_data);

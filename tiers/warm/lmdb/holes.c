@@ -117,8 +117,7 @@ static int zeros_write(int fd, uint64_t offset, uint64_t bytes)
  * TIERS_NOT_FOUND. */
 static int holes_punch(struct warm *warm, const bool *is_free, bool wipes, uint64_t *next_page)
 {
-    mdb_filehandle_t fd;
-    int cause = mdb_env_get_fd(warm->env, &fd);
+    int cause = 0;
     size_t at = 0;
     for (size_t holes = 0; at < STEP_PAGES && holes < STEP_HOLES && cause == 0;) {
         const uint64_t offset = (*next_page + at) * warm->page_bytes;
@@ -126,14 +125,14 @@ static int holes_punch(struct warm *warm, const bool *is_free, bool wipes, uint6
         while (at + n < STEP_PAGES && is_free[at + n]) {
             n++;
         }
-        if (n > 0 && file_allocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset,
+        if (n > 0 && file_allocate(warm->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset,
                                    n * warm->page_bytes) != 0) {
             cause = errno;
         }
         if (cause == EOPNOTSUPP && wipes) {
             n = n < STEP_HOLES ? n : STEP_HOLES;
             holes += n;
-            cause = zeros_write(fd, offset, n * warm->page_bytes);
+            cause = zeros_write(warm->fd, offset, n * warm->page_bytes);
         }
         holes += n > 0;
         if (cause == 0) {

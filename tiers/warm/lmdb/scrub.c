@@ -116,11 +116,7 @@ static int scrub_open(struct warm *warm, bool wipes, struct warm_scrub **ret_scr
     for (size_t i = 0; i < WARM_PAGES_DEPTH_MAX; i++) {
         scrub->levels[i].page = scrub->memory + i * page_bytes;
     }
-    const char *directory = NULL;
-    int rc = mdb_env_get_path(warm->env, &directory);
-    assert(rc == 0); /* mdb_env_get_path fails only for NULL arguments */
-    (void)rc;
-    snprintf(scrub->path, sizeof(scrub->path), "%s/data.mdb", directory);
+    snprintf(scrub->path, sizeof(scrub->path), "%s/data.mdb", warm->directory);
     scrub->pages = (struct warm_pages){.name = scrub->path,
                                        .meta.page_bytes = (uint32_t)page_bytes,
                                        .error_text = scrub->error_text,
@@ -316,12 +312,11 @@ static bool is_garbage(const struct warm_scrub *scrub, enum tiers_space space, c
     struct warm_read *read = NULL;
     struct warm_name name;
     struct warm_entry entry;
-    if (scrub->tree == VALUES || warm_read_open(scrub->warm, &read) != 0) {
+    if (scrub->tree == VALUES || warm_snapshot_open(scrub->warm, &read) != 0) {
         return false;
     }
     warm_name_set(&name, space, key->mv_data, key->mv_size);
-    const bool is_hidden = warm_read_begin(read) == 0 &&
-                           warm_find_entry(warm_read_view(read), &name, &entry) == 0 &&
+    const bool is_hidden = warm_find_entry(warm_read_view(read), &name, &entry) == 0 &&
                            !entry.is_row && (scrub->tree != BLOCKS || name.bytes[0] != scrub->run);
     warm_read_close(read);
     return is_hidden;

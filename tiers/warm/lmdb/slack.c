@@ -81,14 +81,12 @@ static int tail_cut(struct warm *warm)
 {
     struct warm_usage usage;
     struct stat status;
-    mdb_filehandle_t fd;
     warm_usage(warm, &usage);
-    int rc = mdb_env_get_fd(warm->env, &fd);
-    if (rc == 0 && (fstat(fd, &status) != 0 || ((uint64_t)status.st_size > usage.file_bytes &&
-                                                file_truncate(fd, usage.file_bytes) != 0))) {
-        rc = errno;
+    if (fstat(warm->fd, &status) != 0 || ((uint64_t)status.st_size > usage.file_bytes &&
+                                          file_truncate(warm->fd, usage.file_bytes) != 0)) {
+        return warm_error(errno);
     }
-    return warm_error(rc);
+    return 0;
 }
 
 int warm_slack_begin(struct warm *warm)

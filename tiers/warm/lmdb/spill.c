@@ -46,12 +46,7 @@ static int pages_spill(struct warm_write *write)
     if (rc != MDB_INCOMPATIBLE) {
         return warm_write_error(write, rc);
     }
-    mdb_filehandle_t fd;
-    rc = mdb_env_get_fd(warm->env, &fd);
-    if (rc == 0 && file_write_back(fd) != 0) {
-        rc = errno;
-    }
-    return warm_write_error(write, rc);
+    return warm_write_error(write, file_write_back(warm->fd) == 0 ? 0 : errno);
 }
 
 int warm_spill_if_due(struct warm_write *write)

@@ -332,18 +332,19 @@ static bool slots_write(struct vital *vital, bool checks)
     return is_written && file_write(vital->fd, vital->row, 8 * (numbers_in(list) + 1), 0) == 0;
 }
 
-static bool vital_write(struct warm *warm, const char *directory, bool checks)
+static bool vital_write(struct warm *warm, bool checks)
 {
     struct vital *vital = malloc(sizeof(*vital));
     bool is_saved = false;
     if (vital != NULL &&
-        (vital->fd = named_open(directory, WARM_VITAL_FILE, O_RDWR | O_CREAT)) >= 0) {
-        vital->pages = (struct warm_pages){.meta.page_bytes = (uint32_t)warm->page_bytes};
+        (vital->fd = named_open(warm->directory, WARM_VITAL_FILE, O_RDWR | O_CREAT)) >= 0) {
+        vital->pages =
+            (struct warm_pages){.fd = warm->fd, .meta.page_bytes = (uint32_t)warm->page_bytes};
         vital->n_wanted = 0;
         if (checks) {
             (void)posix_fadvise(vital->fd, 0, 0, POSIX_FADV_DONTNEED);
         }
-        if (mdb_env_get_fd(warm->env, &vital->pages.fd) == 0 && list_begin(vital, warm)) {
+        if (list_begin(vital, warm)) {
             pages_want(vital);
             is_saved = slots_write(vital, checks) && file_sync_data(vital->fd) == 0;
         }
@@ -358,14 +359,12 @@ static bool vital_write(struct warm *warm, const char *directory, bool checks)
 void warm_vital_save(struct warm *warm, bool checks)
 {
     char path[WARM_PATH_BYTES];
-    const char *directory = "";
     if (!warm_is_alone(warm) && (checks || !warm->has_vital)) {
         return;
     }
-    (void)mdb_env_get_path(warm->env, &directory); /* This call fails only for NULL arguments */
-    warm->has_vital = !warm->has_peers && vital_write(warm, directory, checks);
+    warm->has_vital = !warm->has_peers && vital_write(warm, checks);
     if (!warm->has_vital) {
-        snprintf(path, sizeof(path), "%s/" WARM_VITAL_FILE, directory);
+        snprintf(path, sizeof(path), "%s/" WARM_VITAL_FILE, warm->directory);
         (void)file_unlink(AT_FDCWD, path);
     }
 }
