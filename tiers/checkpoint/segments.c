@@ -2,8 +2,8 @@
  *
  * Dead records, to which no key points, are sent with zeros for their values, and a pack is
  * compressed again without them. A frame is sent only when all records that reach into it are
- * checked. Should a pack outgrow its place, the stream fails as at damage, and the next checkpoint
- * sends that pack's values in their rows (tight.h).
+ * checked. A sound pack may then outgrow its place. The stream is abandoned at such a tight pack,
+ * and the next checkpoint sends that pack's values in their rows (tight.h).
  *
  * At damage, a backup goes on with a reconstructed segment (remake.h), because its client may be
  * unable to start again. The checkpoint cannot be written again afterwards, since those bytes
@@ -33,7 +33,9 @@
 struct sending {
     struct tiers_checkpoint *checkpoint;
     struct checkpoint_audit audit;
-    bool has_damage; /* Some segment so far was damaged, so no more frames are sent */
+    /* No more frames are sent, and the stream ends with TIERS_BUSY: a segment was damaged, or a
+     * pack was tight. */
+    bool is_abandoned;
     struct warm_segment segment;
     int fd;
     bool is_damaged, has_misfit;
@@ -73,24 +75,29 @@ static unsigned char *window_at(const struct sending *sending, uint64_t offset)
     return sending->window + PREFIX_BYTES + (offset - sending->first);
 }
 
+/* Abandons the stream, and notes the pack for the next checkpoint. */
+static int tight_pack_note(struct sending *sending, const struct cold_location *place)
+{
+    struct tiers *tiers = sending->checkpoint->tiers;
+    sending->is_abandoned = true;
+    sending->checkpoint->has_new_tight_pack = true;
+    pthread_mutex_lock(&tiers->export_mutex);
+    const int error = checkpoint_tight_add(&tiers->tight_packs, place);
+    pthread_mutex_unlock(&tiers->export_mutex);
+    return error;
+}
+
 static int dead_blank(void *context, uint64_t offset)
 {
     struct sending *sending = context;
-    struct tiers *tiers = sending->checkpoint->tiers;
     const struct cold_location place = {.segment = sending->segment.id, .offset = offset};
     if (checkpoint_tight_has(&sending->checkpoint->repairs.tight_packs, &place)) {
         cold_stream_mark_all(&sending->audit.stream);
     }
-    int error = cold_stream_blank(&sending->audit.stream, window_at(sending, offset));
-    if (error != TIERS_BUSY) {
-        return error;
+    const int error = cold_stream_blank(&sending->audit.stream, window_at(sending, offset));
+    if (error == TIERS_BUSY) {
+        return tight_pack_note(sending, &place);
     }
-    sending->has_damage = true;
-    sending->may_remake = false;
-    sending->checkpoint->has_new_tight_pack = true;
-    pthread_mutex_lock(&tiers->export_mutex);
-    error = checkpoint_tight_add(&tiers->tight_packs, &place);
-    pthread_mutex_unlock(&tiers->export_mutex);
     return error;
 }
 
@@ -171,15 +178,16 @@ static int piece_write(struct sending *sending, uint64_t from, uint64_t to)
         const uint64_t offset = sending->audit.stream.offset,
                        live_bytes = sending->audit.live_bytes;
         error = window_advance(sending, from, to);
-        if (error == 0 && sending->may_remake && (sending->is_damaged || sending->has_misfit)) {
+        if (error == 0 && sending->may_remake && !sending->is_abandoned &&
+            (sending->is_damaged || sending->has_misfit)) {
             error = remake_begin(sending, offset, live_bytes);
         }
-        sending->has_damage |= sending->has_misfit;
+        sending->is_abandoned |= sending->has_misfit;
     }
     if (error != 0) {
         return error;
     }
-    if (sending->is_damaged || sending->has_damage) {
+    if (sending->is_damaged || sending->is_abandoned) {
         return checkpoint_lacks_room(sending->checkpoint) ? TIERS_NO_SPACE : 0;
     }
     unsigned char *payload = window_at(sending, from) - PREFIX_BYTES;
@@ -216,8 +224,7 @@ static int segment_write(struct sending *sending)
     checkpoint_audit_begin(&sending->audit, segment->id);
     sending->audit.live_bytes = sending->first = sending->end = 0;
     sending->is_damaged = false;
-    sending->may_remake = checkpoint->is_repeatable && !sending->has_damage &&
-                          segment->id > checkpoint->segment_reached;
+    sending->may_remake = checkpoint->is_repeatable && segment->id > checkpoint->segment_reached;
     sending->remake = (struct checkpoint_remake){
         .checkpoint = checkpoint, .segment = *segment, .fd = sending->fd};
     checkpoint->segment_reached = number_max(checkpoint->segment_reached, segment->id);
@@ -231,7 +238,7 @@ static int segment_write(struct sending *sending)
     }
     if (sending->is_damaged) {
         damage_report(sending);
-        sending->has_damage = true;
+        sending->is_abandoned = true;
     }
     return error;
 }
@@ -259,5 +266,5 @@ int checkpoint_segments_write(struct tiers_checkpoint *checkpoint)
     if (error != TIERS_NOT_FOUND) {
         return error;
     }
-    return sending.has_damage ? TIERS_BUSY : 0;
+    return sending.is_abandoned ? TIERS_BUSY : 0;
 }
