@@ -221,6 +221,7 @@ static int write_reserve(struct log_write *write, size_t bytes)
 static int header_add(struct log *log, struct log_write *write,
                       const struct log_segment_header *header)
 {
+    assert(write->used == 0);
     int error = write_reserve(write, log_segment_header_bytes(header->bytes));
     if (error != 0) {
         return error;
@@ -290,6 +291,8 @@ static int fill(struct log *log)
         if (error != 0) {
             return error;
         }
+        /* The entries of one write are consecutive. */
+        assert(write->used == write->groups || index == write->last + 1);
         struct log_group group = {.index = index, .write_first = write->first, .entry = *entry};
         log_group_encode(write->segment, &group, write->buffer + write->used);
         write->used += bytes;
@@ -311,6 +314,7 @@ static int submit(struct log *log)
         return 0;
     }
     size_t bytes = log_round_up(write->used, LOG_BLOCK_BYTES);
+    assert(bytes <= write->capacity);
     if (write->begins && !next_ready(log, bytes)) {
         return 0;
     }
@@ -344,6 +348,7 @@ static int submit(struct log *log)
 
 void log_receipt_give(struct log *log, uint64_t last_term)
 {
+    assert(log->n_segments > 0);
     unsigned char block[LOG_BLOCK_BYTES];
     const struct log_segment *segment = &log->segments[log->n_segments - 1];
     struct log_receipt receipt = {.segment = segment->number, .end = segment->end};
@@ -360,6 +365,7 @@ void log_receipt_give(struct log *log, uint64_t last_term)
  * of the log, and empties the write buffer. */
 static int write_finish(struct log *log, struct log_write *write)
 {
+    assert(!log->writing && log->writes_done == log->writes_begun);
     if (write->begins) {
         struct log_segment *begun =
             log_segment_replace(log, write->segment, write->first, log->room);

@@ -15,6 +15,7 @@
 #include "warm/block/item.h"
 #include "warm/row.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -215,6 +216,7 @@ static int row_write(struct tiers_checkpoint *checkpoint, enum warm_copy_table t
     }
     unsigned char *end = row_put(checkpoint->payload + checkpoint->n, row);
     checkpoint->n = (size_t)(end - checkpoint->payload);
+    assert(checkpoint->n <= CHECKPOINT_FRAME_BYTES);
     return 0;
 }
 

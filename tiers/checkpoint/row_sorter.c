@@ -11,6 +11,7 @@
 #include "base/number.h"
 #include "tiers/tiers.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -267,6 +268,7 @@ const struct row_sorter_entry *row_sorter_first(const struct row_sorter *sorter)
 
 int row_sorter_drop(struct row_sorter *sorter)
 {
+    assert(row_sorter_first(sorter) != NULL);
     if (sorter->n_runs == 0) {
         sorter->n_dropped++;
         return 0;

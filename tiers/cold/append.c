@@ -34,6 +34,7 @@ static unsigned char *room_get(struct cold *cold, size_t n_bytes)
 static int room_commit(struct cold *cold, const unsigned char *room, size_t n_bytes,
                        struct cold_location *ret_location)
 {
+    assert(n_bytes > 0 && n_bytes % COLD_RECORD_ALIGN == 0);
     const struct cold_location location = {
         .segment = cold->active->id, .offset = cold_write_end(cold), .bytes = (uint32_t)n_bytes};
     int status;

@@ -361,6 +361,7 @@ int cold_sync(struct cold *cold, struct cold_known *touched, size_t *n)
         return status;
     }
     cold->directory_changed = false;
+    assert(cold_pack_count(cold->pack) == 0);
 
     for (size_t i = 0; i < cold->n_touched; i++) {
         const struct cold_touched *grown = &cold->touched[i];

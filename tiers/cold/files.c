@@ -101,6 +101,7 @@ static void file_remove(struct cold_file *file)
 
 static void idle_file_remove(struct cold_files *files, struct cold_file *file)
 {
+    assert(files->n_idle > 0 && file->fd != -1);
     TAILQ_REMOVE(&files->idle, file, in_idle);
     files->n_idle--;
 }
@@ -221,6 +222,7 @@ void cold_files_publish(struct cold_files *files, struct cold_file *file, uint64
  * no user. Its first `kept_bytes` stay on disk. The caller holds the lock. */
 static void file_drop(struct cold_files *files, struct cold_file *file, uint64_t kept_bytes)
 {
+    assert(!file->deleted && kept_bytes <= file->bytes);
     atomic_fetch_sub(&files->bytes, file->bytes - kept_bytes);
     atomic_fetch_add(&files->dropped_bytes, file->bytes - kept_bytes);
     file->deleted = true;

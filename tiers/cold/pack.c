@@ -202,6 +202,7 @@ static struct header header_of(const unsigned char *bytes)
 /* Completes a pack whose bits and frames are in place: writes its header and its zeros. */
 static void header_write(const struct header *header, unsigned char *bytes)
 {
+    assert(zeros_offset(header) <= header->bytes && header->bytes <= COLD_PACK_BYTES_MAX);
     memset(bytes + zeros_offset(header), 0, header->bytes - zeros_offset(header));
     bytes_little_endian_put(bytes, COLD_RECORD_MAGIC, 4);
     bytes_little_endian_put(bytes + 4, COLD_PACK_FORMAT, 2);
@@ -322,6 +323,7 @@ static void list_write(struct cold_pack *pack)
         const uint64_t *row = pack->rows[i];
         bytes_put_string(&out, pack->keys + pack->members[i].key_at + row[SHARED], row[SUFFIX]);
     }
+    assert(out.at == out.end); /* row_make has counted the same bytes */
 }
 
 /* Compresses `n` bytes into `to`, which has room for ZSTD_COMPRESSBOUND of them. */

@@ -262,6 +262,7 @@ static void fetch_finish(struct fetch *fetch, int status)
 {
     struct cold_reader *reader = fetch->reader;
     struct cold_request *request = fetch->requests;
+    assert(reader->n_fetches_busy > 0 && request != NULL);
     bool again = status != 0 && !reader->closing && request->next != NULL;
     bool own = fetch->bytes != fetch->kept && fetch->bytes != request->bytes;
     while (request != NULL) {

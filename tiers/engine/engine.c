@@ -662,6 +662,8 @@ void engine_durable(struct tiers *tiers, const struct tiers_position *position)
 {
     engine_dirty_limit_lower(tiers);
     pthread_mutex_lock(&tiers->position_mutex);
+    assert(position->index >= tiers->durable.index &&
+           position->revision >= tiers->durable.revision);
     tiers->durable = *position;
     pthread_mutex_unlock(&tiers->position_mutex);
     if (tiers->options.on_durable != NULL) {

@@ -70,6 +70,7 @@ static void first_remove(struct fetched_queue *queue, size_t n)
         tiers_record_release(queue->records[i]);
     }
     pthread_mutex_lock(&queue->mutex);
+    assert(n <= queue->n_ready && queue->n_ready <= queue->n && bytes <= queue->bytes);
     queue->n -= n;
     queue->n_ready -= n;
     queue->bytes -= bytes;

@@ -21,6 +21,7 @@
 #include "warm/block/item.h"
 #include "warm/row.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define ERASURES_MAX 4096
@@ -217,6 +218,7 @@ void kept_pending_remove(struct kept *kept, uint64_t index)
         struct kept_pending *pending =
             kept->first != NULL && kept->first->index <= index ? kept->first : NULL;
         if (pending != NULL) {
+            assert(pending->older == NULL && *pending->link == pending); /* It ends its chain */
             *pending->link = NULL;
             kept->first = pending->next;
             kept->n_pending--;

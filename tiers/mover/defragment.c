@@ -17,6 +17,8 @@
 #include "mover/private.h"
 #include "warm/lmdb/holes.h"
 
+#include <assert.h>
+
 /* A phase fails with TIERS_BUSY after it was blocked for this long, by an open checkpoint (a
  * snapshot of the store that is being copied) or by flushes that make no progress. */
 #define HELD_UP_MS_MAX 30000
@@ -145,6 +147,8 @@ static bool round_continue(struct mover *mover)
     struct mover_defragment *defragment = &mover->defragment;
     const uint64_t now_ms = engine_now_ms(mover->tiers);
     thread_lock(&mover->thread);
+    assert(defragment->ticket_begun <= defragment->ticket_wanted &&
+           defragment->ticket_answered <= defragment->ticket_wanted);
     const bool begins = defragment->phase == DEFRAGMENT_IDLE &&
                         defragment->ticket_begun < defragment->ticket_wanted;
     defragment->ticket_begun = begins ? defragment->ticket_wanted : defragment->ticket_begun;
@@ -183,6 +187,7 @@ static void round_end(struct mover *mover)
 static void phase_end(struct mover *mover, int status)
 {
     struct mover_defragment *defragment = &mover->defragment;
+    assert(defragment->phase != DEFRAGMENT_IDLE && status <= 0);
     defragment->failure = defragment->failure != 0 ? defragment->failure : status;
     if (defragment->phase == DEFRAGMENT_FLUSH) {
         defragment->phase = DEFRAGMENT_ORDER;

@@ -34,6 +34,7 @@
 #include "warm/purge.h"
 #include "warm/sweep.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* The pause after a failed step. It also applies between two passes, so that more requests can
@@ -364,6 +365,7 @@ static bool pass_begin(struct mover *mover, uint64_t now_ms)
 static void pass_end(struct mover *mover)
 {
     struct mover_purge *purge = &mover->purge;
+    assert(purge->pass.serial > atomic_load(&purge->done) && purge->cold.scan == NULL);
     const uint64_t now_ms = engine_now_ms(mover->tiers);
     purge->phase = PURGE_IDLE;
     purge->pause_ms =
@@ -420,6 +422,8 @@ bool mover_purge_step(struct mover *mover)
     if (status < 0) {
         step_failed(mover, status);
     } else if (status == 0) {
+        /* A phase leaves nothing open for the next one. */
+        assert(purge->span == NULL && purge->wiper == NULL);
         purge->hand = purge->transaction = 0;
         if (++purge->phase == PURGE_PHASES) {
             pass_end(mover);

@@ -8,6 +8,8 @@
 
 #include "base/clock.h"
 
+#include <assert.h>
+
 #define TELL_MS 1000
 
 /* ---- Called from other threads ---- */
@@ -183,6 +185,7 @@ void mover_flush_answer(struct mover *mover, uint64_t ticket, int status)
     struct mover_requests *requests = &mover->requests;
     const struct tiers_options *options = &mover->tiers->options;
     thread_lock(&mover->thread);
+    assert(ticket <= requests->flush_wanted);
     requests->flush_soon = requests->flush_soon && status != 0;
     if (requests->flush_done < ticket) {
         requests->flush_done = ticket;

@@ -26,6 +26,7 @@
 #include "engine/engine.h"
 #include "mover/mover.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -154,6 +155,8 @@ static void pause_set(struct tiers *tiers, struct damaged *damaged, uint64_t pau
     damaged->awaited = NULL;
     tiers->damage->n_failing += (size_t)(pause_ms != 0) - (size_t)(damaged->pause_ms != 0);
     damaged->pause_ms = pause_ms;
+    assert(tiers->damage->n_waiting <= tiers->damage->n_failing &&
+           tiers->damage->n_failing <= tiers->damage->n);
     damaged->due_ms = engine_now_ms(tiers) + pause_ms;
     if (damaged->is_awaited) {
         damaged->is_awaited = false;
@@ -175,6 +178,7 @@ static bool is_replaced(struct tiers *tiers, const struct damaged *damaged)
 
 static void attempt_fail(struct tiers *tiers, struct damaged *damaged)
 {
+    assert(damaged->state <= DAMAGED_TAKEN && damaged->copy == NULL);
     const uint64_t pause_ms = damaged->pause_ms == 0 ? PAUSE_MS_MIN : 2 * damaged->pause_ms;
     if (is_replaced(tiers, damaged)) {
         damaged->state = DAMAGED_REPLACED;

@@ -124,6 +124,7 @@ static inline int entry_leave(struct merge *merge, size_t i)
 {
     struct warm_source *source = &merge->sources[i];
     struct warm_run *run = merge->sides[i].appender.run;
+    assert(i >= TARGET && !source->is_done);
     run->entries--;
     run->weight -= warm_entry_weight(&source->entry);
     source->is_done = warm_block_is_at_end(&source->block);
@@ -245,6 +246,7 @@ static int row_take(struct merge *merge, struct warm_entry entry)
  * this key. Advances all of them except the target's own source. */
 static int key_move(struct merge *merge, uint64_t sources)
 {
+    assert((sources & ~(UINT64_C(1) << TARGET)) != 0);
     struct warm_appender *target = &merge->sides[TARGET].appender;
     struct warm_entry *entry = &merge->sources[63 - __builtin_clzll(sources)].entry;
     int error = 0;
