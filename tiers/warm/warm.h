@@ -20,6 +20,33 @@
  * - A *source* is an iterator over one run.
  * - A *kept version* is a replaced version of a key that the index still stores.
  * - The *state hash* is the stored sum of the digests (hashes) of all keys.
+ *
+ * An example follows three keys through a new index. Each row shows the runs after one operation,
+ * oldest first. "b-" is the entry of a deleted key, and "c>" an item that points to a cold record.
+ * The digits stand for values that are long enough to be demoted.
+ *
+ *   operation                  base        newer runs
+ *   put a=1, put b=2, put c=3  empty
+ *   flush                      empty       [a=1 b=2 c=3]
+ *   put a=4, delete b          empty       [a=1 b=2 c=3]
+ *   flush                      empty       [a=1 b=2 c=3] [a=4 b-]
+ *   major merge                [a=4 c=3]
+ *   demote c                   [a=4 c=3]   [c>]
+ *   major merge                [a=4 c>]
+ *
+ * Puts and deletes change only the hot tier. A flush writes them as a new run, in the transaction
+ * that advances the position (warm/put.c). It changes no older run, so a=1 and b=2 stay as garbage.
+ * A look-up asks the runs from the newest back, and skips those whose Bloom filter lacks the key.
+ * For b it stops at "b-", and for c it goes on to the first run.
+ *
+ * The major merge moves each key's newest entry into the base, and removes the emptied runs
+ * (warm/merge.h). It drops "b-", because no older entry is left to hide. A minor merge would join
+ * only newer runs, and would keep the "b-" of a key that the base still had.
+ *
+ * A demotion first appends c's value to a cold segment, and syncs it. Then one transaction adds a
+ * run with the pointer, and counts the record in the segment's live bytes. After a crash between
+ * the two, c is still inline. The value's room in the base becomes free only with the next merge.
+ * Merges and demotions change neither the position nor the state hash.
  */
 #ifndef TIERS_WARM_WARM_H
 #define TIERS_WARM_WARM_H
