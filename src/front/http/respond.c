@@ -26,56 +26,33 @@
 
 const char *respond_reason(int status)
 {
-    switch (status) {
-    case 200:
-        return "OK";
-    case 304:
-        return "Not Modified";
-    case 307:
-        return "Temporary Redirect";
-    case 400:
-        return "Bad Request";
-    case 401:
-        return "Unauthorized";
-    case 403:
-        return "Forbidden";
-    case 404:
-        return "Not Found";
-    case 405:
-        return "Method Not Allowed";
-    case 406:
-        return "Not Acceptable";
-    case 409:
-        return "Conflict";
-    case 410:
-        return "Gone";
-    case 412:
-        return "Precondition Failed";
-    case 413:
-        return "Payload Too Large";
-    case 415:
-        return "Unsupported Media Type";
-    case 421:
-        return "Misdirected Request";
-    case 422:
-        return "Unprocessable Content";
-    case 429:
-        return "Too Many Requests";
-    case 431:
-        return "Request Header Fields Too Large";
-    case 500:
-        return "Internal Server Error";
-    case 501:
-        return "Not Implemented";
-    case 503:
-        return "Service Unavailable";
-    case 504:
-        return "Gateway Timeout";
-    case 507:
-        return "Insufficient Storage";
-    default:
-        return "Unknown";
-    }
+    static const char *const reasons[600] = {
+        [200] = "OK",
+        [304] = "Not Modified",
+        [307] = "Temporary Redirect",
+        [400] = "Bad Request",
+        [401] = "Unauthorized",
+        [403] = "Forbidden",
+        [404] = "Not Found",
+        [405] = "Method Not Allowed",
+        [406] = "Not Acceptable",
+        [409] = "Conflict",
+        [410] = "Gone",
+        [412] = "Precondition Failed",
+        [413] = "Payload Too Large",
+        [415] = "Unsupported Media Type",
+        [421] = "Misdirected Request",
+        [422] = "Unprocessable Content",
+        [429] = "Too Many Requests",
+        [431] = "Request Header Fields Too Large",
+        [500] = "Internal Server Error",
+        [501] = "Not Implemented",
+        [503] = "Service Unavailable",
+        [504] = "Gateway Timeout",
+        [507] = "Insufficient Storage",
+    };
+
+    return status >= 0 && status < 600 && reasons[status] != NULL ? reasons[status] : "Unknown";
 }
 
 void respond_begin(h2o_req_t *req, struct loop *loop, int status)
@@ -214,7 +191,9 @@ void respond_json(h2o_req_t *req, struct loop *loop, int status, const char *tex
     send_json(req, text, n);
 }
 
-void respond_object(h2o_req_t *req, struct loop *loop, json_t *object, size_t flags)
+/* Sends `object`, and releases it. NULL means that memory ran out, and the error has `outcome`. */
+static void object_send(h2o_req_t *req, struct loop *loop, int status, json_t *object, size_t flags,
+                        enum respond_outcome outcome)
 {
     char *text = NULL;
 
@@ -223,13 +202,18 @@ void respond_object(h2o_req_t *req, struct loop *loop, json_t *object, size_t fl
     }
     json_decref(object);
     if (text == NULL) {
-        respond_unavailable(req, loop, "out_of_memory", "out of memory", RESPOND_OUTCOME_NONE);
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", outcome);
         return;
     }
     size_t n = strlen(text);
     text[n] = '\n'; /* Overwrites the terminating NUL */
-    respond_json(req, loop, 200, text, n + 1);
+    respond_json(req, loop, status, text, n + 1);
     free(text);
+}
+
+void respond_object(h2o_req_t *req, struct loop *loop, json_t *object, size_t flags)
+{
+    object_send(req, loop, 200, object, flags, RESPOND_OUTCOME_NONE);
 }
 
 /* Whether the request comes from a browser's EventSource. Such a client reconnects when its stream
@@ -388,14 +372,14 @@ void respond_redirect_begun(h2o_req_t *req, struct loop *loop)
 
 /* Responds with 507. The message says which node's disk is full, where, and how much space is
  * missing. */
-static void respond_no_space(h2o_req_t *req, struct loop *loop, enum respond_outcome outcome)
+static void respond_no_space(h2o_req_t *req, struct loop *loop)
 {
     struct replica_status status;
 
     replica_status(loop->server->options.replica, &status);
     respond_error(req, loop, 507, "no_space",
                   status.refusal[0] != '\0' ? status.refusal : replica_strerror(REPLICA_NO_SPACE),
-                  outcome);
+                  RESPOND_OUTCOME_NOT_APPLIED);
 }
 
 const char *respond_disk_cause(h2o_req_t *req, struct loop *loop, int error)
@@ -483,102 +467,72 @@ void respond_replica_error(struct request *request, int error, bool write)
     }
 }
 
+/* The response to an error of the replica. Its message is that of replica_strerror(). */
+struct error_response {
+    int error, status;
+    const char *code;
+    enum respond_outcome outcome; /* For a write */
+};
+
+/* The outcome is "not applied" even for a read, which may be the first step of a write. Responses
+ * to GET and HEAD omit the field anyway. The last row is for all other errors. */
+static const struct error_response error_responses[] = {
+    {REPLICA_UNKNOWN, 503, "leadership_lost", RESPOND_OUTCOME_UNKNOWN},
+    {REPLICA_FORGOTTEN, 503, "result_forgotten", RESPOND_OUTCOME_UNKNOWN},
+    {REPLICA_STOPPED, 503, "stopped", RESPOND_OUTCOME_UNKNOWN},
+    {REPLICA_CONFLICT, 409, "conflict", RESPOND_OUTCOME_NONE},
+    {REPLICA_LEASE_EXISTS, 409, "lease_exists", RESPOND_OUTCOME_NONE},
+    {REPLICA_INVALID, 400, "invalid", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_NO_LEASE, 404, "no_such_lease", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_REFUSED, 412, "changed", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_TOO_LARGE, 413, "too_large", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_TOO_MANY_KEYS, 413, "too_many_keys", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_BREAKS_RULE, 422, "rule_violated", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_OVER_QUOTA, 429, "quota_exceeded", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_TOO_MANY_ERASURES, 429, "too_many_erasures", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_TOO_EARLY, 501, "old_member", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_NO_HISTORY, 501, "no_history", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_TOO_MANY_IDS, 503, "too_many_ids", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_FORMING, 503, "forming", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_IMPORTING, 503, "importing", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_NO_LEADER, 503, "no_leader", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_HISTORY_FAILED, 503, "history_failed", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_BUSY, 503, "busy", RESPOND_OUTCOME_NOT_APPLIED},
+    {REPLICA_SHUTDOWN, 503, "shutting_down", RESPOND_OUTCOME_NOT_APPLIED},
+    {0, 503, "unavailable", RESPOND_OUTCOME_NOT_APPLIED},
+};
+
+static void respond_by_table(h2o_req_t *req, struct loop *loop, int error, bool write)
+{
+    const struct error_response *row = error_responses;
+
+    while (row->error != error && row->error != 0) {
+        row++;
+    }
+    if (error == REPLICA_TOO_MANY_ERASURES) {
+        respond_header(req, &H2O_TOKEN_RETRY_AFTER->buf, H2O_STRLIT("1"));
+    }
+    respond_error(req, loop, row->status, row->code, replica_strerror(error),
+                  row->outcome == RESPOND_OUTCOME_UNKNOWN && !write ? RESPOND_OUTCOME_NOT_APPLIED
+                                                                    : row->outcome);
+}
+
 void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool write)
 {
-    /* The response's field "outcome" says whether a write was applied. It is "not applied" even if
-     * `write` is false, because the failed read may be the first step of a write. Responses to GET
-     * and HEAD omit the field anyway. */
-    const enum respond_outcome not_applied = RESPOND_OUTCOME_NOT_APPLIED;
-    const enum respond_outcome unknown =
-        write ? RESPOND_OUTCOME_UNKNOWN : RESPOND_OUTCOME_NOT_APPLIED;
-
-    switch (error) {
-    case REPLICA_NOT_LEADER:
+    if (error == REPLICA_NOT_LEADER) {
         respond_redirect(req, loop);
-        break;
-    case REPLICA_UNKNOWN:
-        respond_unavailable(req, loop, "leadership_lost", replica_strerror(error), unknown);
-        break;
-    case REPLICA_FORGOTTEN:
-        respond_unavailable(req, loop, "result_forgotten", replica_strerror(error), unknown);
-        break;
-    case REPLICA_TOO_MANY_IDS:
-        respond_unavailable(req, loop, "too_many_ids", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_FORMING:
-        respond_unavailable(req, loop, "forming", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_IMPORTING:
-        respond_unavailable(req, loop, "importing", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_TOO_LARGE:
-        respond_error(req, loop, 413, "too_large", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_INVALID:
-        respond_error(req, loop, 400, "invalid", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_CONFLICT:
-        respond_error(req, loop, 409, "conflict", replica_strerror(error), RESPOND_OUTCOME_NONE);
-        break;
-    case REPLICA_LEASE_EXISTS:
-        respond_error(req, loop, 409, "lease_exists", replica_strerror(error),
-                      RESPOND_OUTCOME_NONE);
-        break;
-    case REPLICA_NO_LEASE:
-        respond_error(req, loop, 404, "no_such_lease", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_REFUSED:
-        respond_error(req, loop, 412, "changed", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_TOO_MANY_KEYS:
-        respond_error(req, loop, 413, "too_many_keys", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_BREAKS_RULE:
-        respond_error(req, loop, 422, "rule_violated", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_OVER_QUOTA:
-        respond_error(req, loop, 429, "quota_exceeded", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_TOO_MANY_ERASURES:
-        respond_header(req, &H2O_TOKEN_RETRY_AFTER->buf, H2O_STRLIT("1"));
-        respond_error(req, loop, 429, "too_many_erasures", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_TOO_EARLY:
-        respond_error(req, loop, 501, "old_member", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_NO_SPACE:
-        respond_no_space(req, loop, not_applied);
-        break;
-    case REPLICA_NO_LEADER:
-        respond_unavailable(req, loop, "no_leader", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_NO_HISTORY:
-        respond_error(req, loop, 501, "no_history", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_HISTORY_FAILED:
-        respond_unavailable(req, loop, "history_failed", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_COLD_DISK:
+    } else if (error == REPLICA_NO_SPACE) {
+        respond_no_space(req, loop);
+    } else if (error == REPLICA_COLD_DISK) {
         respond_unavailable(req, loop, "storage", respond_disk_cause(req, loop, TIERS_IO),
-                            not_applied);
-        break;
-    case REPLICA_DAMAGED:
+                            RESPOND_OUTCOME_NOT_APPLIED);
+    } else if (error == REPLICA_DAMAGED) {
         respond_error_with(req, loop, 500, "corrupt",
                            "a part of the index is damaged: see tierkv health. A single node "
                            "needs a backup, or a restart with --salvage=preview",
-                           not_applied, RESPOND_FIELD("reason", "index"));
-        break;
-    case REPLICA_BUSY:
-        respond_unavailable(req, loop, "busy", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_SHUTDOWN:
-        respond_unavailable(req, loop, "shutting_down", replica_strerror(error), not_applied);
-        break;
-    case REPLICA_STOPPED:
-        respond_unavailable(req, loop, "stopped", replica_strerror(error), unknown);
-        break;
-    default:
-        respond_unavailable(req, loop, "unavailable", replica_strerror(error), not_applied);
+                           RESPOND_OUTCOME_NOT_APPLIED, RESPOND_FIELD("reason", "index"));
+    } else {
+        respond_by_table(req, loop, error, write);
     }
 }
 
@@ -595,19 +549,10 @@ static json_t *names_split(const char *names)
 
 void respond_confirmed(h2o_req_t *req, struct loop *loop, json_t *object, const char *lagging)
 {
-    const bool is_whole =
-        lagging == NULL || json_object_set_new(object, "lagging", names_split(lagging)) == 0;
-    char *text = NULL;
-    if (is_whole) {
-        text = json_dumps(object, JSON_COMPACT);
+    if (lagging != NULL && json_object_set_new(object, "lagging", names_split(lagging)) != 0) {
+        json_decref(object);
+        object = NULL;
     }
-    json_decref(object);
-    if (text == NULL) {
-        respond_unavailable(req, loop, "out_of_memory", "out of memory", RESPOND_OUTCOME_UNKNOWN);
-        return;
-    }
-    const size_t n = strlen(text);
-    text[n] = '\n';
-    respond_json(req, loop, lagging != NULL ? 202 : 200, text, n + 1);
-    free(text);
+    object_send(req, loop, lagging != NULL ? 202 : 200, object, JSON_COMPACT,
+                RESPOND_OUTCOME_UNKNOWN);
 }

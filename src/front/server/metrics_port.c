@@ -16,7 +16,7 @@
 #include "front/http/api.h"
 #include "front/http/h2o/linger.h"
 #include "front/http/probe_checks.h"
-#include "front/loop/loop.h"
+#include "front/http/respond.h"
 #include "runtime/listeners.h"
 #include "security/tls/tls.h"
 
@@ -68,24 +68,6 @@ struct metrics_port {
 };
 
 /* ---- Parsing a request, and preparing its response ---- */
-
-static const char *reason_of(int status)
-{
-    switch (status) {
-    case 200:
-        return "OK";
-    case 404:
-        return "Not Found";
-    case 405:
-        return "Method Not Allowed";
-    case 431:
-        return "Request Header Fields Too Large";
-    case 503:
-        return "Service Unavailable";
-    default:
-        return "Bad Request";
-    }
-}
 
 /* Parses the request line, writes the response body, and returns the HTTP status. Modifies `head`.
  */
@@ -182,7 +164,7 @@ static bool request_answer(const struct metrics_port_pages *pages, struct client
         asprintf(&response,
                  "HTTP/1.1 %d %s\r\nContent-Type: %s\r\n"
                  "Content-Length: %zu\r\nAllow: GET, HEAD\r\nConnection: close\r\n\r\n%.*s",
-                 status, reason_of(status),
+                 status, respond_reason(status),
                  body.n > 0 && *body.bytes == '{' ? "application/json" : METRICS_CONTENT_TYPE,
                  body.n, wants_body ? (int)body.n : 0, body.bytes != NULL ? body.bytes : "");
     free(body.bytes);
