@@ -9,6 +9,7 @@
 
 #include "front/http/api.h"
 #include "front/http/origin.h"
+#include "front/http/parts.h"
 #include "front/http/respond.h"
 #include "front/loop/credentials.h"
 #include "front/loop/newcomer.h"
@@ -23,11 +24,6 @@ struct passing {
     const struct route *row;
     h2o_iovec_t authorization;
 };
-
-static size_t path_length(const h2o_req_t *req)
-{
-    return req->query_at == SIZE_MAX ? req->path.len : req->query_at;
-}
 
 /* Checks that the identified caller may use the route, then runs the handler or refuses the
  * request. */
@@ -44,7 +40,7 @@ static void route(h2o_req_t *req, struct loop *loop, const struct passing *passi
         row->rights != ROUTE_RIGHTS_PUBLIC && !origin_admit_anonymous(req, loop)) {
         return;
     }
-    const h2o_iovec_t path = h2o_iovec_init(req->path.base, path_length(req));
+    const h2o_iovec_t path = parts_path(req);
     const enum grants_verdict verdict = route_check(loop, caller_of(req), row, req->method, path);
     if (verdict != GRANTS_VERDICT_ALLOWED) {
         caller_refuse(req, loop, verdict, row->rights);
@@ -105,7 +101,7 @@ static bool handle_basic_auth(h2o_req_t *req, struct loop *loop, const struct pa
 
 void authenticate_request(h2o_req_t *req, struct loop *loop)
 {
-    const size_t length = path_length(req);
+    const size_t length = parts_path(req).len;
     const struct http_api *api = loop->server->options.api;
     const struct route_table *table = api->table_of(req->path.base, length);
     struct passing passing = {.table = table,

@@ -2,6 +2,7 @@
  * password. */
 #include "front/http/caller.h"
 
+#include "front/http/parts.h"
 #include "front/http/respond.h"
 #include "front/http/watcher_listing.h"
 #include "front/loop/credentials.h"
@@ -40,8 +41,7 @@ static const char *unknown_text(const struct grants *grants, const struct grants
  */
 static const char *challenge_of(const h2o_req_t *req)
 {
-    const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
-    const h2o_iovec_t value = at != -1 ? req->headers.entries[at].value : (h2o_iovec_t){0};
+    const h2o_iovec_t value = parts_header(req, "authorization");
     return credentials_bearer_read(value).len < value.len ||
                    h2o_find_header_by_str(&req->headers, H2O_STRLIT("tierkv-client"), -1) != -1
                ? "Bearer realm=\"tierkv\""
@@ -61,7 +61,7 @@ static void unknown_refuse(h2o_req_t *req, struct loop *loop, const char *messag
  * libtierkv that another node may know the caller. */
 static void newcomer_refuse(h2o_req_t *req, struct loop *loop)
 {
-    const size_t length = req->query_at == SIZE_MAX ? req->path.len : req->query_at;
+    const size_t length = parts_path(req).len;
     if (!h2o_memis(req->path.base, length, H2O_STRLIT("/status")) ||
         strncmp(watcher_listing_client(req), "tierkv/", strlen("tierkv/")) != 0) {
         respond_unavailable(req, loop, "no_leader", NEWCOMER_TEXT, RESPOND_OUTCOME_NOT_APPLIED);

@@ -13,6 +13,7 @@
 #include "front/http/h2o/linger.h"
 #include "front/http/intake.h"
 #include "front/http/origin.h"
+#include "front/http/parts.h"
 #include "front/http/probe_checks.h"
 #include "front/http/respond.h"
 #include "front/http/single_headers.h"
@@ -121,8 +122,7 @@ static bool is_surplus(const h2o_req_t *req, const struct loop *loop)
 {
     static const char *const health[] = {"/health", "/leader", "/status", "/metrics"};
     const struct front_server *server = loop->server;
-    const struct loop_connection *connection;
-    size_t length = req->query_at == SIZE_MAX ? req->path.len : req->query_at;
+    size_t length = parts_path(req).len;
 
     if (atomic_load_explicit(&server->connections, memory_order_relaxed) <=
         server->options.connections_max) {
@@ -137,14 +137,13 @@ static bool is_surplus(const h2o_req_t *req, const struct loop *loop)
             return false;
         }
     }
-    connection = req->conn->callbacks->get_socket(req->conn)->on_close.data;
-    return connection->surplus;
+    return connection_of(req)->surplus;
 }
 
 /* Turns a load balancer's probe with the method OPTIONS into a GET. */
 static void options_to_get(h2o_req_t *req)
 {
-    const size_t length = req->query_at == SIZE_MAX ? req->path.len : req->query_at;
+    const size_t length = parts_path(req).len;
 
     if (!h2o_memis(req->method.base, req->method.len, H2O_STRLIT("OPTIONS"))) {
         return;
@@ -221,7 +220,7 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
     }
     if (!has_unambiguous_length(req)) {
         req->http1_is_persistent = 0;
-        linger_prepare(req->conn->callbacks->get_socket(req->conn)->on_close.data);
+        linger_prepare(connection_of(req));
         respond_error(req, loop, 400, "bad_request",
                       "the request gives the length of its body more than once",
                       RESPOND_OUTCOME_NOT_APPLIED);

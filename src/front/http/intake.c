@@ -126,7 +126,7 @@ static void body_disposed(void *pointer)
 
 void intake_complete(h2o_req_t *req)
 {
-    struct loop_connection *connection = req->conn->callbacks->get_socket(req->conn)->on_close.data;
+    struct loop_connection *connection = connection_of(req);
 
     if (http_of(connection)->intake.body.is_granted) {
         struct reservation **hook = h2o_mem_alloc_shared(&req->pool, sizeof(*hook), body_disposed);

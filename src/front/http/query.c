@@ -2,16 +2,10 @@
 #include "front/http/query.h"
 
 #include "front/http/parameters.h"
+#include "front/http/parts.h"
 #include "front/http/respond.h"
 
 #include <string.h>
-
-static h2o_iovec_t query_of(const h2o_req_t *req)
-{
-    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
-
-    return h2o_iovec_init(req->path.base + at, req->path.len - at);
-}
 
 static bool refuse(h2o_req_t *req, struct loop *loop, const char *message)
 {
@@ -21,7 +15,7 @@ static bool refuse(h2o_req_t *req, struct loop *loop, const char *message)
 
 bool query_read_history(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query)
 {
-    const h2o_iovec_t text = query_of(req);
+    const h2o_iovec_t text = parts_query(req);
     char error_text[URI_ERROR_BYTES];
 
     char *buffer = h2o_mem_alloc_pool(&req->pool, text.len + 1);
@@ -33,7 +27,7 @@ bool query_read_history(h2o_req_t *req, struct loop *loop, struct uri_query *ret
 
 bool query_read_key(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query)
 {
-    const h2o_iovec_t text = query_of(req);
+    const h2o_iovec_t text = parts_query(req);
     char error_text[URI_ERROR_BYTES];
 
     /* A fast path for no query, and for "?raw", which libtierkv sends with each read. */
@@ -50,7 +44,7 @@ bool query_read_key(h2o_req_t *req, struct loop *loop, struct uri_query *ret_que
 
 bool query_read_none(h2o_req_t *req, struct loop *loop)
 {
-    const h2o_iovec_t text = query_of(req);
+    const h2o_iovec_t text = parts_query(req);
     char error_text[URI_ERROR_BYTES];
 
     if (!parameters_parse_none("none", text.base, text.len, error_text)) {
@@ -61,7 +55,7 @@ bool query_read_none(h2o_req_t *req, struct loop *loop)
 
 bool query_is_unambiguous(h2o_req_t *req, struct loop *loop, const char *const *repeatable)
 {
-    const h2o_iovec_t text = query_of(req);
+    const h2o_iovec_t text = parts_query(req);
     char error_text[URI_ERROR_BYTES];
 
     if (!parameters_agree(text.base, text.len, repeatable, error_text)) {

@@ -146,7 +146,7 @@ void respond_blob(h2o_req_t *req, struct loop *loop, h2o_iovec_t before, struct 
     struct pin *pin = h2o_mem_alloc_shared(
         &req->pool, sizeof(*pin) + pieces_bytes + before.len + after.len, pin_disposed);
     char *texts = (char *)pin->pieces + pieces_bytes;
-    pin->connection = req->conn->callbacks->get_socket(req->conn)->on_close.data;
+    pin->connection = connection_of(req);
     pin->connection->pinned_bytes += blob->bytes;
     pin->blob = blob_retain(blob);
     if (before.len > 0) {

@@ -79,7 +79,7 @@ static void waiter_disposed(void *pointer)
 
 void *waiter_new(h2o_req_t *req, struct loop *loop, size_t bytes)
 {
-    struct loop_connection *connection = req->conn->callbacks->get_socket(req->conn)->on_close.data;
+    struct loop_connection *connection = connection_of(req);
     int status = waiting_admit(loop);
 
     if (status == REPLICA_NO_LEADER) {

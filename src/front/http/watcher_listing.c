@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/utf8.h"
+#include "front/http/parts.h"
 #include "front/http/uri.h"
 #include "front/http/waiter.h"
 #include "front/loop/caller.h"
@@ -77,14 +78,13 @@ static uint64_t number_read(h2o_iovec_t header, const char *name, uint64_t most)
 const struct watcher_delivery_report *watcher_listing_delivery(h2o_req_t *req)
 {
     static const char *const commands[] = {"sync", "render", "exec", NULL};
-    const ssize_t at = h2o_find_header_by_str(&req->headers, H2O_STRLIT("tierkv-delivery"), -1);
+    const h2o_iovec_t header = parts_header(req, "tierkv-delivery");
     const char *const *command = commands;
     char name[16];
 
-    if (at == -1 || req->headers.entries[at].value.len > DELIVERY_HEADER_BYTES_MAX) {
+    if (header.len == 0 || header.len > DELIVERY_HEADER_BYTES_MAX) {
         return NULL;
     }
-    const h2o_iovec_t header = req->headers.entries[at].value;
     part_read(header, "command", name, sizeof(name) - 1);
     while (*command != NULL && strcmp(*command, name) != 0) {
         command++;

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "front/http/h2o/linger.h"
+#include "front/http/parts.h"
 #include "front/http/respond.h"
 #include "front/loop/buffers.h"
 
@@ -294,13 +295,6 @@ bool websocket_is_wanted(const h2o_req_t *req)
            h2o_memis(req->method.base, req->method.len, H2O_STRLIT("GET"));
 }
 
-static h2o_iovec_t field_of(const h2o_req_t *req, const char *name)
-{
-    const ssize_t at = h2o_find_header_by_str(&req->headers, name, strlen(name), -1);
-
-    return at >= 0 ? req->headers.entries[at].value : h2o_iovec_init("", 0);
-}
-
 static void field_add(h2o_req_t *req, const char *name, const char *value)
 {
     h2o_add_header_by_str(&req->pool, &req->res.headers, name, strlen(name), 1, NULL, value,
@@ -311,7 +305,7 @@ static void field_add(h2o_req_t *req, const char *name, const char *value)
  * unless one is selected. etcd's clients offer "Bearer" and a token. */
 static void subprotocol_choose(h2o_req_t *req)
 {
-    const h2o_iovec_t offers = field_of(req, "sec-websocket-protocol");
+    const h2o_iovec_t offers = parts_header(req, "sec-websocket-protocol");
     char *rest;
     const char *first =
         strtok_r(h2o_strdup(&req->pool, offers.base, offers.len).base, ", \t", &rest);
@@ -325,8 +319,8 @@ void *websocket_accept(h2o_req_t *req, struct loop *loop, const struct websocket
 {
     /* The fixed GUID of the handshake, from RFC 6455. */
     static const char suffix[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
-    const h2o_iovec_t key = field_of(req, "sec-websocket-key");
-    const h2o_iovec_t version = field_of(req, "sec-websocket-version");
+    const h2o_iovec_t key = parts_header(req, "sec-websocket-key");
+    const h2o_iovec_t version = parts_header(req, "sec-websocket-version");
     unsigned char both[KEY_BYTES + sizeof(suffix)], digest[SHA_DIGEST_LENGTH];
 
     if (key.len != KEY_BYTES || !h2o_memis(version.base, version.len, H2O_STRLIT("13"))) {

@@ -9,7 +9,6 @@
 
 /* The shortest interval between two measurements of the connections by buffers_recount(). */
 #define LOOK_AGAIN_MS 2
-#define CUT_WARN_MS   60000
 /* A loop reserves memory for responses in steps of at least this size, so that few responses touch
  * the shared budget. */
 #define STEP_BYTES (32u << 10)
@@ -23,16 +22,13 @@ size_t buffers_weight_of(const struct loop_connection *connection)
 void buffers_tell_cut(struct loop_connection *connection, const char *reason)
 {
     struct loop *loop = connection->loop;
-    uint64_t now = clock_now_ms();
 
     connection->cut = true;
     metrics_add(METRIC_CONNECTIONS_CUT, 1);
-    if (loop->buffers.warned_ms != 0 && now - loop->buffers.warned_ms < CUT_WARN_MS) {
-        return;
+    if (loop_warning_is_due(&loop->buffers.warned_ms)) {
+        log_warning("a connection was cut", LOG_TEXT("reason", reason),
+                    LOG_U64("held_bytes", buffers_weight_of(connection)));
     }
-    loop->buffers.warned_ms = now;
-    log_warning("a connection was cut", LOG_TEXT("reason", reason),
-                LOG_U64("held_bytes", buffers_weight_of(connection)));
 }
 
 size_t buffers_held_bytes_max(const struct front_server *server)

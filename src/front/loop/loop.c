@@ -1,5 +1,5 @@
-/* Helpers for an event loop: its cached copy of the replica's status, and polling of extra
- * descriptors. */
+/* Helpers for an event loop: its cached copy of the replica's status, polling of extra descriptors,
+ * aborting a connection, and pauses between warnings. */
 #include "front/loop/loop.h"
 
 #include "base/clock.h"
@@ -7,9 +7,11 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/socket.h>
 
 /* How long loop_state_age_ms() uses its cached value before it asks the replica again. */
-#define AGE_RENEW_MS 5
+#define AGE_RENEW_MS     5
+#define WARNING_PAUSE_MS 60000
 
 /* Copies the replica's status into loop->view. Not inlined, so that the fast path of
  * loop_view_renew() needs no stack space for the status. */
@@ -88,4 +90,21 @@ h2o_socket_t *loop_descriptor_watch(struct loop *loop, int fd, h2o_socket_cb cal
     socket->data = loop;
     h2o_socket_read_start(socket, callback);
     return socket;
+}
+
+void loop_connection_cut(struct loop_connection *connection)
+{
+    connection->cut = true;
+    shutdown(h2o_socket_get_fd(connection->socket), SHUT_RDWR);
+}
+
+bool loop_warning_is_due(uint64_t *warned_ms)
+{
+    const uint64_t now_ms = clock_now_ms();
+
+    if (*warned_ms != 0 && now_ms - *warned_ms < WARNING_PAUSE_MS) {
+        return false;
+    }
+    *warned_ms = now_ms;
+    return true;
 }

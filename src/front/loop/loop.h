@@ -39,7 +39,7 @@
  *                                         value's place in the warm index. The engine starts the
  *                                         disk read, and returns TIERS_PENDING.
  *   ...        The loop serves other connections.
- *   turn 3     loop->reader_socket signals that the read is complete. The call gets the record.
+ *   turn 3     The engine's reader signals that the read is complete. The call gets the record.
  *              KV_STEP_DONE               The endpoint encodes the response, and takes the request.
  *              grpc_turn()                The response is sent. The stream closes, and with it the
  *                                         runner and the request.
@@ -204,18 +204,15 @@ struct loop {
     uint64_t accept_again_ms;   /* When to accept connections again after a failure; or 0 */
     uint64_t accept_warned_ms;  /* When a failed accept was last logged */
     uint64_t surplus_warned_ms; /* When an excess of connections was last logged */
-    h2o_socket_t *inbox_socket;
-    h2o_socket_t *reader_socket;
-    /* Signals queries from other members; set only in the first loop. */
-    h2o_socket_t *questions_socket;
-    struct inbox *inbox; /* Replies of the replica */
-    bool has_replies;    /* libh2o has reported that `inbox` is readable */
-    uint64_t replies_us; /* When the current replies were taken from the inbox */
-    h2o_socket_t *passwords_socket;
+    /* The sockets that signal the inboxes and the reader (server/thread.c). */
+    h2o_socket_t *signals[5];
+    size_t n_signals;
+    struct inbox *inbox;     /* Replies of the replica */
+    bool has_replies;        /* libh2o has reported that `inbox` is readable */
+    uint64_t replies_us;     /* When the current replies were taken from the inbox */
     struct inbox *passwords; /* Results from the password thread (passwords.c) */
-    h2o_socket_t *sign_ins_socket;
-    struct inbox *sign_ins; /* Results from the thread that verifies ID tokens (id_tokens.c) */
-    struct grants *grants;  /* Cached users and roles; read them with loop_grants() */
+    struct inbox *sign_ins;  /* Results from the thread that verifies ID tokens (id_tokens.c) */
+    struct grants *grants;   /* Cached users and roles; read them with loop_grants() */
     /* Cached formats, schemas and quotas of key prefixes; read them with loop_rules(). */
     const struct rules *rules;
     /* State for validating newly submitted schemas (schema_check.c); NULL until first used. */
@@ -318,6 +315,11 @@ static inline uint32_t front_server_keepalive_ms(const struct front_server *serv
 /* Makes the loop call `callback` when `fd` is readable. The returned socket uses a duplicate, so
  * the caller keeps ownership of `fd`. Returns NULL if no descriptor is available. */
 h2o_socket_t *loop_descriptor_watch(struct loop *loop, int fd, h2o_socket_cb callback);
+/* Aborts the connection. It closes as soon as libh2o notices. */
+void loop_connection_cut(struct loop_connection *connection);
+/* Limits a kind of warning to one a minute. Returns whether to log it now. *warned_ms is the time
+ * of the last one, or 0. */
+bool loop_warning_is_due(uint64_t *warned_ms);
 /* Refreshes loop->view if the replica's status has changed. */
 void loop_view_renew(struct loop *loop);
 /* Returns an upper bound on how far this node's state lags behind the cluster, as in

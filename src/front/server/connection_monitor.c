@@ -368,9 +368,8 @@ static bool is_idle(struct loop_connection *connection, uint64_t now)
 
 static void connection_shut(struct loop_connection *connection)
 {
-    connection->cut = true;
     socket_memory_drop_at_close(connection);
-    shutdown(h2o_socket_get_fd(connection->socket), SHUT_RDWR);
+    loop_connection_cut(connection);
     intake_abandon(connection);
 }
 

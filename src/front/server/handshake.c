@@ -30,7 +30,6 @@
 /* For the rate limit, a failed handshake counts as this many additional handshakes. */
 #define FAILURE_COST 4
 #define HELD_BYTES   (64u << 10) /* Estimate for OpenSSL's buffers and state */
-#define WARN_MS      60000
 
 struct handshake {
     struct tls_socket *tls; /* NULL until the rate limit lets the handshake start */
@@ -112,10 +111,8 @@ static void work_charge(struct loop_connection *connection, uint64_t work_us)
 static void warn(const struct loop_connection *connection, uint64_t *warned_ms, const char *event,
                  const char *cause)
 {
-    const uint64_t now_ms = clock_now_ms();
-    if (*warned_ms == 0 || now_ms - *warned_ms >= WARN_MS) {
+    if (loop_warning_is_due(warned_ms)) {
         char from[SOURCE_TEXT_BYTES];
-        *warned_ms = now_ms;
         source_text(&connection->source, from);
         log_warning(event, LOG_TEXT("from", from), LOG_TEXT("cause", cause));
     }
@@ -309,7 +306,6 @@ void handshake_look(struct loop_connection *connection, uint64_t now_ms)
         h2o_socket_read_start(connection->socket, on_first_byte);
     }
     if (now_ms >= handshake->until_ms && !connection->cut) {
-        connection->cut = true;
-        shutdown(h2o_socket_get_fd(connection->socket), SHUT_RDWR);
+        loop_connection_cut(connection);
     }
 }

@@ -194,16 +194,6 @@ fail:
     return -1;
 }
 
-uint16_t front_server_port(const struct front_server *server)
-{
-    return server->port;
-}
-
-uint16_t front_server_etcd_port(const struct front_server *server)
-{
-    return server->etcd_port;
-}
-
 size_t front_server_buffers_bytes(const struct front_server *server)
 {
     return budget_used(server->budget);

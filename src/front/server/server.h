@@ -9,10 +9,6 @@ struct front_server;
 /* Binds the sockets and starts the threads. On failure error_text explains why. */
 int front_server_start(const struct front_server_options *options, struct front_server **ret_server,
                        char *error_text, size_t error_text_size);
-/* The port that the server listens on. */
-uint16_t front_server_port(const struct front_server *server);
-/* The port of etcd_listen, or 0 if there is none. */
-uint16_t front_server_etcd_port(const struct front_server *server);
 /* The memory that is charged to the budget of buffers_bytes_max. Any thread. */
 size_t front_server_buffers_bytes(const struct front_server *server);
 /* The memory that the kernel holds for the clients' sockets, as last measured. Any thread. */

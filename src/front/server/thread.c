@@ -60,7 +60,6 @@
 /* After accept() has run out of descriptors or memory, the loop accepts no connections for this
  * time. */
 #define ACCEPT_PAUSE_MS 100
-#define ACCEPT_WARN_MS  60000
 
 /* ---- Accepting connections, and limiting their number ---- */
 
@@ -83,15 +82,11 @@ static void connection_closed(void *pointer)
 
 static void report_surplus(struct loop *loop)
 {
-    uint64_t now = clock_now_ms();
-
     metrics_add(METRIC_REFUSED_CONNECTIONS, 1);
-    if (loop->surplus_warned_ms != 0 && now - loop->surplus_warned_ms < ACCEPT_WARN_MS) {
-        return;
+    if (loop_warning_is_due(&loop->surplus_warned_ms)) {
+        log_warning("clients are refused: connections_max is reached",
+                    LOG_U64("connections_max", loop->server->options.connections_max));
     }
-    loop->surplus_warned_ms = now;
-    log_warning("clients are refused: connections_max is reached",
-                LOG_U64("connections_max", loop->server->options.connections_max));
 }
 
 /* Closes the oldest surplus connection, which is one that was accepted beyond connections_max. A
@@ -112,8 +107,7 @@ static bool surplus_cut(struct loop *loop)
     if (oldest == NULL) {
         return false;
     }
-    oldest->cut = true;
-    shutdown(h2o_socket_get_fd(oldest->socket), SHUT_RDWR);
+    loop_connection_cut(oldest);
     return true;
 }
 
@@ -238,17 +232,14 @@ static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
  * polling them would be a busy loop. */
 static void accept_pause(struct loop *loop, int error)
 {
-    uint64_t now = clock_now_ms();
-
     for (size_t i = 0; i < loop->n_listeners; i++) {
         h2o_socket_read_stop(loop->listeners[i]);
     }
-    loop->accept_again_ms = now + ACCEPT_PAUSE_MS;
-    if (loop->accept_warned_ms != 0 && now - loop->accept_warned_ms < ACCEPT_WARN_MS) {
-        return;
+    loop->accept_again_ms = clock_now_ms() + ACCEPT_PAUSE_MS;
+    if (loop_warning_is_due(&loop->accept_warned_ms)) {
+        log_warning("connections cannot be accepted at the moment",
+                    LOG_TEXT("cause", strerror(error)));
     }
-    loop->accept_warned_ms = now;
-    log_warning("connections cannot be accepted at the moment", LOG_TEXT("cause", strerror(error)));
 }
 
 static void connections_accept(h2o_socket_t *listener, bool any, int most)
@@ -412,8 +403,7 @@ static void connections_cut(struct loop *loop)
 {
     for (struct loop_connection *connection = loop->connections; connection != NULL;
          connection = connection->next) {
-        connection->cut = true;
-        shutdown(h2o_socket_get_fd(connection->socket), SHUT_RDWR);
+        loop_connection_cut(connection);
     }
 }
 
@@ -426,8 +416,7 @@ static void inputs_end(struct loop *loop)
          connection = next) {
         next = connection->next;
         if (connection->handshake != NULL) {
-            connection->cut = true;
-            shutdown(h2o_socket_get_fd(connection->socket), SHUT_RDWR);
+            loop_connection_cut(connection);
         } else if (h2o_socket_is_reading(connection->socket)) {
             http_of(connection)->intake.on_read(connection->socket, h2o_socket_error_closed);
         }
@@ -556,12 +545,15 @@ static void listeners_add(struct loop *loop, const struct listeners *listeners)
     }
 }
 
-static bool questions_watch(struct loop *loop)
+/* Makes the loop call `callback` when `fd` is readable. Returns false if no descriptor is left. */
+static bool signal_add(struct loop *loop, int fd, h2o_socket_cb callback)
 {
-    const int fd = inbox_fd(replica_questions(loop->server->options.replica));
-
-    loop->questions_socket = loop_descriptor_watch(loop, fd, on_questions);
-    return loop->questions_socket != NULL;
+    assert(loop->n_signals < sizeof(loop->signals) / sizeof(*loop->signals));
+    h2o_socket_t *socket = loop_descriptor_watch(loop, fd, callback);
+    if (socket != NULL) {
+        loop->signals[loop->n_signals++] = socket;
+    }
+    return socket != NULL;
 }
 
 int server_loop_open(struct loop *loop, struct front_server *server,
@@ -598,16 +590,13 @@ int server_loop_open(struct loop *loop, struct front_server *server,
     loop->passwords = inbox_new();
     loop->sign_ins = inbox_new();
     if (loop->inbox == NULL || loop->passwords == NULL || loop->sign_ins == NULL ||
-        (loop->sign_ins_socket =
-             loop_descriptor_watch(loop, inbox_fd(loop->sign_ins), on_sign_ins)) == NULL ||
-        (loop->passwords_socket =
-             loop_descriptor_watch(loop, inbox_fd(loop->passwords), on_passwords)) == NULL ||
-        (loop->inbox_socket = loop_descriptor_watch(loop, inbox_fd(loop->inbox), on_inbox)) ==
-            NULL ||
-        (loop->reader_socket =
-             loop_descriptor_watch(loop, tiers_reader_fd(loop->reader), on_reader)) == NULL ||
-        watching_open(loop) != 0 || topics_open(loop) != 0 || !runners_open(loop) ||
-        (loop == server->loops && !questions_watch(loop))) {
+        !signal_add(loop, inbox_fd(loop->sign_ins), on_sign_ins) ||
+        !signal_add(loop, inbox_fd(loop->passwords), on_passwords) ||
+        !signal_add(loop, inbox_fd(loop->inbox), on_inbox) ||
+        !signal_add(loop, tiers_reader_fd(loop->reader), on_reader) || watching_open(loop) != 0 ||
+        topics_open(loop) != 0 || !runners_open(loop) ||
+        (loop == server->loops &&
+         !signal_add(loop, inbox_fd(replica_questions(server->options.replica)), on_questions))) {
         snprintf(error_text, error_text_size, "descriptors: %s", strerror(errno));
         goto fail;
     }
@@ -635,20 +624,8 @@ void server_loop_close(struct loop *loop)
     runners_close(loop);
     topics_close(loop);
     watching_close(loop);
-    if (loop->inbox_socket != NULL) {
-        h2o_socket_close(loop->inbox_socket);
-    }
-    if (loop->passwords_socket != NULL) {
-        h2o_socket_close(loop->passwords_socket);
-    }
-    if (loop->sign_ins_socket != NULL) {
-        h2o_socket_close(loop->sign_ins_socket);
-    }
-    if (loop->questions_socket != NULL) {
-        h2o_socket_close(loop->questions_socket);
-    }
-    if (loop->reader_socket != NULL) {
-        h2o_socket_close(loop->reader_socket);
+    while (loop->n_signals > 0) {
+        h2o_socket_close(loop->signals[--loop->n_signals]);
     }
     if (loop->reader != NULL) {
         tiers_reader_close(loop->reader);

@@ -156,7 +156,7 @@ static struct fixture *grpc_start(void **state)
     f->options.etcd_listen = "127.0.0.1:0";
     f->options.grpc_api = &methods_api;
     start(state);
-    snprintf(f->address, sizeof(f->address), "127.0.0.1:%u", front_server_etcd_port(f->server));
+    snprintf(f->address, sizeof(f->address), "127.0.0.1:%u", f->server->etcd_port);
     return f;
 }
 

@@ -7,6 +7,7 @@
 #include "fake_replica.h"
 
 #include "core/watch/feed.h"
+#include "front/loop/loop.h"
 #include "front/server/server.h"
 
 #include "lib/http.h"
@@ -138,7 +139,7 @@ static inline struct fixture *start(void **state)
     if (front_server_start(&f->options, &f->server, error, sizeof(error)) != 0) {
         fail_msg("%s", error);
     }
-    snprintf(f->address, sizeof(f->address), "127.0.0.1:%u", front_server_port(f->server));
+    snprintf(f->address, sizeof(f->address), "127.0.0.1:%u", f->server->port);
     return f;
 }
 

@@ -35,7 +35,7 @@ static struct fixture *tls_start(void **state, enum tls_mode mode)
     http_use_tls(f->folder, NULL);
     grpc_start(state);
     memcpy(grpc_address, f->address, sizeof(grpc_address));
-    snprintf(f->address, sizeof(f->address), "127.0.0.1:%u", front_server_port(f->server));
+    snprintf(f->address, sizeof(f->address), "127.0.0.1:%u", f->server->port);
     return f;
 }
 

@@ -7,6 +7,7 @@
  */
 #include "front/http/h2o/early_redirect.h"
 
+#include "front/http/connection.h"
 #include "front/http/forward.h"
 #include "front/http/h2o/linger.h"
 
@@ -53,7 +54,7 @@ void early_answer(h2o_req_t *req, size_t length)
     req->entity = h2o_iovec_init(NULL, length);
     /* Close the connection after the response, because the client may send the body anyway. */
     req->http1_is_persistent = 0;
-    linger_prepare(req->conn->callbacks->get_socket(req->conn)->on_close.data);
+    linger_prepare(connection_of(req));
     h2o_process_request(req);
 }
 

@@ -11,6 +11,7 @@
  */
 #include "front/http/h2o/library_errors.h"
 
+#include "front/http/connection.h"
 #include "front/http/h2o/early_redirect.h"
 #include "front/http/h2o/linger.h"
 #include "front/http/h2o/malformed.h"
@@ -84,7 +85,7 @@ static void on_setup(h2o_filter_t *filter, h2o_req_t *req, h2o_ostream_t **slot)
                        H2O_STRLIT("application/json"), 1);
         metrics_add(METRIC_RESPONSES_4XX, 1);
         if (req->version < 0x200 && !req->http1_is_persistent) {
-            linger_prepare(req->conn->callbacks->get_socket(req->conn)->on_close.data);
+            linger_prepare(connection_of(req));
         }
         slot = &body->super.next;
     }

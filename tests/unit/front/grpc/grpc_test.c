@@ -428,7 +428,7 @@ SERVER_TEST(connections_between_requests_get_a_grace_in_each_protocol)
     f->options.idle_timeout_ms = 500;
     f->options.idle_grace_ms = 3600000;
     struct grpc_client *client = grpc_client_open(grpc_start(test_state)->address);
-    snprintf(address, sizeof(address), "127.0.0.1:%u", front_server_port(f->server));
+    snprintf(address, sizeof(address), "127.0.0.1:%u", f->server->port);
     const int http1 = raw_connect(address), http2 = raw_connect(address);
     raw_http2_begin(http2);
     for (uint32_t stream = 1; stream <= 5; stream += 2) {

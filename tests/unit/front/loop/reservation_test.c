@@ -144,7 +144,7 @@ SERVER_TEST(nothing_waits_for_longer_than_the_request_timeout)
     http_free(&answer);
     assert_int_equal(grpc_client_unary(client, "/test.Test/Echo", large, LARGE_BYTES).code,
                      GRPC_RESOURCE_EXHAUSTED);
-    snprintf(address, sizeof(address), "127.0.0.1:%u", front_server_port(f->server));
+    snprintf(address, sizeof(address), "127.0.0.1:%u", f->server->port);
     put.address = address;
     const uint64_t began_ms = clock_now_ms();
     assert_int_equal(http_status(put), 0); /* REFUSED_STREAM */

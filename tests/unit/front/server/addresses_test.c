@@ -13,7 +13,7 @@ static void expect_answers(void **state, const char *const *addresses)
     for (size_t i = 0; addresses[i] != NULL; i++) {
         snprintf(f->address, sizeof(f->address),
                  strchr(addresses[i], ':') != NULL ? "[%s]:%u" : "%s:%u", addresses[i],
-                 front_server_port(f->server));
+                 f->server->port);
         for (int request = 0; request < 8; request++) {
             expect_status(f, "GET", "/livez", NULL, 200);
         }
