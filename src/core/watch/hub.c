@@ -23,6 +23,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/queue.h>
 
 /* A page ends after the log entry with which it reaches this size. */
 #define PAGE_BYTES (256u << 10)
@@ -37,8 +38,8 @@
 struct subject {
     struct range_set keys;
     struct watcher_link watchers;
-    struct subject *next, **link; /* Links in the list hub->subjects */
-    struct subject *touched;      /* Next subject that the current log entry changes */
+    LIST_ENTRY(subject) link; /* Link in the list hub->subjects */
+    struct subject *touched;  /* Next subject that the current log entry changes */
     bool is_touched;
     struct hub_part parts[]; /* One for each range. The bounds of a single range follow */
 };
@@ -47,7 +48,7 @@ struct hub {
     struct hub_options options;
     /* The parts of the subjects with one range, and of those with several. */
     struct ranges shared, unshared;
-    struct subject *subjects;
+    LIST_HEAD(, subject) subjects;
     size_t n_watchers, n_readings;
     uint64_t position; /* The latest revision received from the feed */
     /* `asked`: the hub has asked its owner to start the feed. `begun`: the owner has reported, with
@@ -267,12 +268,9 @@ static struct ranges *ranges_of(struct hub *hub, const struct subject *subject)
 /* Initializes a subject that has room for the parts of `keys`, and adds it to the hub. */
 static void subject_open(struct hub *hub, struct subject *subject, const struct range_set *keys)
 {
-    *subject = (struct subject){.keys = *keys, .next = hub->subjects, .link = &hub->subjects};
+    *subject = (struct subject){.keys = *keys};
     ring_open(&subject->watchers);
-    if (subject->next != NULL) {
-        subject->next->link = &subject->next;
-    }
-    hub->subjects = subject;
+    LIST_INSERT_HEAD(&hub->subjects, subject, link);
     for (size_t i = 0; i < keys->n; i++) {
         subject->parts[i] = (struct hub_part){.range.keys = keys->parts[i], .subject = subject};
         ranges_add(ranges_of(hub, subject), &subject->parts[i].range);
@@ -314,10 +312,7 @@ static void subject_free(struct hub *hub, struct subject *subject)
             interest_change(hub->options.interest, &subject->keys.parts[i], false);
         }
     }
-    *subject->link = subject->next;
-    if (subject->next != NULL) {
-        subject->next->link = subject->link;
-    }
+    LIST_REMOVE(subject, link);
     free(subject);
 }
 
@@ -517,7 +512,8 @@ void hub_lose(struct hub *hub, uint64_t revision)
     if (revision <= hub->position) {
         return;
     }
-    for (struct subject *subject = hub->subjects; subject != NULL; subject = subject->next) {
+    for (struct subject *subject = LIST_FIRST(&hub->subjects); subject != NULL;
+         subject = LIST_NEXT(subject, link)) {
         subject_fall_behind(hub, subject, hub->position);
     }
     recent_clear(&hub->recent, revision);

@@ -23,13 +23,7 @@ static void client_link(struct watching *watching, struct waiting_client *client
     uint64_t tick = (at_ms < client->until_ms ? at_ms : client->until_ms) / SLOT_MS + 1;
 
     tick = tick > watching->tick ? tick : watching->tick + 1;
-    struct waiting_client **slot = &watching->slots[tick % WATCHING_SLOTS];
-    client->next = *slot;
-    client->link = slot;
-    if (client->next != NULL) {
-        client->next->link = &client->next;
-    }
-    *slot = client;
+    h2o_linklist_insert(&watching->slots[tick % WATCHING_SLOTS], &client->link);
 }
 
 void waiting_client_begin(struct loop *loop, struct waiting_client *client,
@@ -45,12 +39,8 @@ void waiting_client_begin(struct loop *loop, struct waiting_client *client,
 
 void waiting_client_end(struct waiting_client *client)
 {
-    if (client->link != NULL) {
-        *client->link = client->next;
-        if (client->next != NULL) {
-            client->next->link = client->link;
-        }
-        client->link = NULL;
+    if (h2o_linklist_is_linked(&client->link)) {
+        h2o_linklist_unlink(&client->link);
     }
 }
 
@@ -150,25 +140,15 @@ void waiting_count(struct loop *loop, int change)
 
 /* ---- Running the checks that are due in the timer wheel ---- */
 
-/* Moves the clients of a slot to the list *ret_due. Their back links stay valid, because the
- * callback of one client may end others, which then unlink themselves. */
-static void slot_take(struct waiting_client **slot, struct waiting_client **ret_due)
+/* Removes and returns the first client of the list, or NULL if the list is empty. Clients are taken
+ * one at a time, because the callback of one may end others. */
+static struct waiting_client *due_next(h2o_linklist_t *due)
 {
-    *ret_due = *slot;
-    *slot = NULL;
-    if (*ret_due != NULL) {
-        (*ret_due)->link = ret_due;
+    if (h2o_linklist_is_empty(due)) {
+        return NULL;
     }
-}
-
-/* Removes and returns the first client of the list, or NULL if the list is empty. */
-static struct waiting_client *due_next(struct waiting_client **due)
-{
-    struct waiting_client *client = *due;
-
-    if (client != NULL) {
-        waiting_client_end(client);
-    }
+    struct waiting_client *client = container_of(due->next, struct waiting_client, link);
+    h2o_linklist_unlink(&client->link);
     return client;
 }
 
@@ -177,12 +157,12 @@ void watching_clients_look(struct watching *watching, uint64_t now)
     uint64_t tick = now / SLOT_MS;
     uint64_t first =
         tick - watching->tick > WATCHING_SLOTS ? tick - WATCHING_SLOTS : watching->tick;
-    struct waiting_client *due, *client;
+    h2o_linklist_t due = {&due, &due};
 
     while (first < tick) {
         watching->tick = ++first;
-        slot_take(&watching->slots[first % WATCHING_SLOTS], &due);
-        while ((client = due_next(&due)) != NULL) {
+        h2o_linklist_insert_list(&due, &watching->slots[first % WATCHING_SLOTS]);
+        for (struct waiting_client *client; (client = due_next(&due)) != NULL;) {
             client_link(watching, client, now + LOOK_MS);
             client->type->look(client, now);
         }
@@ -191,11 +171,11 @@ void watching_clients_look(struct watching *watching, uint64_t now)
 
 void watching_clients_end(struct watching *watching, enum waiting_end end)
 {
-    struct waiting_client *due, *client;
+    h2o_linklist_t due = {&due, &due};
 
     for (size_t slot = 0; slot < WATCHING_SLOTS; slot++) {
-        slot_take(&watching->slots[slot], &due);
-        while ((client = due_next(&due)) != NULL) {
+        h2o_linklist_insert_list(&due, &watching->slots[slot]);
+        for (struct waiting_client *client; (client = due_next(&due)) != NULL;) {
             if (!client->type->end(client, end)) {
                 client_link(watching, client, clock_now_ms());
             }

@@ -34,9 +34,8 @@ struct waiting_client_type {
 /* The owner embeds this struct and initializes it with zeros. */
 struct waiting_client {
     const struct waiting_client_type *type;
-    /* Links in a slot of the loop's timer wheel; `link` is NULL if not in the wheel. */
-    struct waiting_client *next, **link;
-    uint64_t until_ms; /* A deadline at which `look` is also called; UINT64_MAX for none */
+    h2o_linklist_t link; /* Link in a slot of the loop's timer wheel */
+    uint64_t until_ms;   /* A deadline at which `look` is also called; UINT64_MAX for none */
 };
 
 void waiting_client_begin(struct loop *loop, struct waiting_client *client,

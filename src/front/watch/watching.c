@@ -240,6 +240,9 @@ int watching_open(struct loop *loop)
     }
     watching->loop = loop;
     feed_pause(loop->server->options.feed, port, true);
+    for (size_t i = 0; i < WATCHING_SLOTS; i++) {
+        h2o_linklist_init_anchor(&watching->slots[i]);
+    }
     h2o_linklist_init_anchor(&watching->formers);
     h2o_linklist_init_anchor(&watching->catch_ups);
     watching->hub = hub_new(&options);

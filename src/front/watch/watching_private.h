@@ -41,7 +41,7 @@ struct watching {
      * the leader. */
     uint64_t cut_off_look_ms;
     bool is_cut_off, is_hopeless;
-    struct waiting_client *slots[WATCHING_SLOTS];
+    h2o_linklist_t slots[WATCHING_SLOTS];
 
     /* Used by subscriber.c and history_reads.c: */
     /* The batch of events from the history that is being delivered now, or NULL. */
