@@ -215,7 +215,7 @@ size_t feed_changes_find(const struct feed_changes *changes, const struct range_
     return n;
 }
 
-void feed_changes_retain(struct feed_changes *changes)
+static void changes_retain(struct feed_changes *changes)
 {
     atomic_fetch_add_explicit(&changes->references, 1, memory_order_relaxed);
 }
@@ -304,7 +304,7 @@ static bool port_wants(const struct port *port, const struct feed_changes *chang
 static void port_put(struct port *port, struct delivery *delivery, struct feed_changes *changes)
 {
     delivery->changes = changes;
-    feed_changes_retain(changes);
+    changes_retain(changes);
     atomic_fetch_add_explicit(&port->n, 1, memory_order_relaxed);
     atomic_fetch_add_explicit(&port->bytes, changes->bytes, memory_order_relaxed);
     const bool was_empty = inbox_put_quietly(port->inbox, &delivery->item);

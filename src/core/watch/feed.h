@@ -79,7 +79,6 @@ struct feed_changes *feed_take(struct feed *feed, size_t port, uint64_t *ret_los
  * returns their number. `ret_numbers` needs room for changes->n elements. */
 size_t feed_changes_find(const struct feed_changes *changes, const struct range_set *keys,
                          uint32_t *ret_numbers);
-void feed_changes_retain(struct feed_changes *changes);
 void feed_changes_release(struct feed_changes *changes);
 
 #endif

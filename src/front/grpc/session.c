@@ -34,7 +34,9 @@ void grpc_session_wake(struct grpc_session *session)
     }
 }
 
-void grpc_session_close(struct grpc_session *session)
+/* Closes the session with its streams and its connection. Must not be called from a callback of
+ * libnghttp2 or of an endpoint. */
+static void session_close(struct grpc_session *session)
 {
     struct loop_connection *connection = session->connection;
 
@@ -63,7 +65,7 @@ static void input_take(struct grpc_session *session)
     session->heard = true;
     session->inflated_bytes = 0;
     if (taken < 0) {
-        grpc_session_close(session);
+        session_close(session);
         return;
     }
     h2o_buffer_consume(&session->socket->input, input->size);
@@ -83,7 +85,7 @@ static void on_read(h2o_socket_t *socket, const char *error)
         session->input_ended = true;
         grpc_session_wake(session);
     } else {
-        grpc_session_close(session);
+        session_close(session);
     }
 }
 
@@ -256,7 +258,7 @@ void grpc_session_serve(struct grpc_session *session)
     session->silent_until_ms = 0;
     submit_pending_work(session);
     if (!output_send(session)) {
-        grpc_session_close(session);
+        session_close(session);
         return;
     }
     if (session->rest != NULL) {
@@ -266,7 +268,7 @@ void grpc_session_serve(struct grpc_session *session)
     if (!h2o_linklist_is_linked(&session->awake) &&
         (session->input_ended || (!nghttp2_session_want_read(session->http2) &&
                                   !nghttp2_session_want_write(session->http2)))) {
-        grpc_session_close(session);
+        session_close(session);
     }
 }
 
@@ -302,7 +304,7 @@ void grpc_session_open(struct grpc_front *front, struct loop_connection *connect
                                 sizeof(settings) / sizeof(settings[0])) != 0 ||
         nghttp2_session_set_local_window_size(session->http2, NGHTTP2_FLAG_NONE, 0,
                                               CONNECTION_WINDOW_BYTES) != 0) {
-        grpc_session_close(session);
+        session_close(session);
         return;
     }
     input_take(session);

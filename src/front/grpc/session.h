@@ -104,8 +104,5 @@ void grpc_session_open(struct grpc_front *front, struct loop_connection *connect
 void grpc_session_wake(struct grpc_session *session);
 /* Does the session's pending work, and sends its output. May close and free the session. */
 void grpc_session_serve(struct grpc_session *session);
-/* Closes the session with its streams and its connection. Must not be called from a callback of
- * libnghttp2 or of an endpoint. */
-void grpc_session_close(struct grpc_session *session);
 
 #endif

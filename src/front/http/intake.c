@@ -92,7 +92,9 @@ void intake_abandon(struct loop_connection *connection)
     }
 }
 
-size_t intake_allowance(struct loop_connection *connection)
+/* Returns how many bytes may be read from the connection now. If the body must wait for room in the
+ * memory budget, pauses reading and returns 0. */
+static size_t allowance_of(struct loop_connection *connection)
 {
     const h2o_buffer_t *input = connection->socket->input;
     struct reservation *body = &http_of(connection)->intake.body;
@@ -191,7 +193,7 @@ static void on_readable(h2o_socket_t *socket, const char *error)
         http_of(connection)->intake.on_read(socket, error);
         return;
     }
-    const size_t allowance = intake_allowance(connection);
+    const size_t allowance = allowance_of(connection);
     if (allowance == 0) {
         return;
     }
@@ -215,7 +217,7 @@ static void tls_socket_reader(h2o_socket_t *socket, const char *error)
     const size_t before = socket->input->size;
 
     if (error == NULL && tls_socket_input_error(connection->tls) == NULL) {
-        const size_t allowance = intake_allowance(connection);
+        const size_t allowance = allowance_of(connection);
         if (allowance == 0) {
             return;
         }

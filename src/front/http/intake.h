@@ -25,9 +25,6 @@ struct intake {
 /* Takes over the reading of the connection's socket. Returns the callback to give to libh2o in
  * place of `on_read`. That callback reads, and then calls `on_read`. */
 h2o_socket_cb intake_reader(struct loop_connection *connection, h2o_socket_cb on_read);
-/* Returns how many bytes may be read from the connection now. If the body must wait for room in the
- * memory budget, pauses reading and returns 0. */
-size_t intake_allowance(struct loop_connection *connection);
 /* Call this when a request is completely received. The memory reserved for its body is then
  * released when the request ends. */
 void intake_complete(h2o_req_t *req);

@@ -89,8 +89,7 @@ static int restore_mark_read(const char *data_dir, struct restore_mark *ret_mark
         return 0;
     }
     if (in == NULL) {
-        file_explain("read", path, error_text, error_text_size);
-        return -1;
+        return file_explain("read", path, error_text, error_text_size);
     }
     const struct restore_mark mark = mark_parse(in);
     int result = -1;
