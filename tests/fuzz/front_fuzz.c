@@ -183,16 +183,17 @@ static void connection_closed(void *pointer)
     reservation_leave(&http_of(connection)->intake.body);
     caller_forget(connection);
     auth_header_cache_forget(connection);
-    free(connection);
+    free(http_of(connection));
 }
 
 static void connection_open(int fd, bool grpc)
 {
-    struct loop_connection *connection = calloc(1, sizeof(struct http_connection));
+    struct http_connection *whole = calloc(1, sizeof(*whole));
     h2o_socket_t *socket =
         h2o_evloop_socket_create(loop.context.loop, fd, H2O_SOCKET_FLAG_IS_ACCEPTED_CONNECTION);
 
-    assert(connection != NULL);
+    assert(whole != NULL);
+    struct loop_connection *connection = &whole->connection;
     *connection =
         (struct loop_connection){.loop = &loop, .socket = socket, .link = &loop.connections};
     loop.connections = connection;
