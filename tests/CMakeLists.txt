@@ -210,7 +210,7 @@ target_link_options(history_query_previous_test PRIVATE LINKER:--wrap=block_read
 target_link_options(history_journal_split_entry_test PRIVATE LINKER:--wrap=file_read)
 target_link_options(history_scheduler_test PRIVATE LINKER:--wrap=kept_fetch_step)
 target_link_options(cluster_replica_limit_test PRIVATE LINKER:--wrap=quota_counter_turn)
-target_link_options(cluster_replica_history_sharing_test PRIVATE LINKER:--wrap=messages_batch_send,--wrap=replica_loop_wake
+target_link_options(cluster_replica_history_sharing_test PRIVATE LINKER:--wrap=driver_post,--wrap=replica_loop_wake
                     LINKER:--wrap=tiers_position_applied,--wrap=history_status,--wrap=history_submit)
 target_link_options(front_rules_write_gate_test PRIVATE LINKER:--wrap=document_rule_check,--wrap=document_schema_new
                     LINKER:--wrap=document_schema_bytes,--wrap=document_schema_free,--wrap=write_gate_submit)

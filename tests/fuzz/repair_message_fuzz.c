@@ -8,23 +8,26 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+static bool is_taken(coder_function code, void *subject, const uint8_t *data, size_t size)
+{
+    if (!coder_read(code, subject, data, size)) {
+        return false;
+    }
+    const size_t n = coder_measure(code, subject);
+    unsigned char *again = calloc(1, n);
+    assert(again != NULL && n <= size);
+    coder_write(code, subject, again, n);
+    assert(memcmp(again, data, n) == 0);
+    free(again);
+    return true;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct repair_question question;
-    struct repair_answer answer;
-    unsigned char *again = malloc(size + 1);
-    assert(again != NULL);
-    if (repair_question_decode(data, size, &question)) {
-        assert(repair_question_bytes(&question) <= size);
+    struct repair_question question = {0};
+    if (is_taken(repair_question_code, &question, data, size)) {
         assert(question.offset <= question.value.value_len && question.part_bytes_max > 0);
-        repair_question_encode(&question, again);
-        assert(memcmp(again, data, repair_question_bytes(&question)) == 0);
     }
-    if (repair_answer_decode(data, size, &answer)) {
-        assert(repair_answer_bytes(&answer) <= size);
-        repair_answer_encode(&answer, again);
-        assert(memcmp(again, data, repair_answer_bytes(&answer)) == 0);
-    }
-    free(again);
+    (void)is_taken(repair_answer_code, &(struct repair_answer){0}, data, size);
     return 0;
 }

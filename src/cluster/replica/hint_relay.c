@@ -10,7 +10,6 @@
 #include "cluster/replica/messages/transport.h"
 #include "tiers/hints.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 /* The size limit of a batch of hints. hint_relay_turn sends one batch, so a member gets at most 320
@@ -33,19 +32,9 @@
 static bool frame_post(struct replica *replica, enum messages_kind kind, raft_id to,
                        uint64_t number, const void *payload, size_t bytes)
 {
-    struct messages_batch *batch = calloc(1, sizeof(*batch));
-    if (batch == NULL) {
-        return false;
-    }
-    messages_batch_begin(batch, kind, replica->run);
-    unsigned char *room = messages_batch_add(batch, number, bytes);
-    bool sent = false;
-    if (room != NULL) {
-        memcpy(room, payload, bytes);
-        sent = messages_batch_send(batch, &replica->driver, to);
-    }
-    free(batch);
-    return sent;
+    return messages_words_send(&replica->driver,
+                               (struct messages_envelope){kind, to, replica->run, number, NULL},
+                               NULL, 0, payload, bytes);
 }
 
 /* ---- As the leader ---- */
@@ -128,7 +117,6 @@ static void hints_send(struct replica *replica, uint64_t now_ms)
 
 static void hints_ask(struct replica *replica, uint64_t now_ms)
 {
-    static const uint64_t zeros = 0;
     struct hint_relay *relay = replica->hint_relay;
     const raft_id leader = leadership_leader(replica);
     const uint64_t current_ms = atomic_load(&replica->catch_up->current_ms);
@@ -136,8 +124,7 @@ static void hints_ask(struct replica *replica, uint64_t now_ms)
         now_ms > current_ms + replica->options.heartbeat_ms + LAG_MS_MAX) {
         relay->ask_ms = 0;
     } else if (now_ms >= relay->ask_ms || leader != relay->asked) {
-        (void)frame_post(replica, MESSAGES_HINTS_WANTED, leader, relay->losses, &zeros,
-                         sizeof(zeros));
+        (void)frame_post(replica, MESSAGES_HINTS_WANTED, leader, relay->losses, NULL, 8);
         relay->asked = leader;
         relay->ask_ms = now_ms + ASK_AGAIN_MS;
     }

@@ -96,7 +96,6 @@ static void replica_free(struct replica *replica)
     mail_close(replica->mail);
     history_sharing_close(replica->sharing);
     repair_free(replica->repair);
-    timekeeper_close(replica->timekeeper);
     text_free(replica->options.directory);
     text_free(replica->options.former_directory);
     text_free(replica->options.identity_path);

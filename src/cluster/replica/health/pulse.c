@@ -65,15 +65,9 @@ enum { ECHO_FLAGS, ECHO_WALL, ECHO_SKEW, ECHO_BALLOT, ECHO_WINNER, ECHO_WORDS };
 static void words_send(struct replica *replica, enum messages_kind kind, raft_id to, uint64_t run,
                        uint64_t number, const uint64_t *words, size_t n)
 {
-    struct messages_batch *batch = &replica->pulse->batch;
-    messages_batch_begin(batch, kind, run);
-    unsigned char *frame = messages_batch_add(batch, number, 8 * n);
-    if (frame != NULL) {
-        for (size_t i = 0; i < n; i++) {
-            bytes_little_endian_put(frame + 8 * i, words[i], 8);
-        }
-        (void)messages_batch_send(batch, &replica->driver, to);
-    }
+    (void)messages_words_send(&replica->driver,
+                              (struct messages_envelope){kind, to, run, number, NULL}, words, n,
+                              NULL, 0);
 }
 
 static uint64_t word_at(const unsigned char *frame, size_t i)

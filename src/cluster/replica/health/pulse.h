@@ -58,7 +58,6 @@ struct pulse {
     bool has_told_dispute;
     uint64_t told_flushed_index; /* The flushed index in the last pulse */
     struct tiers_position marks[PULSE_MARKS];
-    struct messages_batch batch;
 };
 
 /* Whether `leader` has yet to answer this node, or has not done so for three election timeouts. */

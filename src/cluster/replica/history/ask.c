@@ -31,7 +31,9 @@ static void part_ask(struct replica *replica, struct history_asking *asking)
     const size_t bytes = asking->n == 0 ? asking->question_bytes : 0;
     const uint64_t words[] = {asking->n, part_bytes(replica), bytes};
     asking->sent_ms = replica_now_ms(replica);
-    history_sharing_send(replica, MESSAGES_PART_WANTED, asking->to, replica->run, asking->number,
+    history_sharing_send(replica,
+                         (struct messages_envelope){MESSAGES_PART_WANTED, asking->to, replica->run,
+                                                    asking->number, NULL},
                          words, 3, asking->question, bytes);
 }
 
@@ -75,20 +77,20 @@ static void asking_end(struct replica *replica, struct history_asking **link, in
 
 /* Handles one part of an answer: checks it, appends it, and then requests the next part or
  * completes the query. */
-void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
-                         struct bytes_reader frame)
+void history_ask_receive(struct replica *replica, const struct messages_frame *frame)
 {
+    struct bytes_reader payload = bytes_reader_of(frame->payload, frame->bytes);
     struct history_asking **link = &replica->sharing->askings;
-    while (*link != NULL && ((*link)->number != number || (*link)->to != from)) {
+    while (*link != NULL && ((*link)->number != frame->number || (*link)->to != frame->from)) {
         link = &(*link)->next;
     }
     struct history_asking *asking = *link;
-    const uint64_t status = bytes_get(&frame, 8), stamp = bytes_get(&frame, 8);
-    const uint64_t total = bytes_get(&frame, 8), offset = bytes_get(&frame, 8);
-    const uint64_t n = bytes_get(&frame, 8);
-    const void *bytes = bytes_take(&frame, n);
-    replica->sharing->received_bytes += frame.failed ? 0 : n;
-    if (asking == NULL || frame.failed || offset != asking->n) {
+    const uint64_t status = bytes_get(&payload, 8), stamp = bytes_get(&payload, 8);
+    const uint64_t total = bytes_get(&payload, 8), offset = bytes_get(&payload, 8);
+    const uint64_t n = bytes_get(&payload, 8);
+    const void *bytes = bytes_take(&payload, n);
+    replica->sharing->received_bytes += payload.failed ? 0 : n;
+    if (asking == NULL || payload.failed || offset != asking->n) {
         return;
     }
     if (offset == 0) {

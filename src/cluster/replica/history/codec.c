@@ -1,14 +1,13 @@
 /* Encodes and decodes history queries ("questions") between members, and their answers: see
  * codec.h.
  *
- * For each struct, one function does both directions, depending on coder.reads. So the encoder and
- * the decoder cannot differ. A failure sets a flag in the coder, which is checked at the end.
+ * For each struct, one function does both directions (messages/coder.h).
  */
 #include "cluster/replica/history/codec.h"
 
-#include "base/array.h"
-#include "base/bytes.h"
 #include "base/key.h"
+#include "base/number.h"
+#include "cluster/replica/messages/coder.h"
 
 #include <stdlib.h>
 #include <xxhash.h>
@@ -26,122 +25,56 @@
 /* The kinds of query. KIND_PAGE asks for the changes of a limited number of keys. */
 enum kind { KIND_VERSIONS, KIND_CHANGES, KIND_REVISIONS, KIND_COPY, KIND_PAGE, KIND_INSTANT };
 
-struct coder {
-    bool reads;
-    struct bytes_reader reader; /* The input. reader.failed also records a failure to encode */
-    unsigned char *bytes;
-    size_t n, capacity;
+/* The subject of a question or an answer. */
+struct message {
+    struct replica_operation *operation;
+    struct history_moment moment;
 };
 
 /* ---- Numbers and strings ---- */
 
-static bool is_sound(const struct coder *coder)
-{
-    return !coder->reader.failed;
-}
-
-static void require(struct coder *coder, bool holds)
-{
-    coder->reader.failed |= coder->reads && !holds;
-}
-
-static void append(struct coder *coder, const void *bytes, size_t n)
-{
-    coder->reader.failed |= !array_reserve(&coder->bytes, &coder->capacity, coder->n + n);
-    if (is_sound(coder) && n > 0) {
-        memcpy(coder->bytes + coder->n, bytes, n);
-        coder->n += n;
-    }
-}
-
-static uint64_t number(struct coder *coder, uint64_t value)
-{
-    if (coder->reads) {
-        return bytes_get_varint_strict(&coder->reader);
-    }
-    unsigned char bytes[BYTES_VARINT_MAX];
-    append(coder, bytes, (size_t)((unsigned char *)bytes_varint_put(bytes, value) - bytes));
-    return value;
-}
-
 static void word(struct coder *coder, uint64_t *value)
 {
-    *value = number(coder, *value);
+    CODER_FIELD(coder, *value, CODER_VARINT);
+}
+
+static size_t size(struct coder *coder, size_t value, size_t max)
+{
+    return coder_size(coder, value, max, CODER_VARINT);
 }
 
 static void flag(struct coder *coder, bool *value)
 {
-    const uint64_t found = number(coder, *value);
-    require(coder, found <= 1);
-    *value = found == 1;
+    *value = size(coder, *value, 1) == 1;
 }
 
-/* Encodes or decodes a size, and returns it. A decoded size must not exceed `most`, and is 0 after
- * a failure. */
-static size_t size(struct coder *coder, size_t value, size_t most)
+static const void *string(struct coder *coder, const void *bytes, size_t *n, size_t max)
 {
-    const uint64_t found = number(coder, value);
-    require(coder, found <= most);
-    return coder->reads && !is_sound(coder) ? 0 : found;
+    return coder_string(coder, bytes, n, max, CODER_VARINT);
 }
 
-/* Encodes or decodes a string and its length *n, and returns the string. A decoded string points
- * into the message. */
-static const void *string(struct coder *coder, const void *bytes, size_t *n, size_t most)
+static void string_within(struct coder *coder, void *buffer, size_t *n, size_t max)
 {
-    *n = size(coder, *n, most);
-    if (!coder->reads) {
-        append(coder, bytes, *n);
-        return bytes;
-    }
-    const void *found = bytes_take(&coder->reader, *n);
-    *n = found != NULL ? *n : 0;
-    return found != NULL ? found : "";
+    coder_string_within(coder, buffer, n, max, CODER_VARINT);
 }
 
-static void string_within(struct coder *coder, void *room, size_t *n, size_t most)
-{
-    const void *found = string(coder, room, n, most);
-    if (coder->reads) {
-        memcpy(room, found, *n);
-    }
-}
-
-/* Concatenates both strings into memory from malloc. If out of memory, it returns NULL, and
- * decoding fails. */
-static void *joined(struct coder *coder, const void *first, size_t first_len, const void *second,
-                    size_t second_len)
-{
-    char *copy = malloc(first_len + second_len + 1);
-    require(coder, copy != NULL);
-    if (copy != NULL) {
-        memcpy(mempcpy(copy, first, first_len), second, second_len);
-    }
-    return copy;
-}
-
-/* Encodes or decodes the length *n of an array, and returns the array. When decoding, it allocates
- * a zeroed array. */
-static void *items(struct coder *coder, void *array, size_t *n, size_t most, size_t item_bytes)
+static void *items(struct coder *coder, void *array, size_t *n, size_t max, size_t item_bytes)
 {
     const size_t fitting = bytes_left(&coder->reader) / ITEM_BYTES_MIN;
-    *n = size(coder, *n, most < fitting ? most : fitting);
-    if (coder->reads) {
-        array = calloc(*n + 1, item_bytes);
-        require(coder, array != NULL);
-        *n = array != NULL ? *n : 0;
-    }
-    return array;
+    return coder_array(coder, array, n, number_min(max, fitting), item_bytes, CODER_VARINT);
 }
 
-static unsigned char *written(struct coder *coder, size_t *ret_bytes)
+/* Returns the message in memory from malloc, with `spare_bytes` after it, or NULL. */
+static unsigned char *encode(coder_function code, struct message message, size_t spare_bytes,
+                             size_t *ret_bytes)
 {
-    if (!is_sound(coder)) {
-        free(coder->bytes);
-        return NULL;
+    const size_t n = coder_measure(code, &message);
+    unsigned char *bytes = calloc(1, n + spare_bytes);
+    if (bytes != NULL) {
+        coder_write(code, &message, bytes, n);
+        *ret_bytes = n + spare_bytes;
     }
-    *ret_bytes = coder->n;
-    return coder->bytes;
+    return bytes;
 }
 
 /* ---- Encoding and decoding queries ---- */
@@ -153,7 +86,7 @@ static void versions_question(struct coder *coder, struct replica_history *asked
     asked->n_max = size(coder, asked->n_max, ASKED_N_MAX);
     asked->bytes_max = size(coder, asked->bytes_max, ASKED_BYTES_MAX);
     flag(coder, &asked->gaps);
-    require(coder, asked->key_len > 0 && asked->n_max > 0);
+    coder_require(coder, asked->key_len > 0 && asked->n_max > 0);
 }
 
 static void changes_question(struct coder *coder, struct history_changes *asked, uint64_t revision)
@@ -166,7 +99,7 @@ static void changes_question(struct coder *coder, struct history_changes *asked,
     asked->held_bytes_max = size(coder, asked->held_bytes_max, SIZE_MAX);
     flag(coder, &asked->deletes_only);
     flag(coder, &asked->with_erased);
-    require(coder, asked->after < revision);
+    coder_require(coder, asked->after < revision);
     if (coder->reads && asked->bytes_max > ASKED_BYTES_MAX) {
         asked->bytes_max = ASKED_BYTES_MAX;
     }
@@ -176,8 +109,8 @@ static void page_question(struct coder *coder, struct history_changes *asked)
 {
     asked->keys_max = size(coder, asked->keys_max, ASKED_N_MAX);
     asked->detail = (enum history_detail)size(coder, asked->detail, HISTORY_VALUES);
-    require(coder, asked->keys_max > 0 && asked->with_erased && !asked->with_previous &&
-                       !asked->deletes_only);
+    coder_require(coder, asked->keys_max > 0 && asked->with_erased && !asked->with_previous &&
+                             !asked->deletes_only);
 }
 
 /* Allocates a query for revisions with `n_spans` key ranges. The rest of the message is copied into
@@ -188,7 +121,7 @@ static struct history_revisions *spans_make(struct coder *coder, size_t n_spans)
     const size_t left = bytes_left(&coder->reader);
     struct history_revisions *back =
         calloc(1, sizeof(*back) + n_spans * sizeof(back->spans[0]) + left);
-    require(coder, back != NULL);
+    coder_require(coder, back != NULL);
     if (back != NULL) {
         back->n_spans = n_spans;
         coder->reader.at = memcpy(&back->spans[n_spans], coder->reader.at, left);
@@ -201,7 +134,7 @@ static void revisions_question(struct coder *coder, struct history_changes *chan
 {
     const size_t n_spans = size(coder, coder->reads ? 0 : changes->back->n_spans,
                                 bytes_left(&coder->reader) / SPAN_BYTES_MIN);
-    if (coder->reads && is_sound(coder)) {
+    if (coder->reads && coder_is_sound(coder)) {
         changes->back = spans_make(coder, n_spans);
     }
     struct history_revisions *back = changes->back;
@@ -211,13 +144,13 @@ static void revisions_question(struct coder *coder, struct history_changes *chan
     word(coder, &back->before);
     back->n_max = size(coder, back->n_max, ASKED_N_MAX);
     flag(coder, &back->with_values);
-    require(coder, back->n_max > 0 && changes->bytes_max > 0);
+    coder_require(coder, back->n_max > 0 && changes->bytes_max > 0);
     for (struct history_span *span = back->spans; span < back->spans + n_spans; span++) {
         span->from = string(coder, span->from, &span->from_len, sizeof(changes->to));
         span->to = string(coder, span->to, &span->to_len, sizeof(changes->to));
-        require(coder, span == back->spans ||
-                           (span[-1].to_len > 0 && key_compare(span[-1].to, span[-1].to_len,
-                                                               span->from, span->from_len) <= 0));
+        coder_require(coder, span == back->spans || (span[-1].to_len > 0 &&
+                                                     key_compare(span[-1].to, span[-1].to_len,
+                                                                 span->from, span->from_len) <= 0));
     }
 }
 
@@ -272,12 +205,25 @@ static struct replica_operation *blank_operation_new(enum kind kind)
     return replica_changes_new("", 0, "", 0, 0, 0);
 }
 
-static void question(struct coder *coder, enum kind kind, struct replica_operation *operation,
-                     struct history_moment *moment)
+/* When decoding, it creates message->operation. */
+static void question(struct coder *coder, void *subject)
 {
+    struct message *message = subject;
+    struct history_moment *moment = &message->moment;
+    coder_require(coder, size(coder, FORMAT_VERSION, SIZE_MAX) == FORMAT_VERSION);
+    const enum kind kind =
+        (enum kind)size(coder, coder->reads ? 0 : kind_of(message->operation), KIND_INSTANT);
+    if (coder->reads && coder_is_sound(coder)) {
+        message->operation = blank_operation_new(kind);
+    }
+    struct replica_operation *operation = message->operation;
+    coder_require(coder, operation != NULL);
+    if (operation == NULL) {
+        return;
+    }
     word(coder, &moment->index);
     word(coder, &moment->revision);
-    require(coder, moment->revision < UINT64_MAX);
+    coder_require(coder, moment->revision < UINT64_MAX);
     if (kind == KIND_VERSIONS) {
         versions_question(coder, operation->history);
     } else if (kind == KIND_COPY) {
@@ -292,39 +238,25 @@ static void question(struct coder *coder, enum kind kind, struct replica_operati
     } else if (kind == KIND_PAGE) {
         page_question(coder, operation->changes);
     }
+    coder_require(coder, bytes_left(&coder->reader) == 0);
 }
 
 unsigned char *history_question_encode(struct replica_operation *operation,
                                        struct history_moment moment, size_t *ret_bytes)
 {
-    struct coder coder = {0};
-    (void)number(&coder, FORMAT_VERSION);
-    (void)number(&coder, kind_of(operation));
-    question(&coder, kind_of(operation), operation, &moment);
-    return written(&coder, ret_bytes);
+    return encode(question, (struct message){operation, moment}, 0, ret_bytes);
 }
 
 struct replica_operation *history_question_decode(const void *bytes, size_t n,
                                                   struct history_moment *ret_moment)
 {
-    struct coder coder = {.reads = true, .reader = bytes_reader_of(bytes, n)};
-    struct history_moment moment = {0};
-    require(&coder, number(&coder, 0) == FORMAT_VERSION);
-    const enum kind kind = (enum kind)size(&coder, 0, KIND_INSTANT);
-    if (!is_sound(&coder)) {
+    struct message message = {0};
+    if (!coder_read(question, &message, bytes, n)) {
+        replica_operation_free(message.operation);
         return NULL;
     }
-    struct replica_operation *operation = blank_operation_new(kind);
-    if (operation == NULL) {
-        return NULL;
-    }
-    question(&coder, kind, operation, &moment);
-    if (!is_sound(&coder) || bytes_left(&coder.reader) > 0) {
-        replica_operation_free(operation);
-        return NULL;
-    }
-    *ret_moment = moment;
-    return operation;
+    *ret_moment = message.moment;
+    return message.operation;
 }
 
 /* ---- Encoding and decoding answers ---- */
@@ -344,7 +276,7 @@ static void origin(struct coder *coder, struct history_authorship *found)
     string_within(coder, found->note, &found->note_len, sizeof(found->note));
     string_within(coder, found->user, &found->user_len, sizeof(found->user));
     string_within(coder, found->source.bytes, &n, n);
-    require(coder, n == sizeof(found->source.bytes));
+    coder_require(coder, n == sizeof(found->source.bytes));
 }
 
 static void version(struct coder *coder, struct history_version *found, bool with_value)
@@ -358,13 +290,11 @@ static void version(struct coder *coder, struct history_version *found, bool wit
     word(coder, &found->expires_ms);
     claims(coder, &found->claims);
     origin(coder, &found->authorship);
-    if (!with_value) {
+    if (with_value) {
+        found->value =
+            coder_string_owned(coder, found->value, &found->value_len, UINT32_MAX, CODER_VARINT);
+    } else {
         found->value_len = size(coder, found->value_len, UINT32_MAX);
-        return;
-    }
-    const void *value = string(coder, found->value, &found->value_len, UINT32_MAX);
-    if (coder->reads) {
-        found->value = joined(coder, value, found->value_len, "", 0);
     }
 }
 
@@ -377,12 +307,13 @@ static void versions_answer(struct coder *coder, struct replica_history *asked, 
     word(coder, &found->oldest);
     word(coder, &found->oldest_ms);
     version(coder, &found->later, false);
-    require(coder, found->oldest > 0);
+    coder_require(coder, found->oldest > 0);
     found->versions =
         items(coder, found->versions, &found->n, asked->n_max, sizeof(*found->versions));
-    for (size_t i = 0; i < found->n && is_sound(coder); i++) {
+    for (size_t i = 0; i < found->n && coder_is_sound(coder); i++) {
         version(coder, &found->versions[i], asked->bytes_max > 0);
-        require(coder, found->versions[i].revision > 0 && found->versions[i].revision < before);
+        coder_require(coder,
+                      found->versions[i].revision > 0 && found->versions[i].revision < before);
         before = found->versions[i].revision;
     }
 }
@@ -397,8 +328,13 @@ static void change(struct coder *coder, struct history_change *found, bool with_
         found->value_len = size(coder, found->value_len, UINT32_MAX);
     }
     if (coder->reads) {
-        const char *both = found->key =
-            joined(coder, key, found->key_len, value, with_value ? found->value_len : 0);
+        const size_t value_len = with_value ? found->value_len : 0;
+        char *both = malloc(found->key_len + value_len + 1);
+        coder_require(coder, both != NULL);
+        if (both != NULL) {
+            memcpy(mempcpy(both, key, found->key_len), value, value_len);
+        }
+        found->key = both;
         found->value = both != NULL && with_value ? both + found->key_len : NULL;
     }
     flag(coder, &found->deleted);
@@ -410,7 +346,7 @@ static void change(struct coder *coder, struct history_change *found, bool with_
     word(coder, &found->flags);
     word(coder, &found->expires_ms);
     claims(coder, &found->claims);
-    require(coder, found->key_len > 0);
+    coder_require(coder, found->key_len > 0);
 }
 
 static void previous(struct coder *coder, struct history_change *found, bool with_value)
@@ -419,7 +355,7 @@ static void previous(struct coder *coder, struct history_change *found, bool wit
     flag(coder, &has_one);
     if (coder->reads && has_one) {
         found->previous = calloc(1, sizeof(*found->previous));
-        require(coder, found->previous != NULL);
+        coder_require(coder, found->previous != NULL);
     }
     if (found->previous != NULL) {
         change(coder, found->previous, with_value);
@@ -465,26 +401,26 @@ static void changes_answer(struct coder *coder, struct history_changes *changes,
     changes->lacked_bytes = size(coder, changes->lacked_bytes, SIZE_MAX / 4);
     word(coder, &changes->upto);
     word(coder, &changes->oldest);
-    require(coder,
-            changes->upto <= revision &&
-                (changes->lacked_bytes == 0 || (changes->held_bytes_max != 0 &&
-                                                changes->lacked_bytes > changes->held_bytes_max)));
+    coder_require(coder,
+                  changes->upto <= revision && (changes->lacked_bytes == 0 ||
+                                                (changes->held_bytes_max != 0 &&
+                                                 changes->lacked_bytes > changes->held_bytes_max)));
     changes->changes = items(coder, changes->changes, &changes->n,
                              is_by_key ? changes->keys_max : SIZE_MAX, sizeof(*changes->changes));
-    require(coder, !changes->is_cut || (is_by_key && changes->n > 0));
-    for (size_t i = 0; i < changes->n && is_sound(coder); i++) {
+    coder_require(coder, !changes->is_cut || (is_by_key && changes->n > 0));
+    for (size_t i = 0; i < changes->n && coder_is_sound(coder); i++) {
         struct history_change *found = &changes->changes[i];
         change(coder, found, true);
         if (changes->with_previous || is_by_key) {
             previous(coder, found, !is_by_key || changes->detail == HISTORY_VALUES);
         }
-        if (coder->reads && is_sound(coder)) {
-            require(coder, was_asked(changes, found) && found->revision <= revision);
-            require(coder,
-                    !is_ordered || (found->revision >= least && found->revision <= changes->upto));
-            require(coder, !is_by_key || i == 0 ||
-                               key_compare(found[-1].key, found[-1].key_len, found->key,
-                                           found->key_len) < 0);
+        if (coder->reads && coder_is_sound(coder)) {
+            coder_require(coder, was_asked(changes, found) && found->revision <= revision);
+            coder_require(coder, !is_ordered || (found->revision >= least &&
+                                                 found->revision <= changes->upto));
+            coder_require(coder, !is_by_key || i == 0 ||
+                                     key_compare(found[-1].key, found[-1].key_len, found->key,
+                                                 found->key_len) < 0);
             least = is_by_key ? least : found->revision;
         }
     }
@@ -497,7 +433,7 @@ static void revisions_answer(struct coder *coder, struct history_revisions *back
     word(coder, &back->oldest_ms);
     back->revisions =
         items(coder, back->revisions, &back->n, back->n_max, sizeof(*back->revisions));
-    for (size_t i = 0; i < back->n && is_sound(coder); i++) {
+    for (size_t i = 0; i < back->n && coder_is_sound(coder); i++) {
         struct history_revision *found = &back->revisions[i];
         word(coder, &found->revision);
         word(coder, &found->time_ms);
@@ -505,33 +441,33 @@ static void revisions_answer(struct coder *coder, struct history_revisions *back
         found->first = size(coder, found->first, n_changes);
         found->n = size(coder, found->n, n_changes - found->first);
         found->n_left_out = size(coder, found->n_left_out, UINT32_MAX);
-        require(coder, found->revision < before);
+        coder_require(coder, found->revision < before);
         before = found->revision;
     }
-    require(coder, back->next <= before);
+    coder_require(coder, back->next <= before);
 }
 
 static void instant_answer(struct coder *coder, struct history_instant *found, uint64_t revision)
 {
     word(coder, &found->early);
     word(coder, &found->late);
-    require(coder, found->early <= revision && found->late <= revision);
+    coder_require(coder, found->early <= revision && found->late <= revision);
 }
 
 static void copy_answer(struct coder *coder, struct history_copy *copy)
 {
     cursor(coder, copy);
     flag(coder, &copy->is_last);
-    const void *piece = string(coder, copy->bytes, &copy->n, SIZE_MAX);
-    if (coder->reads) {
-        copy->bytes = joined(coder, piece, copy->n, "", 0);
-    }
+    copy->bytes = coder_string_owned(coder, copy->bytes, &copy->n, SIZE_MAX, CODER_VARINT);
 }
 
-static void answer(struct coder *coder, struct replica_operation *operation, uint64_t revision)
+static void answer(struct coder *coder, void *subject)
 {
+    const struct message *message = subject;
+    struct replica_operation *operation = message->operation;
+    const uint64_t revision = message->moment.revision;
     const enum kind kind = kind_of(operation);
-    require(coder, number(coder, FORMAT_VERSION) == FORMAT_VERSION);
+    coder_require(coder, size(coder, FORMAT_VERSION, SIZE_MAX) == FORMAT_VERSION);
     if (kind == KIND_VERSIONS) {
         versions_answer(coder, operation->history, revision);
     } else if (kind == KIND_COPY) {
@@ -544,28 +480,24 @@ static void answer(struct coder *coder, struct replica_operation *operation, uin
     if (kind == KIND_REVISIONS) {
         revisions_answer(coder, operation->changes->back, operation->changes->n);
     }
+    coder_require(coder, bytes_left(&coder->reader) == SEAL_BYTES);
 }
 
 unsigned char *history_answer_encode(struct replica_operation *operation, size_t *ret_bytes)
 {
-    struct coder coder = {0};
-    answer(&coder, operation, 0);
-    size_t n = 0;
-    unsigned char *bytes = written(&coder, &n);
-    if (bytes == NULL || !array_resize(&bytes, n + SEAL_BYTES)) {
-        free(bytes);
-        return NULL;
+    unsigned char *bytes =
+        encode(answer, (struct message){.operation = operation}, SEAL_BYTES, ret_bytes);
+    if (bytes != NULL) {
+        const size_t n = *ret_bytes - SEAL_BYTES;
+        bytes_little_endian_put(bytes + n, XXH3_64bits(bytes, n), SEAL_BYTES);
     }
-    bytes_little_endian_put(bytes + n, XXH3_64bits(bytes, n), SEAL_BYTES);
-    *ret_bytes = n + SEAL_BYTES;
     return bytes;
 }
 
 bool history_answer_decode(const void *bytes, size_t n, struct history_moment moment,
                            struct replica_operation *operation)
 {
-    struct coder coder = {.reads = true, .reader = bytes_reader_of(bytes, n)};
-    answer(&coder, operation, moment.revision);
-    return is_sound(&coder) && bytes_left(&coder.reader) == SEAL_BYTES &&
-           bytes_get(&coder.reader, SEAL_BYTES) == XXH3_64bits(bytes, n - SEAL_BYTES);
+    return coder_read(answer, &(struct message){operation, moment}, bytes, n) &&
+           bytes_little_endian_get((const char *)bytes + n - SEAL_BYTES, SEAL_BYTES) ==
+               XXH3_64bits(bytes, n - SEAL_BYTES);
 }

@@ -44,9 +44,10 @@ static void drop_former_members(struct replica *replica)
 
 static void reach_ask(struct replica *replica, const struct history_reach *reach)
 {
-    const uint64_t zero = 0;
-    history_sharing_send(replica, MESSAGES_REACH_WANTED, reach->id, replica->run, 0, &zero, 1, NULL,
-                         0);
+    history_sharing_send(
+        replica,
+        (struct messages_envelope){MESSAGES_REACH_WANTED, reach->id, replica->run, 0, NULL}, NULL,
+        0, NULL, 8);
 }
 
 static void reach_await(struct replica *replica, struct history_reach *reach)
@@ -103,20 +104,21 @@ static struct history_reach own_reach(const struct replica *replica)
                                   .is_in_trouble = is_in_trouble};
 }
 
-void history_reach_tell(struct replica *replica, raft_id to, uint64_t run)
+void history_reach_tell(struct replica *replica, const struct messages_frame *frame)
 {
     const struct history_reach own = own_reach(replica);
     const uint64_t words[] = {own.oldest, own.wanted, own.is_in_trouble};
-    history_sharing_send(replica, MESSAGES_REACH, to, run, 0, words, 3, NULL, 0);
+    history_sharing_send(replica, messages_reply(frame, MESSAGES_REACH), words, 3, NULL, 0);
 }
 
-void history_reach_receive(struct replica *replica, raft_id from, struct bytes_reader frame)
+void history_reach_receive(struct replica *replica, const struct messages_frame *frame)
 {
-    struct history_reach *reach = reach_find(replica->sharing, from);
-    const uint64_t oldest = bytes_get(&frame, 8), wanted = bytes_get(&frame, 8);
-    const bool is_in_trouble = bytes_get(&frame, 8) != 0;
-    if (reach != NULL && !frame.failed) {
-        *reach = (struct history_reach){.id = from,
+    struct bytes_reader payload = bytes_reader_of(frame->payload, frame->bytes);
+    struct history_reach *reach = reach_find(replica->sharing, frame->from);
+    const uint64_t oldest = bytes_get(&payload, 8), wanted = bytes_get(&payload, 8);
+    const bool is_in_trouble = bytes_get(&payload, 8) != 0;
+    if (reach != NULL && !payload.failed) {
+        *reach = (struct history_reach){.id = frame->from,
                                         .state = SHARING_REACH_KNOWN,
                                         .oldest = oldest,
                                         .wanted = wanted,

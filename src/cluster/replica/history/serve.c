@@ -24,8 +24,8 @@ struct history_errand {
     struct history_lookup lookup;
     struct history_errand *next;
     enum { ERRAND_WAITS, ERRAND_LOOKS, ERRAND_ANSWERS, ERRAND_OVER } state;
-    raft_id from;
-    uint64_t run, number, stamp;
+    struct messages_envelope reply;
+    uint64_t stamp;
     struct history_moment moment;
     uint64_t asked_ms; /* When the member last asked for a part */
     size_t part_bytes_max;
@@ -35,16 +35,16 @@ struct history_errand {
     size_t answer_bytes;
 };
 
-static void refuse(struct replica *replica, raft_id to, uint64_t run, uint64_t number,
-                   uint64_t offset, int status)
+static void refuse(struct replica *replica, struct messages_envelope reply, uint64_t offset,
+                   int status)
 {
     const uint64_t words[] = {(uint64_t)-status, 0, 0, offset, 0};
-    history_sharing_send(replica, MESSAGES_PART, to, run, number, words, 5, NULL, 0);
+    history_sharing_send(replica, reply, words, 5, NULL, 0);
 }
 
 static void errand_refuse(struct replica *replica, struct history_errand *errand, int status)
 {
-    refuse(replica, errand->from, errand->run, errand->number, 0, status);
+    refuse(replica, errand->reply, 0, status);
     errand->state = ERRAND_OVER;
 }
 
@@ -53,8 +53,7 @@ static void part_send(struct replica *replica, struct history_errand *errand, si
     const size_t left = errand->answer_bytes - offset;
     const size_t n = left < errand->part_bytes_max ? left : errand->part_bytes_max;
     const uint64_t words[] = {0, errand->stamp, errand->answer_bytes, offset, n};
-    history_sharing_send(replica, MESSAGES_PART, errand->from, errand->run, errand->number, words,
-                         5, errand->answer + offset, n);
+    history_sharing_send(replica, errand->reply, words, 5, errand->answer + offset, n);
     errand->state = n == left ? ERRAND_OVER : ERRAND_ANSWERS;
 }
 
@@ -99,34 +98,33 @@ static struct history_errand *errand_new(const void *question, size_t bytes)
     return errand;
 }
 
-void history_serve_receive(struct replica *replica, raft_id from, uint64_t run, uint64_t number,
-                           struct bytes_reader frame)
+void history_serve_receive(struct replica *replica, const struct messages_frame *frame)
 {
-    const uint64_t offset = bytes_get(&frame, 8), part_bytes_max = bytes_get(&frame, 8);
-    const uint64_t bytes = bytes_get(&frame, 8);
-    const void *question = bytes_take(&frame, bytes);
-    if (frame.failed || part_bytes_max == 0) {
+    const struct messages_envelope reply = messages_reply(frame, MESSAGES_PART);
+    struct bytes_reader payload = bytes_reader_of(frame->payload, frame->bytes);
+    const uint64_t offset = bytes_get(&payload, 8), part_bytes_max = bytes_get(&payload, 8);
+    const uint64_t bytes = bytes_get(&payload, 8);
+    const void *question = bytes_take(&payload, bytes);
+    if (payload.failed || part_bytes_max == 0) {
         return;
     }
     struct history_errand **link = &replica->sharing->errands, *errand;
     size_t n = 0;
     for (; (errand = *link) != NULL; link = &errand->next, n++) {
-        if (errand->from == from && errand->run == run && errand->number == number) {
+        if (messages_answers(&errand->reply, frame)) {
             break;
         }
     }
     if (errand == NULL && (offset != 0 || n >= ERRANDS_MAX)) {
-        refuse(replica, from, run, number, offset, REPLICA_BUSY);
+        refuse(replica, reply, offset, REPLICA_BUSY);
         return;
     }
     if (errand == NULL) {
         if ((errand = *link = errand_new(question, bytes)) == NULL) {
-            refuse(replica, from, run, number, offset, REPLICA_INVALID);
+            refuse(replica, reply, offset, REPLICA_INVALID);
             return;
         }
-        errand->from = from;
-        errand->run = run;
-        errand->number = number;
+        errand->reply = reply;
         errand->stamp = replica->run + ++replica->sharing->stamp;
     }
     errand->asked_ms = replica_now_ms(replica);

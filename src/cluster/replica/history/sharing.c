@@ -15,7 +15,6 @@ int history_sharing_open(struct history_sharing *sharing)
 void history_sharing_close(struct history_sharing *sharing)
 {
     inbox_free(sharing->landing);
-    messages_batch_free(&sharing->batch);
 }
 
 bool history_sharing_is_possible(const struct replica *replica)
@@ -23,43 +22,29 @@ bool history_sharing_is_possible(const struct replica *replica)
     return !replica->sharing->has_ended && !replica->has_wrong_data;
 }
 
-void history_sharing_send(struct replica *replica, enum messages_kind kind, raft_id to,
-                          uint64_t run, uint64_t number, const uint64_t *words, size_t n_words,
-                          const void *bytes, size_t n)
+void history_sharing_send(struct replica *replica, struct messages_envelope envelope,
+                          const uint64_t *words, size_t n_words, const void *bytes, size_t n)
 {
-    struct messages_batch *batch = &replica->sharing->batch;
-    messages_batch_begin(batch, kind, run);
-    if (replica->sharing->has_ended) {
-        return;
+    if (!replica->sharing->has_ended) {
+        (void)messages_words_send(&replica->driver, envelope, words, n_words, bytes, n);
     }
-    unsigned char *frame = messages_batch_add(batch, number, 8 * n_words + n);
-    if (frame == NULL) {
-        return;
-    }
-    struct bytes_writer writer = bytes_writer_of(frame, 8 * n_words + n);
-    for (size_t i = 0; i < n_words; i++) {
-        bytes_put(&writer, words[i], 8);
-    }
-    bytes_put_string(&writer, bytes, n);
-    (void)messages_batch_send(batch, &replica->driver, to);
 }
 
 void history_sharing_receive(struct replica *replica, const struct messages_frame *frame)
 {
-    const struct bytes_reader reader = bytes_reader_of(frame->payload, frame->bytes);
     if (replica->sharing->has_ended || replica->has_wrong_data || !agreement_allows_copy(replica) ||
         frame->from == replica->identity.raft_id ||
         driver_server_find(&replica->driver, frame->from) == NULL) {
         return;
     }
     if (frame->kind == MESSAGES_REACH_WANTED) {
-        history_reach_tell(replica, frame->from, frame->run);
+        history_reach_tell(replica, frame);
     } else if (frame->kind == MESSAGES_PART_WANTED) {
-        history_serve_receive(replica, frame->from, frame->run, frame->number, reader);
+        history_serve_receive(replica, frame);
     } else if (frame->run == replica->run && frame->kind == MESSAGES_REACH) {
-        history_reach_receive(replica, frame->from, reader);
+        history_reach_receive(replica, frame);
     } else if (frame->run == replica->run) {
-        history_ask_receive(replica, frame->from, frame->number, reader);
+        history_ask_receive(replica, frame);
     }
 }
 

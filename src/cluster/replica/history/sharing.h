@@ -80,11 +80,10 @@ struct history_reach {
 void history_reach_survey(struct replica *replica);
 /* Records that a request to the member `id` has timed out. */
 void history_reach_doubt(struct replica *replica, raft_id id);
-/* Answers a MESSAGES_REACH_WANTED frame: tells the member `to` how far back the local history
- * reaches. */
-void history_reach_tell(struct replica *replica, raft_id to, uint64_t run);
+/* Answers a MESSAGES_REACH_WANTED frame: tells how far back the local history reaches. */
+void history_reach_tell(struct replica *replica, const struct messages_frame *frame);
 /* Stores the report from a MESSAGES_REACH frame. */
-void history_reach_receive(struct replica *replica, raft_id from, struct bytes_reader frame);
+void history_reach_receive(struct replica *replica, const struct messages_frame *frame);
 /* Asks again those members that have not reported, and marks them as silent after a timeout. */
 void history_reach_tick(struct replica *replica);
 
@@ -117,8 +116,7 @@ struct history_asking {
 /* Sends the question to the member `to`. asking->done is called later, never from within this call.
  */
 void history_ask(struct replica *replica, struct history_asking *asking, raft_id to);
-void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
-                         struct bytes_reader frame);
+void history_ask_receive(struct replica *replica, const struct messages_frame *frame);
 void history_ask_tick(struct replica *replica);
 void history_ask_abandon(struct replica *replica);
 
@@ -129,8 +127,7 @@ void history_ask_abandon(struct replica *replica);
 
 /* Handles a MESSAGES_PART_WANTED frame: queues a new question, or sends the requested part of an
  * answer that is ready. */
-void history_serve_receive(struct replica *replica, raft_id from, uint64_t run, uint64_t number,
-                           struct bytes_reader frame);
+void history_serve_receive(struct replica *replica, const struct messages_frame *frame);
 /* Frees finished questions, and passes the next waiting one to the local history. */
 void history_serve_turn(struct replica *replica);
 
@@ -225,7 +222,6 @@ void history_repairer_tick(struct replica *replica);
 /* The state of all parts above. To initialize it, zero it and call history_sharing_open(). */
 struct history_sharing {
     bool has_ended;
-    struct messages_batch batch;
     struct inbox *landing; /* Finished lookups on their way to the Raft loop (lookup.c) */
 
     struct history_reach reaches[REPLICA_MEMBERS_MAX]; /* One for each other member (reach.c) */
@@ -254,11 +250,9 @@ int history_sharing_open(struct history_sharing *sharing);
 void history_sharing_close(struct history_sharing *sharing);
 /* Whether this node may send history requests to other members. */
 bool history_sharing_is_possible(const struct replica *replica);
-/* Sends one frame to the member `to`: first `words` as u64 fields, then the `n` bytes at `bytes`.
- * The frame may be lost without notice. */
-void history_sharing_send(struct replica *replica, enum messages_kind kind, raft_id to,
-                          uint64_t run, uint64_t number, const uint64_t *words, size_t n_words,
-                          const void *bytes, size_t n);
+/* Like messages_words_send(), but sends nothing after history_sharing_abandon(). */
+void history_sharing_send(struct replica *replica, struct messages_envelope envelope,
+                          const uint64_t *words, size_t n_words, const void *bytes, size_t n);
 /* Handles a received frame of one of the four kinds listed at the top of this file. */
 void history_sharing_receive(struct replica *replica, const struct messages_frame *frame);
 /* Advances all lookups, queries, copies and repairs. Call it once in each iteration of the Raft

@@ -97,40 +97,28 @@ uint64_t timekeeper_unix_ms(struct replica *replica)
     return time_ms + (uint64_t)state_clock(replica->state)->unix_ahead_ms;
 }
 
-void timekeeper_close(struct timekeeper *timekeeper)
-{
-    messages_batch_free(&timekeeper->batch);
-}
-
 /* ---- Sending the time to the members, and receiving their answers ---- */
 
-static void time_send(struct messages_batch *batch, struct driver *driver, raft_id to, uint64_t run,
-                      uint64_t number, size_t bytes, uint64_t time_ms)
+static void question_send(struct replica *replica, raft_id to, uint64_t machine_ms)
 {
-    messages_batch_begin(batch, MESSAGES_CLOCK, run);
-    unsigned char *frame = messages_batch_add(batch, number, bytes);
-    if (frame == NULL) {
-        return;
-    }
-    bytes_little_endian_put(frame, time_ms, 8);
-    if (bytes == ANSWER_BYTES) {
-        bytes_little_endian_put(frame + 8, clock_wall_ms(), 8);
-    }
-    (void)messages_batch_send(batch, driver, to);
+    const uint64_t time_ms = time_of(replica, clocks_read());
+    (void)messages_words_send(
+        &replica->driver,
+        (struct messages_envelope){MESSAGES_CLOCK, to, replica->run, machine_ms, NULL}, &time_ms, 1,
+        NULL, 0);
 }
 
-static void frame_send(struct replica *replica, raft_id to, uint64_t run, uint64_t number,
-                       size_t bytes)
+static void answer_send(struct driver *driver, const struct messages_frame *question,
+                        uint64_t time_ms)
 {
-    time_send(&replica->timekeeper->batch, &replica->driver, to, run, number, bytes,
-              time_of(replica, clocks_read()));
+    const uint64_t words[] = {time_ms, clock_wall_ms()};
+    (void)messages_words_send(driver, messages_reply(question, MESSAGES_CLOCK), words, 2, NULL, 0);
 }
 
-void timekeeper_answer_bare(struct messages_batch *batch, struct driver *driver,
-                            const struct messages_frame *frame)
+void timekeeper_answer_bare(struct driver *driver, const struct messages_frame *frame)
 {
     if (frame->bytes == QUESTION_BYTES) {
-        time_send(batch, driver, frame->from, frame->run, frame->number, ANSWER_BYTES, 0);
+        answer_send(driver, frame, 0);
     }
 }
 
@@ -140,7 +128,7 @@ static void members_tell(struct replica *replica, struct expiry_reading now)
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct raft_server *server = &configuration->servers[i];
         if (server->id != replica->identity.raft_id && server->role != RAFT_SPARE) {
-            frame_send(replica, server->id, replica->run, now.machine_ms, QUESTION_BYTES);
+            question_send(replica, server->id, now.machine_ms);
         }
     }
 }
@@ -148,7 +136,7 @@ static void members_tell(struct replica *replica, struct expiry_reading now)
 void timekeeper_tell(struct replica *replica, raft_id member)
 {
     if (timekeeper_is_ready(replica)) {
-        frame_send(replica, member, replica->run, machine_now_ms(), QUESTION_BYTES);
+        question_send(replica, member, machine_now_ms());
     }
 }
 
@@ -174,7 +162,7 @@ void timekeeper_receive(struct replica *replica, const struct messages_frame *fr
         if (time_ms != 0) {
             expiry_clock_told(&timekeeper->clock, now, frame->term, time_ms);
         }
-        frame_send(replica, frame->from, frame->run, frame->number, ANSWER_BYTES);
+        answer_send(&replica->driver, frame, time_of(replica, clocks_read()));
     } else if (frame->bytes == ANSWER_BYTES && frame->run == replica->run) {
         const uint64_t wall_ms = bytes_little_endian_get(frame->payload + 8, 8);
         *find_answer_slot(timekeeper, frame->from) = (struct timekeeper_answer){

@@ -49,7 +49,6 @@ struct timekeeper {
     raft_index removing; /* The same for the removals of expired API tokens (token_expiry.h) */
     uint64_t imported;   /* state_import.ended at the last COMMAND_CLOCK */
     struct timekeeper_answer answers[STATE_MEMBERS_MAX];
-    struct messages_batch batch;
 };
 
 /* The timestamp of a new log entry, by the cluster's clock and as a Unix time. */
@@ -61,7 +60,6 @@ struct timekeeper_time {
  * does this regularly. Also call it once at the node's start, before the history (the archive of
  * past changes) is opened. */
 void timekeeper_publish(struct replica *replica);
-void timekeeper_close(struct timekeeper *timekeeper);
 /* Does the leader's periodic work when it is due, and publishes the time. Call it once in each
  * iteration of the Raft loop. */
 void timekeeper_turn(struct replica *replica);
@@ -73,8 +71,7 @@ void timekeeper_tell(struct replica *replica, raft_id member);
 void timekeeper_receive(struct replica *replica, const struct messages_frame *frame);
 /* Answers a MESSAGES_CLOCK frame on a node that has no state (stateless_voter.h). Such a node does
  * not keep the cluster's time, and reports only its wall clock. */
-void timekeeper_answer_bare(struct messages_batch *batch, struct driver *driver,
-                            const struct messages_frame *frame);
+void timekeeper_answer_bare(struct driver *driver, const struct messages_frame *frame);
 
 /* Returns the cluster's time as Unix time, on any member. A node that does not know it yet returns
  * its wall clock. */

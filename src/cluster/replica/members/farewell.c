@@ -8,23 +8,15 @@
 #include "cluster/replica/messages/forward/client.h"
 #include "cluster/replica/replica_private.h"
 
-#include <stdlib.h>
-
 /* A member that hears a leader this many election timeouts after the farewell was not removed. */
 #define STAYS_TIMEOUTS 2
 
 static void frame_send(struct replica *replica, enum messages_kind kind, raft_id to)
 {
-    struct messages_batch *batch = calloc(1, sizeof(*batch));
-    if (batch == NULL) {
-        return;
-    }
-    messages_batch_begin(batch, kind, replica->run);
     /* The frame has no content, but the transport needs a payload. */
-    if (messages_batch_add(batch, 1, 1) != NULL) {
-        messages_batch_send(batch, &replica->driver, to);
-    }
-    free(batch);
+    (void)messages_words_send(&replica->driver,
+                              (struct messages_envelope){kind, to, replica->run, 1, NULL}, NULL, 0,
+                              NULL, 1);
 }
 
 /* ---- On the leader ---- */

@@ -198,15 +198,9 @@ static void bid_send(struct replica *replica, raft_id leader, uint64_t now)
                                      [BID_STEADY_MS] = now - own->unsteady_ms,
                                      [BID_PRESENT_MS] = now - own->away_ms,
                                      [BID_CHOOSES] = is_chosen(replica, leader)};
-    messages_batch_begin(&own->batch, MESSAGES_BID, replica->run);
-    unsigned char *frame = messages_batch_add(&own->batch, 0, sizeof(bid));
-    if (frame == NULL) {
-        return;
-    }
-    for (size_t i = 0; i < BID_WORDS; i++) {
-        bytes_little_endian_put(frame + 8 * i, bid[i], 8);
-    }
-    (void)messages_batch_send(&own->batch, &replica->driver, leader);
+    (void)messages_words_send(
+        &replica->driver, (struct messages_envelope){MESSAGES_BID, leader, replica->run, 0, NULL},
+        bid, BID_WORDS, NULL, 0);
 }
 
 void priority_turn(struct replica *replica)

@@ -44,7 +44,6 @@ struct priority_state {
     /* How often this node has recently handed over for a priority, and when it last did. */
     unsigned n_handovers;
     uint64_t handed_over_ms;
-    struct messages_batch batch;
 };
 
 /* Returns the member's priority in the member table, or 0. */

@@ -5,27 +5,14 @@
 #include "cluster/replica/replica_private.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* Sends a request or an answer. Both carry this node's release. If one is lost, the leader asks
- * again in its next `round`, an election timeout later. `address` may be NULL; a joining node needs
- * it to answer, because it has no configuration yet. */
-static void frame_send(struct replica *replica, enum messages_kind kind, raft_id to,
-                       const char *address, uint64_t run, uint64_t round)
+ * again in its next round, an election timeout later. */
+static void release_send(struct replica *replica, struct messages_envelope envelope)
 {
-    struct messages_batch *batch = calloc(1, sizeof(*batch));
-    if (batch == NULL) {
-        return;
-    }
-    const size_t bytes = strlen(replica->options.version) + 1;
-    messages_batch_begin(batch, kind, run);
-    unsigned char *frame = messages_batch_add(batch, round, bytes);
-    if (frame != NULL) {
-        memcpy(frame, replica->options.version, bytes);
-        messages_batch_send_at(batch, &replica->driver, to, address);
-    }
-    free(batch);
+    const char *release = replica->options.version;
+    (void)messages_words_send(&replica->driver, envelope, NULL, 0, release, strlen(release) + 1);
 }
 
 static struct release_asked *asked_find(struct releases *releases, raft_id id)
@@ -54,14 +41,17 @@ const char *releases_ask(struct replica *replica, raft_id id)
     const struct release_asked *asked = asked_find(releases, id);
     if (asked == NULL && releases->n_asked < STATE_MEMBERS_MAX) {
         releases->asked[releases->n_asked++] = (struct release_asked){.id = id};
-        frame_send(replica, MESSAGES_RELEASE_WANTED, id, NULL, replica->run, releases->round);
+        release_send(replica, (struct messages_envelope){MESSAGES_RELEASE_WANTED, id, replica->run,
+                                                         releases->round, NULL});
     }
     return asked != NULL && asked->release[0] != '\0' ? asked->release : NULL;
 }
 
 void releases_question_receive(struct replica *replica, const struct messages_frame *frame)
 {
-    frame_send(replica, MESSAGES_RELEASE, frame->from, frame->address, frame->run, frame->number);
+    /* A joining node needs the address, because it has no configuration yet. */
+    release_send(replica, (struct messages_envelope){MESSAGES_RELEASE, frame->from, frame->run,
+                                                     frame->number, frame->address});
 }
 
 void releases_answer_receive(struct replica *replica, const struct messages_frame *frame)

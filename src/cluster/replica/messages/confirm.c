@@ -52,14 +52,9 @@ static struct confirm_peer *peer_of(struct replica *replica, raft_id id)
 static void frame_send(struct replica *replica, enum messages_kind kind, raft_id to,
                        raft_index index)
 {
-    struct messages_batch *batch = calloc(1, sizeof(*batch));
-    if (batch != NULL) {
-        messages_batch_begin(batch, kind, replica->run);
-        if (messages_batch_add(batch, index, sizeof(uint64_t)) != NULL) {
-            messages_batch_send(batch, &replica->driver, to);
-        }
-    }
-    free(batch);
+    (void)messages_words_send(&replica->driver,
+                              (struct messages_envelope){kind, to, replica->run, index, NULL}, NULL,
+                              0, NULL, 8);
 }
 
 /* ---- Flushing this node's state, and confirming that to the members that ask ---- */

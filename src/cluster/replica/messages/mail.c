@@ -42,9 +42,8 @@ struct errand {
     /* Must be first: replica_operation_free frees the whole struct. */
     struct replica_operation operation;
     struct replica_change change;
-    raft_id from;
+    struct messages_envelope reply;
     char address[256];
-    uint64_t run, number;
 };
 
 int mail_open(struct mail *mail)
@@ -70,7 +69,6 @@ void mail_close(struct mail *mail)
 {
     questions_free(mail->questions);
     questions_free(mail->check_questions);
-    messages_batch_free(&mail->batch);
 }
 
 struct inbox *replica_questions(const struct replica *replica)
@@ -109,12 +107,13 @@ static int letter_send(struct replica *replica, struct replica_operation *operat
     if (has_room(mail, to)) {
         letter = malloc(sizeof(*letter));
     }
-    messages_batch_begin(&mail->batch, MESSAGES_LETTER, replica->run);
     if (letter == NULL) {
         return REPLICA_BUSY;
     }
-    if (!mail_encode(&mail->batch, ++mail->number, operation) ||
-        !messages_batch_send(&mail->batch, &replica->driver, to)) {
+    if (!messages_send(
+            &replica->driver,
+            (struct messages_envelope){MESSAGES_LETTER, to, replica->run, ++mail->number, NULL},
+            mail_code, operation)) {
         free(letter);
         return operation->type == REPLICA_ASK ? REPLICA_UNREACHABLE : REPLICA_BUSY;
     }
@@ -200,20 +199,14 @@ static void letter_give_up(struct replica *replica, struct letter **link)
                                                           : REPLICA_UNKNOWN);
 }
 
-static struct raft_buffer buffer_of(const struct messages_frame *frame)
-{
-    return (struct raft_buffer){(void *)(uintptr_t)frame->payload, frame->bytes};
-}
-
 void mail_reply_receive(struct replica *replica, const struct messages_frame *frame)
 {
-    const struct raft_buffer buffer = buffer_of(frame);
     struct letter **link = &replica->mail->letters;
     while (*link != NULL && ((*link)->number != frame->number || (*link)->to != frame->from)) {
         link = &(*link)->next;
     }
     if (*link == NULL || frame->run != replica->run ||
-        !mail_reply_decode(&buffer, (*link)->operation)) {
+        !mail_reply_decode(frame, (*link)->operation)) {
         return;
     }
     const int status = (*link)->operation->status;
@@ -263,12 +256,10 @@ void mail_abandon(struct replica *replica)
 static void errand_reply(struct replica *replica, struct replica_operation *operation)
 {
     const struct errand *errand = container_of(operation, struct errand, operation);
-    struct mail *mail = replica->mail;
-    messages_batch_begin(&mail->batch, MESSAGES_REPLY, errand->run);
-    if (!replica->driver.closing && mail_encode(&mail->batch, errand->number, operation)) {
-        messages_batch_send_at(&mail->batch, &replica->driver, errand->from, errand->address);
+    if (!replica->driver.closing) {
+        (void)messages_send(&replica->driver, errand->reply, mail_code, operation);
     }
-    mail->n_errands--;
+    replica->mail->n_errands--;
     replica_operation_free(operation);
 }
 
@@ -278,7 +269,7 @@ static void errand_reply(struct replica *replica, struct replica_operation *oper
 static int errand_admit(struct replica *replica, const struct errand *errand)
 {
     const struct replica_operation *operation = &errand->operation;
-    if (driver_server_find(&replica->driver, errand->from) == NULL) {
+    if (driver_server_find(&replica->driver, errand->reply.to) == NULL) {
         return REPLICA_NO_LEADER;
     }
     if (replica->mail->n_errands > ERRANDS_MAX ||
@@ -290,16 +281,14 @@ static int errand_admit(struct replica *replica, const struct errand *errand)
 
 void mail_letter_receive(struct replica *replica, const struct messages_frame *frame)
 {
-    const struct raft_buffer buffer = buffer_of(frame);
     struct errand *errand = calloc(1, sizeof(*errand));
-    if (errand == NULL || !mail_letter_decode(&buffer, &errand->operation, &errand->change)) {
+    if (errand == NULL || !mail_letter_decode(frame, &errand->operation, &errand->change)) {
         free(errand);
         return;
     }
-    errand->from = frame->from;
+    errand->reply = (struct messages_envelope){MESSAGES_REPLY, frame->from, frame->run,
+                                               frame->number, errand->address};
     snprintf(errand->address, sizeof(errand->address), "%s", frame->address);
-    errand->run = frame->run;
-    errand->number = frame->number;
     replica->mail->n_errands++;
 
     struct replica_operation *operation = &errand->operation;

@@ -23,7 +23,6 @@ struct mail {
     struct inbox *questions; /* Received questions: see replica_questions() */
     struct inbox *check_questions;
     size_t n_errands; /* Received requests that have no reply yet */
-    struct messages_batch batch;
 };
 
 /* Creates the inboxes. Returns 0, or -1 if out of memory or descriptors. Call mail_close in either

@@ -1,15 +1,14 @@
 /* Encodes and decodes requests to one member, and their replies. mail_codec.h has the format. */
 #include "cluster/replica/messages/mail_codec.h"
 
-#include "base/bytes.h"
+#include "base/number.h"
 #include "cluster/replica/operation_private.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* The fixed part of a frame, without the message or the strings. */
-#define QUESTION_BYTES 24
-#define CHANGE_BYTES   40
+/* The frame of a change always has this size. Zeros fill it after the strings. */
+#define CHANGE_BYTES (40 + sizeof(struct replica_change))
 
 enum { FLAG_OBSERVER = 1, FLAG_FORCE = 2, FLAG_OWN = 4, FLAG_BEGUN = 8, FLAG_IF_MEMBER = 16 };
 
@@ -19,139 +18,102 @@ static const enum replica_operation_type types[] = {
     REPLICA_TRANSFER, REPLICA_PROMOTE, REPLICA_DEMOTE};
 #define N_TYPES (sizeof(types) / sizeof(types[0]))
 
-#define TEXT(name) offsetof(struct replica_change, name), sizeof(((struct replica_change *)0)->name)
-static const struct {
-    size_t at, bytes;
-} texts[] = {{TEXT(name)},
-             {TEXT(detail)},
-             {TEXT(join.name)},
-             {TEXT(join.http_address)},
-             {TEXT(join.raft_address)},
-             {TEXT(join.etcd_address)},
-             {TEXT(join.version)}};
-#define N_TEXTS (sizeof(texts) / sizeof(texts[0]))
-
-static void change_write(unsigned char *frame, const struct replica_change *change)
+/* Passes a string with its NUL. `text` has `size` bytes. */
+static void text_code(struct coder *coder, char *text, size_t size)
 {
-    const unsigned flags = (change->join.observer ? FLAG_OBSERVER : 0) |
-                           (change->force ? FLAG_FORCE : 0) | (change->is_own ? FLAG_OWN : 0) |
-                           (change->is_begun ? FLAG_BEGUN : 0) |
-                           (change->join.if_member ? FLAG_IF_MEMBER : 0);
-    bytes_little_endian_put(frame + 16, flags, 8);
-    bytes_little_endian_put(frame + 24, change->join.incarnation, 8);
-    bytes_little_endian_put(frame + 32, change->leader_id, 8);
-    char *at = (char *)frame + CHANGE_BYTES;
-    for (size_t i = 0; i < N_TEXTS; i++) {
-        at = stpcpy(at, (const char *)change + texts[i].at) + 1;
+    const char *from = coder->reads ? (const char *)coder->reader.at : text;
+    const size_t n =
+        1 + strnlen(from, coder->reads ? number_min(size, bytes_left(&coder->reader)) : size);
+    coder_require(coder, n <= size);
+    if (coder_bytes(coder, text, n) != NULL && coder->reads) {
+        memcpy(text, from, n);
     }
 }
 
-bool mail_encode(struct messages_batch *batch, uint64_t number,
-                 const struct replica_operation *operation)
+static void change_code(struct coder *coder, struct replica_change *change)
 {
+    struct replica_join *join = &change->join;
+    const uint64_t flags =
+        coder_number(coder,
+                     (join->observer ? FLAG_OBSERVER : 0) | (change->force ? FLAG_FORCE : 0) |
+                         (change->is_own ? FLAG_OWN : 0) | (change->is_begun ? FLAG_BEGUN : 0) |
+                         (join->if_member ? FLAG_IF_MEMBER : 0),
+                     8);
+    join->observer = (flags & FLAG_OBSERVER) != 0;
+    join->if_member = (flags & FLAG_IF_MEMBER) != 0;
+    change->force = (flags & FLAG_FORCE) != 0;
+    change->is_own = (flags & FLAG_OWN) != 0;
+    change->is_begun = (flags & FLAG_BEGUN) != 0;
+    CODER_FIELD(coder, join->incarnation, 8);
+    CODER_FIELD(coder, change->leader_id, 8);
+    text_code(coder, change->name, sizeof(change->name));
+    text_code(coder, change->detail, sizeof(change->detail));
+    text_code(coder, join->name, sizeof(join->name));
+    text_code(coder, join->http_address, sizeof(join->http_address));
+    text_code(coder, join->raft_address, sizeof(join->raft_address));
+    text_code(coder, join->etcd_address, sizeof(join->etcd_address));
+    text_code(coder, join->version, sizeof(join->version));
+    if (!coder->reads) {
+        (void)coder_bytes(coder, NULL, CHANGE_BYTES - coder->n);
+    }
+}
+
+/* When decoding, operation->change must point to a buffer, and the other fields must be zero. */
+void mail_code(struct coder *coder, void *subject)
+{
+    struct replica_operation *operation = subject;
     size_t type = N_TYPES - 1;
     while (type > 0 && types[type] != operation->type) {
         type--;
     }
-    unsigned char *frame = messages_batch_add(batch, number,
-                                              type > 0 ? CHANGE_BYTES + sizeof(*operation->change)
-                                                       : QUESTION_BYTES + operation->message_bytes);
-    if (frame == NULL) {
-        return false;
+    type = coder_size(coder, type, N_TYPES - 1, 2);
+    const bool is_about_checks =
+        coder_size(coder, type == 0 && operation->is_about_checks, type == 0, 2) != 0;
+    operation->status = -(int)(coder_number(coder, (uint32_t)-operation->status, 4) & INT32_MAX);
+    CODER_FIELD(coder, operation->allowed_by, 8);
+    if (coder->reads) {
+        operation->type = types[type];
     }
-    bytes_little_endian_put(frame, type, 2);
-    bytes_little_endian_put(frame + 2, type == 0 && operation->is_about_checks, 2);
-    bytes_little_endian_put(frame + 4, (uint32_t)-operation->status, 4);
-    bytes_little_endian_put(frame + 8, operation->allowed_by, 8);
     if (type > 0) {
-        change_write(frame, operation->change);
-    } else if (operation->message_bytes > 0) {
-        bytes_little_endian_put(frame + 16, operation->message_bytes, 8);
-        memcpy(frame + QUESTION_BYTES, operation->message, operation->message_bytes);
+        change_code(coder, operation->change);
+        return;
     }
-    return true;
+    operation->is_about_checks = is_about_checks;
+    operation->message =
+        coder_string_owned(coder, operation->message, &operation->message_bytes, SIZE_MAX, 8);
 }
 
-static bool change_read(const unsigned char *frame, size_t bytes, struct replica_change *change)
+bool mail_letter_decode(const struct messages_frame *frame, struct replica_operation *operation,
+                        struct replica_change *buffer)
 {
-    size_t at = CHANGE_BYTES;
-    for (size_t i = 0; i < N_TEXTS; i++) {
-        const size_t n = at < bytes ? strnlen((const char *)frame + at, bytes - at) : 0;
-        if (at + n >= bytes || n >= texts[i].bytes) {
-            return false;
-        }
-        memcpy((char *)change + texts[i].at, frame + at, n + 1);
-        at += n + 1;
-    }
-    const uint64_t flags = bytes_little_endian_get(frame + 16, 8);
-    change->join.observer = (flags & FLAG_OBSERVER) != 0;
-    change->join.if_member = (flags & FLAG_IF_MEMBER) != 0;
-    change->force = (flags & FLAG_FORCE) != 0;
-    change->is_own = (flags & FLAG_OWN) != 0;
-    change->is_begun = (flags & FLAG_BEGUN) != 0;
-    change->join.incarnation = bytes_little_endian_get(frame + 24, 8);
-    change->leader_id = bytes_little_endian_get(frame + 32, 8);
-    return true;
-}
-
-static bool message_read(const unsigned char *frame, size_t bytes,
-                         struct replica_operation *operation)
-{
-    if (bytes < QUESTION_BYTES) {
-        return false;
-    }
-    const uint64_t n = bytes_little_endian_get(frame + 16, 8);
-    if (n > bytes - QUESTION_BYTES) {
-        return false;
-    }
-    char *message = malloc(n + 1);
-    if (message == NULL) {
-        return false;
-    }
-    memcpy(message, frame + QUESTION_BYTES, n);
-    message[n] = '\0';
-    free(operation->message);
-    operation->message = message;
-    operation->message_bytes = n;
-    return true;
-}
-
-bool mail_letter_decode(const struct raft_buffer *frame, struct replica_operation *operation,
-                        struct replica_change *room)
-{
-    const unsigned char *bytes = frame->base;
-    const size_t type = frame->len >= QUESTION_BYTES ? bytes_little_endian_get(bytes, 2) : N_TYPES;
-    if (type >= N_TYPES || bytes_little_endian_get(bytes + 2, 2) > (type == 0 ? 1 : 0)) {
-        return false;
-    }
-    operation->type = types[type];
-    operation->allowed_by = bytes_little_endian_get(bytes + 8, 8);
-    if (operation->type == REPLICA_ANSWER) {
-        operation->is_about_checks = bytes[2] != 0;
-        return message_read(bytes, frame->len, operation);
-    }
-    operation->change = room;
-    if (!change_read(bytes, frame->len, room)) {
+    operation->change = buffer;
+    if (!coder_read(mail_code, operation, frame->payload, frame->bytes)) {
         return false;
     }
     /* Clear `detail`, the text that explains the result. A former leader may have set it in an
      * earlier attempt. */
-    room->detail[0] = '\0';
-    return operation_change_is_valid(operation->type, room);
+    buffer->detail[0] = '\0';
+    return operation->type == REPLICA_ANSWER || operation_change_is_valid(operation->type, buffer);
 }
 
-bool mail_reply_decode(const struct raft_buffer *frame, struct replica_operation *operation)
+bool mail_reply_decode(const struct messages_frame *frame, struct replica_operation *operation)
 {
-    const unsigned char *bytes = frame->base;
-    if (operation->type != REPLICA_ASK) {
-        struct replica_change told = *operation->change;
-        if (!change_read(bytes, frame->len, &told)) {
-            return false;
-        }
-        *operation->change = told;
-    } else if (!message_read(bytes, frame->len, operation)) {
+    const bool is_question = operation->type == REPLICA_ASK;
+    struct replica_change told = {.forward = !is_question && operation->change->forward};
+    struct replica_operation reply = {0};
+    reply.change = &told;
+    if (!coder_read(mail_code, &reply, frame->payload, frame->bytes) ||
+        is_question != (reply.type == REPLICA_ANSWER)) {
+        free(reply.type == REPLICA_ANSWER ? reply.message : NULL);
         return false;
     }
-    operation->status = -(int)(bytes_little_endian_get(bytes + 4, 4) & INT32_MAX);
+    if (is_question) {
+        free(operation->message);
+        operation->message = reply.message;
+        operation->message_bytes = reply.message_bytes;
+    } else {
+        *operation->change = told;
+    }
+    operation->status = reply.status;
     return true;
 }

@@ -20,17 +20,16 @@
 #include "cluster/replica/messages/transport.h"
 #include "cluster/replica/operation.h"
 
-/* Appends the operation to the batch, as a request or a reply. Returns false if out of memory. */
-bool mail_encode(struct messages_batch *batch, uint64_t number,
-                 const struct replica_operation *operation);
+/* The coder_function of a struct replica_operation, as a request or a reply. */
+void mail_code(struct coder *coder, void *subject);
 
 /* Decodes a request into a zeroed operation. A question becomes a REPLICA_ANSWER. A membership
- * change is stored in `room`, which must outlive the operation. Returns false if the frame is
+ * change is stored in `buffer`, which must outlive the operation. Returns false if the frame is
  * malformed, or if out of memory. The operation then owns no memory. */
-bool mail_letter_decode(const struct raft_buffer *frame, struct replica_operation *operation,
-                        struct replica_change *room);
+bool mail_letter_decode(const struct messages_frame *frame, struct replica_operation *operation,
+                        struct replica_change *buffer);
 /* Decodes a reply into the status and the results of `operation`. Returns false, and changes
  * nothing, if the frame is malformed or if out of memory. */
-bool mail_reply_decode(const struct raft_buffer *frame, struct replica_operation *operation);
+bool mail_reply_decode(const struct messages_frame *frame, struct replica_operation *operation);
 
 #endif

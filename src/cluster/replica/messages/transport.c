@@ -41,19 +41,25 @@ unsigned char *messages_batch_add(struct messages_batch *batch, uint64_t number,
     batch->frames[batch->n].number = number;
     batch->frames[batch->n].at = batch->bytes;
     batch->frames[batch->n++].bytes = bytes;
-    unsigned char *room = batch->payload + batch->bytes;
-    memset(room, 0, bytes);
+    unsigned char *payload = batch->payload + batch->bytes;
+    memset(payload, 0, bytes);
     batch->bytes += bytes;
-    return room;
+    return payload;
 }
 
-bool messages_batch_send(struct messages_batch *batch, struct driver *driver, raft_id to)
+bool messages_batch_encode(struct messages_batch *batch, uint64_t number, coder_function code,
+                           void *subject)
 {
-    return messages_batch_send_at(batch, driver, to, NULL);
+    const size_t bytes = coder_measure(code, subject);
+    unsigned char *payload = messages_batch_add(batch, number, bytes);
+    if (payload != NULL) {
+        coder_write(code, subject, payload, bytes);
+    }
+    return payload != NULL;
 }
 
-bool messages_batch_send_at(struct messages_batch *batch, struct driver *driver, raft_id to,
-                            const char *address)
+static bool batch_post(struct messages_batch *batch, struct driver *driver, raft_id to,
+                       const char *address)
 {
     /* The peer would mistake an empty batch, or one without a kind, for a message of Raft. */
     assert(batch->kind != MESSAGES_NONE && batch->n > 0);
@@ -79,6 +85,36 @@ bool messages_batch_send_at(struct messages_batch *batch, struct driver *driver,
     batch->payload = NULL;
     batch->n = batch->bytes = batch->capacity = 0;
     return driver_post(driver, &message, payload, bytes) == 0;
+}
+
+bool messages_batch_send(struct messages_batch *batch, struct driver *driver, raft_id to)
+{
+    return batch_post(batch, driver, to, NULL);
+}
+
+bool messages_send(struct driver *driver, struct messages_envelope envelope, coder_function code,
+                   void *subject)
+{
+    struct messages_batch batch = {.kind = envelope.kind, .run = envelope.run};
+    return messages_batch_encode(&batch, envelope.number, code, subject) &&
+           batch_post(&batch, driver, envelope.to, envelope.address);
+}
+
+bool messages_words_send(struct driver *driver, struct messages_envelope envelope,
+                         const uint64_t *words, size_t n_words, const void *bytes, size_t n)
+{
+    struct messages_batch batch = {.kind = envelope.kind, .run = envelope.run};
+    unsigned char *payload = messages_batch_add(&batch, envelope.number, 8 * n_words + n);
+    if (payload == NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < n_words; i++) {
+        bytes_little_endian_put(payload + 8 * i, words[i], 8);
+    }
+    if (bytes != NULL) {
+        memcpy(payload + 8 * n_words, bytes, n);
+    }
+    return batch_post(&batch, driver, envelope.to, envelope.address);
 }
 
 void messages_batch_free(struct messages_batch *batch)

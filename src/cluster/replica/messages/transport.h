@@ -3,8 +3,7 @@
  * "batch".
  *
  * A batch is sent as an AppendEntries of term 0, which no leader sends. So it needs no connection
- * of its own. The fields are
- * used as follows:
+ * of its own. The fields are used as follows:
  *
  *   prev_log_index    the kind of the batch
  *   prev_log_term     the "run": a random id that the asking node chooses at each start
@@ -17,6 +16,8 @@
  */
 #ifndef TIERKV_CLUSTER_REPLICA_MESSAGES_TRANSPORT_H
 #define TIERKV_CLUSTER_REPLICA_MESSAGES_TRANSPORT_H
+
+#include "cluster/replica/messages/coder.h"
 
 #include <raft.h>
 #include <stddef.h>
@@ -64,6 +65,37 @@ struct messages_frame {
     size_t bytes;
 };
 
+/* What a frame that is sent has besides its payload. */
+struct messages_envelope {
+    enum messages_kind kind;
+    raft_id to;
+    uint64_t run, number;
+    const char *address; /* Used if `to` is not in the configuration; may be NULL */
+};
+
+/* Returns the envelope for a reply of this kind, without an address. */
+static inline struct messages_envelope messages_reply(const struct messages_frame *request,
+                                                      enum messages_kind kind)
+{
+    return (struct messages_envelope){kind, request->from, request->run, request->number, NULL};
+}
+
+/* Whether `reply` answers the request, which may be a repetition. */
+static inline bool messages_answers(const struct messages_envelope *reply,
+                                    const struct messages_frame *request)
+{
+    return reply->to == request->from && reply->run == request->run &&
+           reply->number == request->number;
+}
+
+/* These two send one frame at once. They return false if it was dropped, because memory is short or
+ * too many messages are queued for that node. The payload of messages_words_send is `words`, as
+ * little-endian u64, and then the `n` bytes at `bytes`, or zeros if that is NULL. */
+bool messages_send(struct driver *driver, struct messages_envelope envelope, coder_function code,
+                   void *subject);
+bool messages_words_send(struct driver *driver, struct messages_envelope envelope,
+                         const uint64_t *words, size_t n_words, const void *bytes, size_t n);
+
 #define MESSAGES_FRAMES_MAX 1024
 /* A batch takes no further frame once it has reached this size. */
 #define MESSAGES_BATCH_BYTES_MAX (1u << 20)
@@ -84,12 +116,11 @@ void messages_batch_begin(struct messages_batch *batch, enum messages_kind kind,
 bool messages_batch_is_full(const struct messages_batch *batch);
 /* Adds a frame, and returns the zeroed buffer for its payload. Returns NULL if out of memory. */
 unsigned char *messages_batch_add(struct messages_batch *batch, uint64_t number, size_t bytes);
-/* Sends the frames and empties the batch. Returns false if they were dropped, because memory is
- * short or too many messages are queued for that node. */
+/* Adds a frame with the payload that `code` writes. Returns false if out of memory. */
+bool messages_batch_encode(struct messages_batch *batch, uint64_t number, coder_function code,
+                           void *subject);
+/* Sends the frames and empties the batch. Returns false if they were dropped. */
 bool messages_batch_send(struct messages_batch *batch, struct driver *driver, raft_id to);
-/* Like messages_batch_send, but sends to `address` if the node is no longer in the configuration. */
-bool messages_batch_send_at(struct messages_batch *batch, struct driver *driver, raft_id to,
-                            const char *address);
 void messages_batch_free(struct messages_batch *batch);
 
 /* Returns the kind of a batch, or MESSAGES_NONE for an ordinary message of Raft. */

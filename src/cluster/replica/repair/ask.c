@@ -184,12 +184,10 @@ static void question_send(struct repair *repair, struct repair_attempt *attempt)
     if ((question->part_bytes_max = part_bytes(repair, attempt)) == 0) {
         return;
     }
-    unsigned char *frame =
-        repair_frame_add(repair, MESSAGES_VALUE_WANTED, member->id, repair->replica->run,
-                         attempt->number, repair_question_bytes(question));
-    if (frame != NULL) {
-        repair_question_encode(question, frame);
-    }
+    repair_send(repair,
+                (struct messages_envelope){MESSAGES_VALUE_WANTED, member->id, repair->replica->run,
+                                           attempt->number, NULL},
+                repair_question_code, question);
     asking->allowance_bytes -= REPAIR_QUESTION_COST_BYTES +
                                (left < question->part_bytes_max ? left : question->part_bytes_max);
     member->quiet_ticks = now_ms - member->asked_ms < SILENCE_VALID_MS ? member->quiet_ticks : 0;

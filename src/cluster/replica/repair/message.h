@@ -10,6 +10,7 @@
 #ifndef TIERKV_CLUSTER_REPLICA_REPAIR_MESSAGE_H
 #define TIERKV_CLUSTER_REPLICA_REPAIR_MESSAGE_H
 
+#include "cluster/replica/messages/coder.h"
 #include "tiers/repair.h"
 
 #define REPAIR_PART_BYTES_MAX (1u << 20)
@@ -33,18 +34,14 @@ enum repair_verdict {
 struct repair_answer {
     uint64_t applied_index; /* The member's applied log index, after its read */
     enum repair_verdict verdict;
-    uint32_t offset, part_bytes;
+    uint32_t offset;
+    size_t part_bytes;
     const void *part; /* The part's bytes; borrowed */
 };
 
-size_t repair_question_bytes(const struct repair_question *question);
-void repair_question_encode(const struct repair_question *question, void *frame);
-size_t repair_answer_bytes(const struct repair_answer *answer);
-void repair_answer_encode(const struct repair_answer *answer, void *frame);
-
-/* These two functions decode a frame. They return false if it is truncated or a field is out of
- * range, and the output is then undefined. */
-bool repair_question_decode(const void *frame, size_t bytes, struct repair_question *ret_question);
-bool repair_answer_decode(const void *frame, size_t bytes, struct repair_answer *ret_answer);
+/* The coder_function of a struct repair_question, and that of a struct repair_answer. Decoding fails
+ * if the frame is truncated, or if a field is out of range. */
+void repair_question_code(struct coder *coder, void *subject);
+void repair_answer_code(struct coder *coder, void *subject);
 
 #endif

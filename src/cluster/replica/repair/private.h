@@ -76,11 +76,10 @@ struct repair {
     struct repair_serving serving;
 };
 
-/* Adds a frame of `bytes` bytes for the member `to`, and returns its buffer for the caller to fill.
- * The frame is sent by the end of this iteration of the Raft loop. Returns NULL if memory runs out,
- * and the frame is then lost. */
-unsigned char *repair_frame_add(struct repair *repair, enum messages_kind kind, raft_id to,
-                                uint64_t run, uint64_t number, size_t bytes);
+/* Queues a frame, which is sent by the end of this iteration of the Raft loop. If memory runs out,
+ * the frame is lost. */
+void repair_send(struct repair *repair, struct messages_envelope envelope, coder_function code,
+                 void *subject);
 
 /* Starts reading the local copy of `value`, unless the read has begun. Call it in each iteration of
  * the Raft loop until it returns true, which means that the read is done. `value` must stay valid
@@ -97,7 +96,7 @@ void repair_ask_turn(struct repair *repair);
 void repair_ask_tick(struct repair *repair);
 void repair_ask_abandon(struct repair *repair);
 
-void repair_serve_receive(struct repair *repair, raft_id from, uint64_t run, uint64_t number,
+void repair_serve_receive(struct repair *repair, const struct messages_frame *frame,
                           const struct repair_question *question);
 void repair_serve_turn(struct repair *repair);
 void repair_serve_abandon(struct repair *repair);

@@ -63,34 +63,34 @@ static void batch_send(struct repair *repair)
     }
 }
 
-unsigned char *repair_frame_add(struct repair *repair, enum messages_kind kind, raft_id to,
-                                uint64_t run, uint64_t number, size_t bytes)
+void repair_send(struct repair *repair, struct messages_envelope envelope, coder_function code,
+                 void *subject)
 {
     struct messages_batch *batch = &repair->batch;
-    if (batch->kind != kind || batch->run != run || repair->batch_to != to ||
-        messages_batch_is_full(batch)) {
+    if (batch->kind != envelope.kind || batch->run != envelope.run ||
+        repair->batch_to != envelope.to || messages_batch_is_full(batch)) {
         batch_send(repair);
-        messages_batch_begin(batch, kind, run);
-        repair->batch_to = to;
+        messages_batch_begin(batch, envelope.kind, envelope.run);
+        repair->batch_to = envelope.to;
     }
-    return messages_batch_add(batch, number, bytes);
+    (void)messages_batch_encode(batch, envelope.number, code, subject);
 }
 
 void repair_receive(struct replica *replica, const struct messages_frame *frame)
 {
     struct repair *repair = replica->repair;
-    struct repair_question question;
-    struct repair_answer answer;
+    struct repair_question question = {0};
+    struct repair_answer answer = {0};
     if (!repair->runs || frame->from == replica->identity.raft_id ||
         driver_server_find(&replica->driver, frame->from) == NULL) {
         return;
     }
     if (frame->kind == MESSAGES_VALUE_WANTED) {
-        if (repair_question_decode(frame->payload, frame->bytes, &question)) {
-            repair_serve_receive(repair, frame->from, frame->run, frame->number, &question);
+        if (coder_read(repair_question_code, &question, frame->payload, frame->bytes)) {
+            repair_serve_receive(repair, frame, &question);
         }
     } else if (frame->run == replica->run &&
-               repair_answer_decode(frame->payload, frame->bytes, &answer)) {
+               coder_read(repair_answer_code, &answer, frame->payload, frame->bytes)) {
         repair_ask_receive(repair, frame->from, frame->number, &answer);
     }
 }

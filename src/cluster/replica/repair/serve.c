@@ -17,8 +17,7 @@
 
 struct repair_errand {
     struct repair_errand *next;
-    raft_id from;
-    uint64_t run, number;
+    struct messages_envelope reply;
     uint64_t asked_ms; /* When the last request arrived */
     bool is_due;       /* The last request is not answered yet */
     bool has_room;     /* The value's size is included in serving.held_bytes */
@@ -26,35 +25,31 @@ struct repair_errand {
     struct repair_question question;
 };
 
-static void answer_send(struct repair *repair, raft_id to, uint64_t run, uint64_t number,
+static void answer_send(struct repair *repair, struct messages_envelope reply,
                         struct repair_answer answer)
 {
     answer.applied_index = repair->replica->driver.applied;
-    unsigned char *frame =
-        repair_frame_add(repair, MESSAGES_VALUE, to, run, number, repair_answer_bytes(&answer));
-    if (frame != NULL) {
-        repair_answer_encode(&answer, frame);
-    }
+    repair_send(repair, reply, repair_answer_code, &answer);
 }
 
-void repair_serve_receive(struct repair *repair, raft_id from, uint64_t run, uint64_t number,
+void repair_serve_receive(struct repair *repair, const struct messages_frame *frame,
                           const struct repair_question *question)
 {
+    const struct messages_envelope reply = messages_reply(frame, MESSAGES_VALUE);
     struct repair_errand **link = &repair->serving.errands, *errand;
     size_t n = 0;
     for (; (errand = *link) != NULL; link = &errand->next, n++) {
-        if (errand->from == from && errand->run == run && errand->number == number &&
+        if (messages_answers(&errand->reply, frame) &&
             errand->question.value.value_len == question->value.value_len) {
             break;
         }
     }
     if (errand == NULL && n < ERRANDS_MAX && (errand = malloc(sizeof(*errand))) != NULL) {
-        *errand = (struct repair_errand){
-            .from = from, .run = run, .number = number, .question = *question};
+        *errand = (struct repair_errand){.reply = reply, .question = *question};
         *link = errand;
     }
     if (errand == NULL || errand->is_due) {
-        answer_send(repair, from, run, number, (struct repair_answer){.verdict = REPAIR_LATER});
+        answer_send(repair, reply, (struct repair_answer){.verdict = REPAIR_LATER});
     }
     if (errand != NULL) {
         errand->question.offset = question->offset;
@@ -91,7 +86,7 @@ static bool errand_run(struct repair *repair, struct repair_errand *errand)
         answer.part_bytes = left < question->part_bytes_max ? left : question->part_bytes_max;
         serving->n_sent += answer.part_bytes == left;
     }
-    answer_send(repair, errand->from, errand->run, errand->number, answer);
+    answer_send(repair, errand->reply, answer);
     serving->allowance_bytes -= REPAIR_QUESTION_COST_BYTES + answer.part_bytes;
     errand->is_due = false;
     return answer.verdict != REPAIR_PART || answer.part_bytes == left;

@@ -38,7 +38,6 @@ struct stateless_voter {
     struct driver driver;
     struct wire *wire;
     /* Buffer for answers to the leader's questions about the clock. Empty between two messages. */
-    struct messages_batch batch;
 };
 
 /* ---- Callbacks of the Raft driver, which runs libraft ---- */
@@ -189,7 +188,7 @@ static void received(void *context, struct raft_message *message)
     }
     if (kind == MESSAGES_CLOCK) { /* A new leader may need the time of a majority of the voters. */
         const struct messages_frame frame = messages_frame_of(message, 0);
-        timekeeper_answer_bare(&voter->batch, &voter->driver, &frame);
+        timekeeper_answer_bare(&voter->driver, &frame);
     }
     message_free(message);
 }

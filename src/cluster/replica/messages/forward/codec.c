@@ -15,8 +15,6 @@
 #define CONTENDS_BYTES 16
 /* A response's header, up to and including the length of the array `counts`. */
 #define RESPONSE_BYTES 36
-/* The details in a REPLICA_OVER_QUOTA response, without the bytes of its three strings. */
-#define REFUSAL_BYTES 24
 
 enum request_type {
     REQUEST_WRITE,   /* A write. Without a command, it asks for Raft's read index instead. */
@@ -159,179 +157,116 @@ bool forward_request_decode(const unsigned char *frame, size_t bytes,
 
 /* ---- Encoding and decoding responses ---- */
 
-static void text_write(struct bytes_writer *out, const void *text, size_t n)
+/* The subject of a response. forward_response_decode() explains `added`. */
+struct response {
+    struct replica_operation *operation;
+    bool added;
+};
+
+static void lease_code(struct coder *coder, struct replica_operation *operation)
 {
-    bytes_put(out, n, 4);
-    bytes_put_string(out, text, n);
+    struct replica_lease *lease = operation->lease;
+    CODER_FIELD(coder, lease->more_keys, 4);
+    CODER_FIELD(coder, operation->index, 8);
+    if (coder->reads && operation->status != 0 && operation->index == 0) {
+        return; /* The request may be retried after this refusal, so allocate no results */
+    }
+    CODER_FIELD(coder, lease->ttl_ms, 8);
+    CODER_FIELD(coder, lease->left_ms, 8);
+    lease->keys = coder_array(coder, lease->keys, &lease->n_keys, REPLICA_LEASE_KEYS_MAX,
+                              sizeof(*lease->keys), 4);
+    lease->text = coder_string_owned(coder, lease->text, &lease->text_len, UINT32_MAX, 4);
+    for (size_t i = 0; i < lease->n_keys; i++) {
+        struct tiers_key *key = &lease->keys[i];
+        key->bytes = coder_string_owned(coder, key->bytes, &key->len, UINT32_MAX, 4);
+    }
 }
 
-static bool lease_write(struct messages_batch *batch, uint64_t number,
-                        const struct replica_operation *operation)
+/* Passes a C string without its NUL. When decoding, the `size` bytes of `text` must be zeros. */
+static void text_code(struct coder *coder, char *text, size_t size)
 {
-    const struct replica_lease *lease = operation->lease;
-    size_t bytes = 4 + lease->text_len;
-    for (size_t i = 0; i < lease->n_keys; i++) {
-        bytes += 4 + lease->keys[i].len;
-    }
-    unsigned char *frame = messages_batch_add(batch, number, RESPONSE_BYTES + bytes);
-    if (frame == NULL) {
-        return false;
-    }
-    bytes_little_endian_put(frame, (uint32_t)-operation->status, 4);
-    bytes_little_endian_put(frame + 4, lease->more_keys, 4);
-    bytes_little_endian_put(frame + 8, operation->index, 8);
-    bytes_little_endian_put(frame + 16, lease->ttl_ms, 8);
-    bytes_little_endian_put(frame + 24, lease->left_ms, 8);
-    bytes_little_endian_put(frame + 32, lease->n_keys, 4);
-    struct bytes_writer out = bytes_writer_of(frame + RESPONSE_BYTES, bytes);
-    text_write(&out, lease->text, lease->text_len);
-    for (size_t i = 0; i < lease->n_keys; i++) {
-        text_write(&out, lease->keys[i].bytes, lease->keys[i].len);
-    }
-    return true;
+    size_t n = strlen(text);
+    coder_string_within(coder, text, &n, size - 1, 4);
 }
 
-static bool refusal_write(struct messages_batch *batch, uint64_t number,
-                          const struct rule_refusal *refusal)
+/* Passes the details of a REPLICA_OVER_QUOTA response, which say why a quota refused the write. */
+static void refusal_code(struct coder *coder, struct replica_operation *operation)
 {
-    const size_t name_len = strlen(refusal->rule), message_len = strlen(refusal->fault.message);
-    const size_t bytes = REFUSAL_BYTES + name_len + message_len + refusal->key_len;
-    unsigned char *frame = messages_batch_add(batch, number, RESPONSE_BYTES + bytes);
-    if (frame == NULL) {
-        return false;
+    if (coder->reads) {
+        operation->index = 0;
+        operation->refusal = calloc(1, sizeof(*operation->refusal) + TIERS_LONG_KEY_BYTES_MAX);
     }
-    bytes_little_endian_put(frame, (uint32_t)-REPLICA_OVER_QUOTA, 4);
-    struct bytes_writer out = bytes_writer_of(frame + RESPONSE_BYTES, bytes);
-    bytes_put(&out, refusal->cause, 4);
-    bytes_put(&out, refusal->retry_after_ms, 8);
-    text_write(&out, refusal->rule, name_len);
-    text_write(&out, refusal->fault.message, message_len);
-    text_write(&out, refusal->key, refusal->key_len);
-    return true;
+    struct rule_refusal *refusal = operation->refusal;
+    coder_require(coder, refusal != NULL);
+    if (refusal == NULL) {
+        return;
+    }
+    (void)coder_bytes(coder, NULL, RESPONSE_BYTES - 4);
+    refusal->cause = coder_size(coder, refusal->cause, RULE_OVER_RATE, 4);
+    coder_require(coder, refusal->cause >= RULE_OVER_BYTES);
+    CODER_FIELD(coder, refusal->retry_after_ms, 8);
+    text_code(coder, refusal->rule, sizeof(refusal->rule));
+    text_code(coder, refusal->fault.message, sizeof(refusal->fault.message));
+    coder_string_within(coder, refusal->key, &refusal->key_len, TIERS_LONG_KEY_BYTES_MAX, 4);
+}
+
+static void read_index_code(struct coder *coder, struct replica_operation *operation)
+{
+    (void)coder_number(coder, 0, 4);
+    CODER_FIELD(coder, operation->index, 8);
+    (void)coder_number(coder, 0, 8);
+    CODER_FIELD(coder, operation->present, 8);
+    (void)coder_number(coder, 0, 4);
+}
+
+static void write_code(struct coder *coder, struct replica_operation *operation, bool added)
+{
+    CODER_FIELD(coder, operation->refused_at, 4);
+    CODER_FIELD(coder, operation->index, 8);
+    CODER_FIELD(coder, operation->revision, 8);
+    CODER_FIELD(coder, operation->present, 8);
+    if (added && operation->status == 0) {
+        operation->marks = 0; /* They describe the added id, of which the client knows nothing */
+    } else if (added && operation->refused_at > 0) {
+        operation->refused_at--;
+    }
+    const size_t n =
+        coder_number(coder, operation->counts != NULL ? command_ops(operation->command) : 0, 4);
+    coder_require(coder, n <= bytes_left(&coder->reader) / 4);
+    if (n == 0 || !coder_is_sound(coder)) {
+        return;
+    }
+    if (coder->reads) {
+        operation->counts = calloc(n, sizeof(*operation->counts));
+        coder_require(coder, operation->counts != NULL);
+    }
+    (void)coder_bytes(coder, NULL, added ? 4 : 0);
+    for (size_t i = 0; i < n - added && operation->counts != NULL; i++) {
+        CODER_FIELD(coder, operation->counts[i], 4);
+    }
+}
+
+static void response_code(struct coder *coder, void *subject)
+{
+    const struct response *response = subject;
+    struct replica_operation *operation = response->operation;
+    operation->status = -(int)(coder_number(coder, (uint32_t)-operation->status, 4) & INT32_MAX);
+    if (is_lease(operation->type)) {
+        lease_code(coder, operation);
+    } else if (operation->status == REPLICA_OVER_QUOTA) {
+        refusal_code(coder, operation);
+    } else if (operation->type == REPLICA_READ_INDEX) {
+        read_index_code(coder, operation);
+    } else {
+        write_code(coder, operation, response->added);
+    }
 }
 
 bool forward_response_encode(struct messages_batch *batch, uint64_t number,
-                             const struct replica_operation *operation)
+                             struct replica_operation *operation)
 {
-    if (is_lease(operation->type)) {
-        return lease_write(batch, number, operation);
-    }
-    if (operation->status == REPLICA_OVER_QUOTA) {
-        return refusal_write(batch, number, operation->refusal);
-    }
-    bool write = operation->type == REPLICA_WRITE;
-    size_t n_counts = write && operation->counts != NULL ? command_ops(operation->command) : 0;
-    unsigned char *frame =
-        messages_batch_add(batch, number, RESPONSE_BYTES + n_counts * sizeof(uint32_t));
-    if (frame == NULL) {
-        return false;
-    }
-    bytes_little_endian_put(frame, (uint32_t)-operation->status, 4);
-    bytes_little_endian_put(frame + 8, operation->index, 8);
-    if (write || operation->type == REPLICA_READ_INDEX) {
-        bytes_little_endian_put(frame + 24, operation->present, 8);
-    }
-    if (!write) {
-        return true;
-    }
-    bytes_little_endian_put(frame + 4, operation->refused_at, 4);
-    bytes_little_endian_put(frame + 16, operation->revision, 8);
-    bytes_little_endian_put(frame + 32, n_counts, 4);
-    for (size_t i = 0; i < n_counts; i++) {
-        bytes_little_endian_put(frame + RESPONSE_BYTES + 4 * i, operation->counts[i], 4);
-    }
-    return true;
-}
-
-/* Reads a string that follows its length, and returns a NUL-terminated copy from malloc. Returns
- * NULL if the frame is malformed, or if out of memory. */
-static char *text_read(struct bytes_reader *rest, size_t *ret_n)
-{
-    const size_t n = bytes_get(rest, 4);
-    const void *bytes = bytes_take(rest, n);
-    if (rest->failed) {
-        return NULL;
-    }
-    char *text = malloc(n + 1);
-    if (text != NULL) {
-        *(char *)mempcpy(text, bytes, n) = '\0';
-        *ret_n = n;
-    }
-    return text;
-}
-
-static bool lease_read(const unsigned char *frame, size_t bytes, struct replica_lease *lease)
-{
-    struct bytes_reader rest = bytes_reader_of(frame + RESPONSE_BYTES, bytes - RESPONSE_BYTES);
-    size_t n_keys = bytes_little_endian_get(frame + 32, 4);
-    lease->ttl_ms = bytes_little_endian_get(frame + 16, 8);
-    lease->left_ms = bytes_little_endian_get(frame + 24, 8);
-    lease->more_keys = bytes_little_endian_get(frame + 4, 4) != 0;
-    lease->text = text_read(&rest, &lease->text_len);
-    lease->keys = NULL;
-    if (n_keys > REPLICA_LEASE_KEYS_MAX) {
-        return false;
-    }
-    lease->keys = calloc(n_keys + 1, sizeof(*lease->keys));
-    if (lease->text == NULL || lease->keys == NULL) {
-        return false;
-    }
-    while (lease->n_keys < n_keys) {
-        struct tiers_key *key = &lease->keys[lease->n_keys];
-        key->bytes = text_read(&rest, &key->len);
-        if (key->bytes == NULL) {
-            return false;
-        }
-        lease->n_keys++;
-    }
-    return true;
-}
-
-static bool counts_read(const unsigned char *frame, size_t bytes, bool added,
-                        struct replica_operation *operation)
-{
-    size_t n = bytes_little_endian_get(frame + 32, 4);
-    if (n > (bytes - RESPONSE_BYTES) / 4) {
-        return false;
-    }
-    if (n == 0) {
-        return true;
-    }
-    operation->counts = malloc(n * sizeof(uint32_t));
-    for (size_t i = added; i < n && operation->counts != NULL; i++) {
-        operation->counts[i - added] =
-            (uint32_t)bytes_little_endian_get(frame + RESPONSE_BYTES + 4 * i, 4);
-    }
-    return operation->counts != NULL;
-}
-
-/* Decodes the details of a REPLICA_OVER_QUOTA response, which say why a quota refused the write.
- * The result is from malloc. Returns NULL if the frame is malformed, or if out of memory. */
-static struct rule_refusal *refusal_read(const unsigned char *frame, size_t bytes)
-{
-    struct bytes_reader rest = bytes_reader_of(frame + RESPONSE_BYTES, bytes - RESPONSE_BYTES);
-    const uint64_t cause = bytes_get(&rest, 4), retry_after_ms = bytes_get(&rest, 8);
-    struct tiers_key name, message, key, *const texts[] = {&name, &message, &key};
-    struct rule_refusal *refusal;
-    for (size_t i = 0; i < 3; i++) {
-        texts[i]->len = bytes_get(&rest, 4);
-        texts[i]->bytes = bytes_take(&rest, texts[i]->len);
-    }
-    if (rest.failed || cause < RULE_OVER_BYTES || cause > RULE_OVER_RATE ||
-        name.len >= sizeof(refusal->rule) || message.len >= sizeof(refusal->fault.message) ||
-        key.len > TIERS_LONG_KEY_BYTES_MAX) {
-        return NULL;
-    }
-    refusal = calloc(1, sizeof(*refusal) + key.len);
-    if (refusal != NULL) {
-        refusal->cause = cause;
-        refusal->retry_after_ms = retry_after_ms;
-        memcpy(refusal->rule, name.bytes, name.len);
-        memcpy(refusal->fault.message, message.bytes, message.len);
-        memcpy(refusal->key, key.bytes, key.len);
-        refusal->key_len = key.len;
-    }
-    return refusal;
+    return messages_batch_encode(batch, number, response_code,
+                                 &(struct response){operation, false});
 }
 
 bool forward_response_decode(const unsigned char *frame, size_t bytes, bool added,
@@ -340,34 +275,14 @@ bool forward_response_decode(const unsigned char *frame, size_t bytes, bool adde
     if (bytes < RESPONSE_BYTES) {
         return false;
     }
-    operation->status = -(int)bytes_little_endian_get(frame, 4);
-    operation->index = bytes_little_endian_get(frame + 8, 8);
-    if (is_lease(operation->type)) {
-        /* If the leader has refused the request, leave operation->lease untouched, because the
-         * request may be retried. */
-        const bool is_refusal = operation->status != 0 && operation->index == 0;
-        if (!is_refusal && !lease_read(frame, bytes, operation->lease)) {
-            /* Fail without a retry, because `lease` already holds a part of the results. */
-            operation->status = REPLICA_NO_MEMORY;
-        }
-        return true;
-    }
-    operation->present = bytes_little_endian_get(frame + 24, 8);
-    if (operation->type == REPLICA_READ_INDEX) {
-        return true;
-    }
     free(operation->refusal); /* Left over from an earlier attempt */
     operation->refusal = NULL;
-    if (operation->status == REPLICA_OVER_QUOTA) {
-        operation->refusal = refusal_read(frame, bytes);
-        return operation->refusal != NULL;
+    const bool is_read =
+        coder_read(response_code, &(struct response){operation, added}, frame, bytes);
+    if (!is_read && is_lease(operation->type)) {
+        /* Fail without a retry, because `lease` already holds a part of the results. */
+        operation->status = REPLICA_NO_MEMORY;
+        return true;
     }
-    operation->refused_at = (uint32_t)bytes_little_endian_get(frame + 4, 4);
-    if (added && operation->status == 0) {
-        operation->marks = 0; /* They describe the added id, of which the client knows nothing */
-    } else if (added && operation->refused_at > 0) {
-        operation->refused_at--;
-    }
-    operation->revision = bytes_little_endian_get(frame + 16, 8);
-    return counts_read(frame, bytes, added, operation);
+    return is_read;
 }

@@ -39,7 +39,7 @@ bool forward_is_possible(enum replica_operation_type type);
 bool forward_request_encode(struct messages_batch *batch, uint64_t number,
                             const struct replica_operation *operation, uint64_t wait_ms);
 bool forward_response_encode(struct messages_batch *batch, uint64_t number,
-                             const struct replica_operation *operation);
+                             struct replica_operation *operation);
 
 /* Decodes a request into `operation`. Returns false if the frame is malformed, or if out of memory.
  * The caller must then still free the operation as usual. */

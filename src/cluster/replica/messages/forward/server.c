@@ -23,8 +23,7 @@ struct response {
     /* Must be first: replica_operation_free frees the whole struct. */
     struct replica_operation operation;
     struct response *next;
-    raft_id from;
-    uint64_t run, number;
+    struct messages_envelope reply;
 };
 
 void forward_server_open(struct replica *replica)
@@ -71,9 +70,7 @@ void forward_server_take(struct replica *replica, const struct messages_frame *f
     if (response == NULL) {
         return;
     }
-    response->from = frame->from;
-    response->run = frame->run;
-    response->number = frame->number;
+    response->reply = messages_reply(frame, MESSAGES_RESPONSES);
     struct replica_operation *operation = &response->operation;
     operation->returned = operation_returned;
     if (!forward_request_decode(frame->payload, frame->bytes, operation)) {
@@ -100,15 +97,15 @@ bool forward_server_turn(struct replica *replica)
 {
     struct forward_server *server = replica->server;
     while (server->done != NULL) {
-        raft_id from = server->done->from;
-        uint64_t run = server->done->run;
+        raft_id from = server->done->reply.to;
+        uint64_t run = server->done->reply.run;
         raft_index index = 0;
         bool client_waits = false;
         messages_batch_begin(&server->batch, MESSAGES_RESPONSES, run);
-        while (server->done != NULL && server->done->from == from && server->done->run == run &&
-               !messages_batch_is_full(&server->batch)) {
+        while (server->done != NULL && server->done->reply.to == from &&
+               server->done->reply.run == run && !messages_batch_is_full(&server->batch)) {
             struct response *response = done_remove(replica);
-            forward_response_encode(&server->batch, response->number, &response->operation);
+            forward_response_encode(&server->batch, response->reply.number, &response->operation);
             index = response->operation.index > index ? response->operation.index : index;
             client_waits = client_waits || !catch_up_is_probe(&response->operation);
             replica_operation_free(&response->operation);

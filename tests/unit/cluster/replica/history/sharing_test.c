@@ -39,21 +39,22 @@ static struct world {
     type name##_faked(__VA_ARGS__) __asm__("__wrap_" #name);                                       \
     type name##_faked(__VA_ARGS__)
 
-WRAPPED(bool, messages_batch_send, struct messages_batch *batch, struct driver *driver, raft_id to)
+WRAPPED(int, driver_post, struct driver *driver, struct raft_message *message, void *payload,
+        size_t bytes)
 {
-    world->largest_bytes =
-        batch->bytes > world->largest_bytes ? batch->bytes : world->largest_bytes;
+    const struct messages_frame sent = messages_frame_of(message, 0);
+    world->largest_bytes = bytes > world->largest_bytes ? bytes : world->largest_bytes;
     if (world->loses_each == 0 || ++world->n_sent % world->loses_each != 0) {
         assert_in_range(world->n_frames, 0, FRAMES_MAX - 1);
-        world->frames[world->n_frames++] =
-            (struct frame){batch->kind,
-                           to,
-                           batch->run,
-                           batch->frames[0].number,
-                           memcpy(malloc(batch->bytes), batch->payload, batch->bytes),
-                           batch->bytes};
+        world->frames[world->n_frames++] = (struct frame){sent.kind,
+                                                          message->server_id,
+                                                          sent.run,
+                                                          sent.number,
+                                                          memcpy(malloc(bytes), payload, bytes),
+                                                          bytes};
     }
-    return true;
+    raft_free(payload);
+    return 0;
 }
 
 static size_t keys_max_asked; /* Of the last lookup */

@@ -18,12 +18,10 @@ int check_really(struct deduplication *deduplication, const struct store *store,
 int check_maybe(struct deduplication *deduplication, const struct store *store, uint64_t index,
                 const struct command_view *command, struct state_result *ret_result,
                 bool *ret_is_new) __asm__("__wrap_deduplication_check");
-bool encode_really(
-    struct messages_batch *batch, uint64_t number,
-    const struct replica_operation *operation) __asm__("__real_forward_response_encode");
-bool encode_maybe(
-    struct messages_batch *batch, uint64_t number,
-    const struct replica_operation *operation) __asm__("__wrap_forward_response_encode");
+bool encode_really(struct messages_batch *batch, uint64_t number,
+                   struct replica_operation *operation) __asm__("__real_forward_response_encode");
+bool encode_maybe(struct messages_batch *batch, uint64_t number,
+                  struct replica_operation *operation) __asm__("__wrap_forward_response_encode");
 
 int check_maybe(struct deduplication *deduplication, const struct store *store, uint64_t index,
                 const struct command_view *command, struct state_result *ret_result,
@@ -41,7 +39,7 @@ int check_maybe(struct deduplication *deduplication, const struct store *store, 
 }
 
 bool encode_maybe(struct messages_batch *batch, uint64_t number,
-                  const struct replica_operation *operation)
+                  struct replica_operation *operation)
 {
     if (operation->type != REPLICA_WRITE || operation->status != 0 || !loses_response) {
         return encode_really(batch, number, operation);
