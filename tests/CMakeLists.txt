@@ -198,6 +198,12 @@ foreach(name api_etcd_range_cost core_kv_call core_kv_fetch_fetch core_kv_lease_
     target_link_options(${name}_test PRIVATE LINKER:--wrap=replica_status)
 endforeach()
 target_link_options(tiers_mover_look_ups_test PRIVATE LINKER:--wrap=warm_find_entry)
+foreach(name joiner membership_probe)
+    target_link_options(node_joining_${name}_test PRIVATE LINKER:--wrap=replica_status,--wrap=replica_name,--wrap=replica_raft_id
+                        LINKER:--wrap=replica_incarnation,--wrap=replica_was_member,--wrap=replica_join_refused
+                        LINKER:--wrap=replica_removed,--wrap=replica_wrong_data_found)
+endforeach()
+target_link_options(node_joining_joiner_test PRIVATE LINKER:--wrap=client_join)
 target_link_options(node_dns_catalog_test PRIVATE LINKER:--wrap=strcasecmp)
 target_link_options(state_grants_token_table_test PRIVATE LINKER:--wrap=memcmp,--wrap=strcmp)
 # A compiler may put its own code in place of a short memcmp, which the test could not count.

@@ -64,8 +64,9 @@ static void address_visit(struct discovery *discovery, const char *address, bool
     if (self) {
         return;
     }
-    if (answers && options->met != NULL) {
-        options->met(options->context, &neighbour);
+    if (answers && neighbour.cluster_id == options->cluster_id && !neighbour.empty &&
+        *neighbour.raft_address != '\0') {
+        replica_member_met(options->replica, neighbour.name, neighbour.raft_address);
     }
     if (answers && !neighbour.joins_as_observer &&
         remote_status_list_has(options->initial_cluster, address)) {
@@ -138,7 +139,7 @@ enum discovery_result discovery_run(const struct discovery_options *options, uns
     char address[256];
     for (bool first = true; remote_status_list_next(&list, address, sizeof(address));
          first = false) {
-        if (options->stopping(options->context)) {
+        if (*options->stopping) {
             snprintf(ret_reason, size, "stopping");
             return DISCOVERY_WAIT;
         }

@@ -11,7 +11,10 @@
 #ifndef TIERKV_NODE_JOINING_DISCOVERY_H
 #define TIERKV_NODE_JOINING_DISCOVERY_H
 
+#include "cluster/replica/replica.h"
 #include "node/joining/remote_status.h"
+
+#include <stdatomic.h>
 
 struct discovery_options {
     struct node_client *node_client;
@@ -22,11 +25,10 @@ struct discovery_options {
     const char *http_address;
     uint64_t incarnation;
     bool awaits_restore; /* This node has a backup to restore */
-    /* Called when another node has answered. May be NULL. */
-    void (*met)(void *context, const struct remote_status *neighbour);
-    /* Called before each request. Returns true to end the discovery early. */
-    bool (*stopping)(void *context);
-    void *context; /* Passed to both callbacks */
+    /* Learns the peer address of each node that answers and has the cluster ID `cluster_id`. */
+    struct replica *replica;
+    uint64_t cluster_id;
+    const atomic_bool *stopping; /* Ends the discovery early once it is set */
 };
 
 enum discovery_result {

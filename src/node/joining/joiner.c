@@ -12,12 +12,16 @@
  */
 #include "node/joining/joiner.h"
 
+#include "base/clock.h"
 #include "base/cluster_version_table.h"
 #include "base/thread.h"
 #include "client/library/join.h"
 #include "node/joining/discovery.h"
 #include "node/joining/membership_probe.h"
 #include "runtime/log.h"
+#include "runtime/service.h"
+#include "runtime/signals.h"
+#include "tierkv/version.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,6 +30,8 @@
 #define REQUEST_TIMEOUT_MS 5000
 #define STATUS_TIMEOUT_MS  1000
 #define WATCH_MS           1000
+/* After this time without a message from the leader, the node counts as having no leader. */
+#define LEADER_SILENT_MS 3000
 /* After this many checks in a row without a leader, the node asks the others whether it is still a
  * member. */
 #define LONELY_MOST    3
@@ -44,7 +50,13 @@ enum outcome {
 };
 
 struct joiner {
-    struct joiner_options options;
+    struct joining *joining;
+    struct tierkv_node node;
+    struct replica_status status; /* The last result of status_read() */
+    /* The node has been a member, or has no setting that names a cluster. If the cluster does not
+     * list it, it was removed or replaced, and does not join again. */
+    bool only_if_known;
+    bool awaits_restore; /* The node had a backup to restore when it started: see discovery.h */
     struct tierkv_client *client; /* NULL if there is nobody to join */
     struct thread thread;         /* The thread's lock protects the replacement of `client` */
     bool warned_about_other_cluster;
@@ -59,63 +71,144 @@ struct joiner {
     char endpoints[16384]; /* HTTP addresses of the nodes to ask, separated by commas */
 };
 
-/* Whether the node at `address` uses this node's data directory, or a copy of it. This process
- * itself does not count, even under another address. */
-static bool copy_runs(const struct joiner *joiner, const char *address)
-{
-    const struct tierkv_node *node = &joiner->options.node;
-    struct remote_status neighbour;
-    return *address != '\0' && strcmp(address, node->http_address) != 0 &&
-           remote_status_ask(joiner->options.node_client, address, STATUS_TIMEOUT_MS, &neighbour) ==
-               NODE_CLIENT_ANSWERED &&
-           neighbour.incarnation == node->incarnation && neighbour.run != joiner->options.run;
-}
+/* ---- What this node knows of its own membership ---- */
 
-static bool discovery_stopping(void *context)
+void joiner_endpoints_collect(const struct joining *joining, char *ret_text, size_t size)
 {
-    const struct joiner *joiner = context;
-    return joiner->thread.stopping;
-}
-
-static uint64_t own_cluster(const struct joiner *joiner)
-{
-    const struct joiner_options *options = &joiner->options;
-    return options->cluster_id != NULL ? options->cluster_id(options->context) : 0;
-}
-
-static void discovery_met(void *context, const struct remote_status *neighbour)
-{
-    struct joiner *joiner = context;
-    if (joiner->options.met != NULL && neighbour->cluster_id == own_cluster(joiner)) {
-        joiner->options.met(joiner->options.context, neighbour);
+    const struct config *config = joining->config;
+    const bool both = *config->join != '\0' && *config->initial_cluster != '\0';
+    struct replica_status status;
+    size_t used = (size_t)snprintf(ret_text, size, "%s%s%s", config->initial_cluster,
+                                   both ? "," : "", config->join);
+    replica_status(joining->replica, &status);
+    for (size_t i = 0; i < status.n_members && used < size; i++) {
+        const struct replica_member *member = &status.members[i];
+        const bool may_be_other =
+            member->raft_id != replica_raft_id(joining->replica) ||
+            (status.n_members > 1 && strcmp(member->http_address, joining->http_address) != 0);
+        if (may_be_other && *member->http_address != '\0') {
+            used += (size_t)snprintf(ret_text + used, size - used, "%s%s", used > 0 ? "," : "",
+                                     member->http_address);
+        }
     }
+}
+
+/* Returns the replica's present status, which is valid until the next call. */
+static const struct replica_status *status_read(struct joiner *joiner)
+{
+    replica_status(joiner->joining->replica, &joiner->status);
+    return &joiner->status;
+}
+
+/* Returns this node's entry in its own member list, or NULL. Calls status_read(). */
+static const struct replica_member *own_entry(struct joiner *joiner)
+{
+    const struct replica_status *status = status_read(joiner);
+    for (size_t i = 0; i < status->n_members; i++) {
+        if (status->members[i].raft_id == replica_raft_id(joiner->joining->replica)) {
+            return &status->members[i];
+        }
+    }
+    return NULL;
+}
+
+/* Whether this node's entry in the member table has outdated addresses or an outdated version. A node
+ * that was stopped right after joining restarts without knowing whom to tell about changes. */
+static bool entry_is_outdated(struct joiner *joiner)
+{
+    const struct joining *joining = joiner->joining;
+    const struct replica_member *member = own_entry(joiner);
+    return member != NULL && !joiner->status.registered &&
+           (strcmp(member->version, TIERKV_VERSION) != 0 ||
+            strcmp(member->etcd_address, joining->etcd_address) != 0 ||
+            strcmp(member->http_address, joining->http_address) != 0 ||
+            strcmp(member->raft_address, joining->raft_address) != 0);
+}
+
+static bool is_led(struct joiner *joiner)
+{
+    const struct replica_status *status = status_read(joiner);
+    return status->role == REPLICA_LEADER ||
+           (status->leader_id != 0 && status->last_contact_ms < LEADER_SILENT_MS);
+}
+
+/* ---- Asking other nodes ---- */
+
+/* Whether the node at `address` has taken this node's place, because one of the two runs on a copy
+ * of the other's data directory. If so, this node fails. This process itself does not count, even
+ * under another address. */
+static bool finds_copy(struct joiner *joiner, const char *address)
+{
+    struct remote_status neighbour;
+    if (*address == '\0' || strcmp(address, joiner->node.http_address) == 0 ||
+        remote_status_ask(&joiner->joining->node_client, address, STATUS_TIMEOUT_MS, &neighbour) !=
+            NODE_CLIENT_ANSWERED ||
+        neighbour.incarnation != joiner->node.incarnation || neighbour.run == joiner->status.run) {
+        return false;
+    }
+    char reason[512];
+    snprintf(
+        reason, sizeof(reason),
+        "the node at %s has the same identity: one of the two runs with a copy of the other's data "
+        "directory. Start this node with another --node-id, and with data-dir and cold-dir empty",
+        address);
+    replica_wrong_data_found(joiner->joining->replica, reason);
+    service_fail("raft", reason);
+    return true;
 }
 
 static enum discovery_result cluster_discover(struct joiner *joiner, bool founding)
 {
-    const struct joiner_options *options = &joiner->options;
-    const struct discovery_options discovery_options = {
-        .node_client = options->node_client,
+    struct joining *joining = joiner->joining;
+    const struct discovery_options options = {
+        .node_client = &joining->node_client,
         .endpoints = joiner->endpoints,
-        .initial_cluster = founding ? options->initial_cluster : NULL,
-        .http_address = options->node.http_address,
-        .incarnation = options->node.incarnation,
-        .awaits_restore = founding && options->awaits_restore,
-        .met = discovery_met,
-        .stopping = discovery_stopping,
-        .context = joiner};
-    return discovery_run(&discovery_options, &joiner->n_voters, joiner->reason,
-                         sizeof(joiner->reason));
+        .initial_cluster = founding ? joining->config->initial_cluster : NULL,
+        .http_address = joiner->node.http_address,
+        .incarnation = joiner->node.incarnation,
+        .awaits_restore = founding && joiner->awaits_restore,
+        .replica = joining->replica,
+        .cluster_id = status_read(joiner)->cluster_id,
+        .stopping = &joiner->thread.stopping};
+    return discovery_run(&options, &joiner->n_voters, joiner->reason, sizeof(joiner->reason));
 }
 
-/* If the option replaces_itself is set, asks the leader to remove an existing member that has this
+/* Postpones the creation of a new cluster by three election timeouts. This node may have belonged
+ * to an earlier cluster. A surviving voter of that cluster would be noticed in this time, because a
+ * voter without a leader contacts all other members within two timeouts. */
+static void founding_defer(struct joining *joining)
+{
+    joining->founds_from_ms = clock_now_ms() + 3 * config_election_timeout_ms(joining->config);
+}
+
+/* Founds the cluster, by asking the main thread to restart the replica as the founder. Returns
+ * false if this node is not empty, or if founding is postponed. It is postponed while members of an
+ * earlier cluster, outside initial_cluster, still contact this node. */
+static bool cluster_found(struct joiner *joiner)
+{
+    struct joining *joining = joiner->joining;
+    const struct replica_status *status = status_read(joiner);
+    if (*status->join_refusal != '\0') {
+        replica_join_refused(joining->replica, "");
+        founding_defer(joining);
+    }
+    if (!status->empty || clock_now_ms() < joining->founds_from_ms) {
+        return false;
+    }
+    joining->initial_voters = joiner->n_voters;
+    joining->founds = true;
+    signals_reopen();
+    return true;
+}
+
+/* With the setting `rejoin`, asks the leader to remove an existing member that has this
  * node's name but another data directory. The leader agrees only if that member is dead and had
  * this node's addresses. If the leader refuses, its reason is appended to joiner->reason. */
 static void remove_old_member(struct joiner *joiner)
 {
-    struct tierkv_node lost = joiner->options.node;
+    struct tierkv_node lost = joiner->node;
     lost.incarnation = 0;
-    if (!joiner->options.replaces_itself || client_leave(joiner->client, &lost) == 0) {
+    if (!joiner->joining->config->rejoin || client_leave(joiner->client, &lost) == 0) {
         return;
     }
     const size_t used = strlen(joiner->reason);
@@ -125,9 +218,7 @@ static void remove_old_member(struct joiner *joiner)
 
 static void report_refusal(const struct joiner *joiner, bool is_refused)
 {
-    if (joiner->options.refused != NULL) {
-        joiner->options.refused(joiner->options.context, is_refused ? joiner->reason : "");
-    }
+    replica_join_refused(joiner->joining->replica, is_refused ? joiner->reason : "");
 }
 
 /* Whether the cluster to join is too old for this release. The first member that answers decides.
@@ -139,7 +230,7 @@ static bool finds_old_cluster(struct joiner *joiner)
     while (!joiner->thread.stopping && remote_status_list_next(&list, address, sizeof(address))) {
         struct remote_status member;
         const enum node_client_result result =
-            remote_status_ask(joiner->options.node_client, address, STATUS_TIMEOUT_MS, &member);
+            remote_status_ask(&joiner->joining->node_client, address, STATUS_TIMEOUT_MS, &member);
         if (result != NODE_CLIENT_ANSWERED || member.empty) {
             continue;
         }
@@ -162,21 +253,22 @@ static bool finds_old_cluster(struct joiner *joiner)
  */
 static enum outcome joining_request(struct joiner *joiner, bool if_member)
 {
-    const struct joiner_options *options = &joiner->options;
-    const struct client_join join = {.etcd_address = options->etcd_address,
-                                     .observer = options->observer,
-                                     .if_member = if_member};
-    if (own_cluster(joiner) == 0 && finds_old_cluster(joiner)) {
+    const struct joining *joining = joiner->joining;
+    const struct client_join join = {
+        .etcd_address = *joining->etcd_address != '\0' ? joining->etcd_address : NULL,
+        .observer = joining->config->observer,
+        .if_member = if_member};
+    if (status_read(joiner)->cluster_id == 0 && finds_old_cluster(joiner)) {
         report_refusal(joiner, true);
         return OUTCOME_AGAIN;
     }
-    const int error = client_join(joiner->client, &options->node, join);
+    const int error = client_join(joiner->client, &joiner->node, join);
     if (error == 0) {
         return OUTCOME_JOINED;
     }
     joiner->unanswered =
         error == TIERKV_OUTCOME_UNKNOWN && tierkv_client_status(joiner->client) == 0;
-    joiner->barred = node_client_explain(options->node_client, joiner->client, error,
+    joiner->barred = node_client_explain(&joiner->joining->node_client, joiner->client, error,
                                          joiner->reason, sizeof(joiner->reason));
     if (joiner->barred) {
         report_refusal(joiner, true);
@@ -196,26 +288,22 @@ static enum outcome joining_request(struct joiner *joiner, bool if_member)
  * may have learned new addresses from a leader. */
 static void membership_look(struct joiner *joiner, struct membership *membership)
 {
-    if (joiner->options.members != NULL) {
-        joiner->options.members(joiner->options.context, joiner->endpoints,
-                                sizeof(joiner->endpoints));
-    }
-    const struct membership_probe_options options = {.node_client = joiner->options.node_client,
+    joiner_endpoints_collect(joiner->joining, joiner->endpoints, sizeof(joiner->endpoints));
+    const struct membership_probe_options options = {.node_client = &joiner->joining->node_client,
                                                      .endpoints = joiner->endpoints,
-                                                     .name = joiner->options.node.name,
-                                                     .cluster_id = own_cluster(joiner),
-                                                     .stopping = discovery_stopping,
-                                                     .context = joiner};
+                                                     .name = joiner->node.name,
+                                                     .cluster_id = status_read(joiner)->cluster_id,
+                                                     .stopping = &joiner->thread.stopping};
     membership_probe(&options, membership);
 }
 
 /* Returns the name of the setting that contains the address, or NULL. */
 static const char *setting_of(const struct joiner *joiner, const char *address)
 {
-    const struct joiner_options *options = &joiner->options;
-    return remote_status_list_has(options->join, address)              ? "join"
-           : remote_status_list_has(options->initial_cluster, address) ? "initial_cluster"
-                                                                       : NULL;
+    const struct config *config = joiner->joining->config;
+    return remote_status_list_has(config->join, address)              ? "join"
+           : remote_status_list_has(config->initial_cluster, address) ? "initial_cluster"
+                                                                      : NULL;
 }
 
 /* Warns once if the setting `join` or `initial_cluster` contains `stranger`, the address of a node
@@ -238,7 +326,8 @@ static void warn_about_other_cluster(struct joiner *joiner, const char *stranger
 static bool replace_client(struct joiner *joiner, const char *address)
 {
     struct tierkv_client *client;
-    if (node_client_open(joiner->options.node_client, address, REQUEST_TIMEOUT_MS, &client) != 0) {
+    if (node_client_open(&joiner->joining->node_client, address, REQUEST_TIMEOUT_MS, &client) !=
+        0) {
         return false;
     }
     thread_lock(&joiner->thread);
@@ -249,6 +338,8 @@ static bool replace_client(struct joiner *joiner, const char *address)
     return !joiner->thread.stopping;
 }
 
+/* ---- Attempts to join ---- */
+
 /* Explains why no leader of the node's own cluster was found. `stranger` is a node of another
  * cluster, or "". */
 static void explain_missing_leader(struct joiner *joiner, const char *stranger)
@@ -258,9 +349,8 @@ static void explain_missing_leader(struct joiner *joiner, const char *stranger)
                  "no leader answers; if all nodes have new addresses, set join to these");
         return;
     }
-    const struct joiner_options *options = &joiner->options;
     const char *setting = setting_of(joiner, stranger);
-    if (options->is_led != NULL && options->is_led(options->context)) {
+    if (is_led(joiner)) {
         snprintf(joiner->reason, sizeof(joiner->reason),
                  "this node has a leader, but %s belongs to another cluster", stranger);
         return;
@@ -272,22 +362,12 @@ static void explain_missing_leader(struct joiner *joiner, const char *stranger)
              stranger, setting != NULL ? "; if not, correct " : "", setting != NULL ? setting : "");
 }
 
-/* Whether this node is or was a member, as far as it knows. */
-static bool was_taken_in(const struct joiner *joiner)
-{
-    const struct joiner_options *options = &joiner->options;
-    return options->only_if_known ||
-           (options->is_taken_in != NULL && options->is_taken_in(options->context));
-}
-
 /* Decides the outcome of an attempt in which other nodes could not be asked, because of credentials
  * or TLS. The node still counts as joined if it hears from a leader, and its entry in the member
  * table is up to date. */
 static enum outcome barred_conclude(struct joiner *joiner)
 {
-    const struct joiner_options *options = &joiner->options;
-    if (options->is_member(options->context) && options->is_led != NULL &&
-        options->is_led(options->context)) {
+    if (status_read(joiner)->registered && is_led(joiner)) {
         return OUTCOME_JOINED;
     }
     cluster_discover(joiner, false);
@@ -299,13 +379,14 @@ static enum outcome barred_conclude(struct joiner *joiner)
 /* Makes one attempt to join, for a node that may already be a member.
  *
  * A node that has been a member sends no join request unless the leader lists it. The same holds
- * for a node that was removed before it knew that it had joined. options->returns lifts this rule,
- * so that a removed node joins again. A node that was stopped while joining continues with the same
- * cluster.
+ * for a node that was removed before it knew that it had joined. The settings `rejoin` and
+ * `leave_on_stop` lift this rule, so that a removed node joins again. A node that was stopped while
+ * joining continues with the same cluster.
  */
 static enum outcome member_try(struct joiner *joiner)
 {
-    const struct joiner_options *options = &joiner->options;
+    const struct config *config = joiner->joining->config;
+    const bool returns = config->rejoin || config->leave_on_stop;
     struct membership membership;
     membership_look(joiner, &membership);
     if (membership.type == MEMBERSHIP_UNKNOWN) {
@@ -320,19 +401,19 @@ static enum outcome member_try(struct joiner *joiner)
         return OUTCOME_AGAIN;
     }
     warn_about_other_cluster(joiner, membership.stranger);
-    if (membership.type == MEMBERSHIP_NONE && was_taken_in(joiner) && !options->returns) {
+    if (membership.type == MEMBERSHIP_NONE &&
+        (joiner->only_if_known || own_entry(joiner) != NULL) && !returns) {
         joiner->missed++;
         return joiner->missed == MISSED_MOST ? OUTCOME_OUT : OUTCOME_AGAIN;
     }
     joiner->missed = 0;
-    if (options->copy_found != NULL && copy_runs(joiner, membership.address)) {
-        options->copy_found(options->context, membership.address);
+    if (finds_copy(joiner, membership.address)) {
         return OUTCOME_AGAIN;
     }
-    /* If a removed node may join again (options->returns), always send a join request. The node's
+    /* If a removed node may join again, always send a join request. The node's
      * old state may still list it as a member, and only the leader knows whether it is one. */
-    joiner->is_listed = membership.type == MEMBERSHIP_MEMBER && !options->returns;
-    if (options->is_member(options->context) && !options->returns) {
+    joiner->is_listed = membership.type == MEMBERSHIP_MEMBER && !returns;
+    if (status_read(joiner)->registered && !returns) {
         return OUTCOME_JOINED;
     }
     if (!replace_client(joiner, membership.leader)) {
@@ -344,13 +425,12 @@ static enum outcome member_try(struct joiner *joiner)
 /* Makes one attempt to join or to found a cluster, for a node that has never been in one. */
 static enum outcome newcomer_try(struct joiner *joiner)
 {
-    const struct joiner_options *options = &joiner->options;
     /* After a failure of credentials or TLS, open a new client. It rereads the token and
      * certificate files, which the operator may have corrected. */
-    if (joiner->barred && !replace_client(joiner, options->endpoints)) {
+    if (joiner->barred && !replace_client(joiner, joiner->joining->endpoints)) {
         return OUTCOME_AGAIN;
     }
-    if (options->initial_cluster == NULL) {
+    if (*joiner->joining->config->initial_cluster == '\0') {
         enum outcome outcome = joining_request(joiner, false);
         if (outcome == OUTCOME_AGAIN && !joiner->barred && !joiner->thread.stopping &&
             cluster_discover(joiner, false) == DISCOVERY_SILENT && joiner->unanswered) {
@@ -374,7 +454,7 @@ static enum outcome newcomer_try(struct joiner *joiner)
                  "this node forms the cluster when no member of an earlier one has called it for "
                  "three election "
                  "timeouts. If some do, stop them, or recover from one with --force-new-cluster");
-        return options->found(options->context, joiner->n_voters) ? OUTCOME_FOUNDS : OUTCOME_AGAIN;
+        return cluster_found(joiner) ? OUTCOME_FOUNDS : OUTCOME_AGAIN;
     default:
         return OUTCOME_AGAIN;
     }
@@ -384,7 +464,7 @@ static enum outcome newcomer_try(struct joiner *joiner)
  * further attempt to join is needed. */
 static bool attempt_conclude(struct joiner *joiner, enum outcome outcome, uint64_t attempts)
 {
-    const struct tierkv_node *node = &joiner->options.node;
+    const struct tierkv_node *node = &joiner->node;
     switch (outcome) {
     case OUTCOME_JOINED:
         log_info("joined", LOG_TEXT("name", node->name), LOG_U64("attempts", attempts));
@@ -398,18 +478,18 @@ static bool attempt_conclude(struct joiner *joiner, enum outcome outcome, uint64
                   LOG_TEXT("name", node->name),
                   LOG_TEXT("reason", "the cluster removed or replaced this node. To join again, "
                                      "start it with an empty data directory and the setting join"));
-        if (joiner->options.removal_found != NULL) {
-            joiner->options.removal_found(joiner->options.context);
-        }
+        replica_removed(joiner->joining->replica, true);
         return true;
     default:
         if (joiner->missed == 0 && (attempts & (attempts - 1)) == 0 && !joiner->thread.stopping) {
-            log_warning("not joined yet", LOG_TEXT("through", joiner->options.endpoints),
+            log_warning("not joined yet", LOG_TEXT("through", joiner->joining->endpoints),
                         LOG_TEXT("reason", joiner->reason), LOG_U64("attempts", attempts));
         }
         return false;
     }
 }
+
+/* ---- Watching the membership, and running the thread ---- */
 
 /* Asks the leader whether this node is still a member, and corrects the node's entry if needed.
  *
@@ -420,7 +500,6 @@ static bool attempt_conclude(struct joiner *joiner, enum outcome outcome, uint64
  */
 static enum outcome check_membership(struct joiner *joiner, bool is_outdated)
 {
-    const struct joiner_options *options = &joiner->options;
     struct membership membership;
     membership_look(joiner, &membership);
     if (membership.type == MEMBERSHIP_NONE) {
@@ -434,11 +513,10 @@ static enum outcome check_membership(struct joiner *joiner, bool is_outdated)
         cluster_discover(joiner, false);
         return OUTCOME_AGAIN;
     }
-    if (copy_runs(joiner, membership.address)) {
-        options->copy_found(options->context, membership.address);
-    } else if ((is_outdated || strcmp(membership.address, options->node.http_address) != 0 ||
-                strcmp(membership.raft_address, options->node.raft_address) != 0) &&
-               replace_client(joiner, membership.leader)) {
+    if (!finds_copy(joiner, membership.address) &&
+        (is_outdated || strcmp(membership.address, joiner->node.http_address) != 0 ||
+         strcmp(membership.raft_address, joiner->node.raft_address) != 0) &&
+        replace_client(joiner, membership.leader)) {
         joining_request(joiner, true);
     }
     return OUTCOME_AGAIN;
@@ -446,14 +524,13 @@ static enum outcome check_membership(struct joiner *joiner, bool is_outdated)
 
 static void membership_watch(struct joiner *joiner)
 {
-    const struct joiner_options *options = &joiner->options;
     unsigned lonely = 0;
-    while (options->is_led != NULL && thread_pause(&joiner->thread, WATCH_MS)) {
-        lonely = options->is_led(options->context) ? 0 : lonely + 1;
+    while (thread_pause(&joiner->thread, WATCH_MS)) {
+        lonely = is_led(joiner) ? 0 : lonely + 1;
         if (lonely == 0) {
             joiner->missed = 0;
             report_refusal(joiner, false);
-            if (options->is_outdated != NULL && options->is_outdated(options->context)) {
+            if (entry_is_outdated(joiner)) {
                 (void)check_membership(joiner, true);
             }
         } else if (lonely >= LONELY_MOST && check_membership(joiner, false) == OUTCOME_OUT) {
@@ -467,15 +544,14 @@ static void membership_watch(struct joiner *joiner)
  * founds the cluster instead, or if the thread is stopping. */
 static bool cluster_join(struct joiner *joiner)
 {
-    const struct joiner_options *options = &joiner->options;
     uint64_t pause_ms = PAUSE_MS_LEAST;
     /* A former member's own member table may be outdated, so such a node also needs the leader's
      * confirmation. */
     for (uint64_t attempt = 1;
-         !options->is_member(options->context) || (options->only_if_known && !joiner->is_listed);
+         !status_read(joiner)->registered || (joiner->only_if_known && !joiner->is_listed);
          attempt++) {
         enum outcome outcome;
-        if (options->only_if_known || own_cluster(joiner) != 0) {
+        if (joiner->only_if_known || status_read(joiner)->cluster_id != 0) {
             outcome = member_try(joiner);
         } else {
             outcome = newcomer_try(joiner);
@@ -499,42 +575,36 @@ static void joiner_run(void *argument)
     }
 }
 
-static void client_close(struct joiner *joiner)
+int joiner_start(struct joining *joining, struct joiner **ret_joiner)
 {
-    if (joiner->client != NULL) {
-        tierkv_client_close(joiner->client);
-    }
-}
-
-/* Opens the client, if there are nodes to ask, and starts the thread. Leaves nothing open after a
- * failure. */
-static int start_client_and_thread(struct joiner *joiner)
-{
-    const struct joiner_options *options = &joiner->options;
-    if (*options->endpoints != '\0') {
-        const int error = node_client_open(options->node_client, options->endpoints,
-                                           REQUEST_TIMEOUT_MS, &joiner->client);
-        if (error != 0) {
-            return error;
-        }
-    }
-    if (thread_start(&joiner->thread, "joiner", joiner_run, joiner) != 0) {
-        client_close(joiner);
-        return TIERKV_NO_MEMORY;
-    }
-    return 0;
-}
-
-int joiner_start(const struct joiner_options *options, struct joiner **ret_joiner)
-{
+    const struct config *config = joining->config;
     struct joiner *joiner = calloc(1, sizeof(*joiner));
     if (joiner == NULL) {
         return TIERKV_NO_MEMORY;
     }
-    joiner->options = *options;
-    snprintf(joiner->endpoints, sizeof(joiner->endpoints), "%s", options->endpoints);
-    const int error = start_client_and_thread(joiner);
+    joiner->joining = joining;
+    joiner->node = (struct tierkv_node){.name = replica_name(joining->replica),
+                                        .http_address = joining->http_address,
+                                        .raft_address = joining->raft_address,
+                                        .version = TIERKV_VERSION,
+                                        .incarnation = replica_incarnation(joining->replica)};
+    joiner->only_if_known = (*config->join == '\0' && *config->initial_cluster == '\0') ||
+                            replica_was_member(joining->replica);
+    joiner->awaits_restore = status_read(joiner)->awaits_restore;
+    snprintf(joiner->endpoints, sizeof(joiner->endpoints), "%s", joining->endpoints);
+    if (config->rejoin) {
+        founding_defer(joining);
+    }
+    int error = 0;
+    if (*joining->endpoints != '\0') {
+        error = node_client_open(&joining->node_client, joining->endpoints, REQUEST_TIMEOUT_MS,
+                                 &joiner->client);
+    }
+    if (error == 0 && thread_start(&joiner->thread, "joiner", joiner_run, joiner) != 0) {
+        error = TIERKV_NO_MEMORY;
+    }
     if (error != 0) {
+        tierkv_client_close(joiner->client);
         free(joiner);
         return error;
     }
@@ -554,6 +624,6 @@ void joiner_stop(struct joiner *joiner)
     }
     thread_unlock(&joiner->thread);
     thread_join(&joiner->thread);
-    client_close(joiner);
+    tierkv_client_close(joiner->client);
     free(joiner);
 }

@@ -3,21 +3,18 @@
 #include "node/joining/membership_probe.h"
 
 #include "node/joining/remote_status.h"
-#include "tierkv/client.h"
 
 #include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define ASK_TIMEOUT_MS 1000
 
-/* Parses a member list in JSON, and looks for the leader and for the member `name`. The membership
+/* Searches a member list for the leader and for the member `name`. The membership
  * stays unknown unless the list comes from the leader, because other lists may be outdated. Only
  * the leader's list has the field matchIndex. */
-static void members_read(const char *text, const char *name, struct membership *membership)
+static void members_read(const json_t *root, const char *name, struct membership *membership)
 {
-    json_t *root = json_loads(text, 0, NULL);
     const json_t *list = json_object_get(root, "members");
     membership->type = MEMBERSHIP_NONE;
     bool from_leader = false;
@@ -40,7 +37,6 @@ static void members_read(const char *text, const char *name, struct membership *
         }
         from_leader = from_leader || json_object_get(member, "matchIndex") != NULL;
     }
-    json_decref(root);
     if (!from_leader) {
         membership->type = MEMBERSHIP_UNKNOWN;
     }
@@ -72,20 +68,17 @@ static void node_ask(const struct membership_probe_options *options, const char 
                      struct membership *membership)
 {
     *membership->leader = '\0';
-    struct tierkv_client *client;
+    json_t *members;
     if (!is_of_own_cluster(options, address, membership) ||
-        node_client_open(options->node_client, address, ASK_TIMEOUT_MS, &client) != 0) {
+        node_client_ask(options->node_client, address, ASK_TIMEOUT_MS, "/members", NULL,
+                        &members) != NODE_CLIENT_ANSWERED) {
         return;
     }
-    char *text = NULL;
-    if (tierkv_members(client, &text) == 0) {
-        members_read(text, options->name, membership);
-    }
+    members_read(members, options->name, membership);
+    json_decref(members);
     if (membership->type != MEMBERSHIP_UNKNOWN) {
         snprintf(membership->leader, sizeof(membership->leader), "%s", address);
     }
-    free(text);
-    tierkv_client_close(client);
 }
 
 void membership_probe(const struct membership_probe_options *options,
@@ -95,7 +88,7 @@ void membership_probe(const struct membership_probe_options *options,
     *ret_membership = (struct membership){.type = MEMBERSHIP_UNKNOWN};
     char address[256];
     while (options->cluster_id != 0 && ret_membership->type == MEMBERSHIP_UNKNOWN &&
-           !options->stopping(options->context) &&
+           (options->stopping == NULL || !*options->stopping) &&
            remote_status_list_next(&list, address, sizeof(address))) {
         node_ask(options, address, ret_membership);
         if (ret_membership->type == MEMBERSHIP_UNKNOWN && *ret_membership->leader != '\0') {

@@ -9,6 +9,7 @@
 
 #include "node/joining/node_client.h"
 
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -28,10 +29,8 @@ struct membership_probe_options {
     struct node_client *node_client;
     const char *endpoints; /* HTTP addresses of the nodes to ask, separated by commas */
     const char *name;
-    uint64_t cluster_id; /* The node's own cluster; 0 if unknown */
-    /* Called before each address is tried. Returns true to end the probe early. */
-    bool (*stopping)(void *context);
-    void *context;
+    uint64_t cluster_id;         /* The node's own cluster; 0 if unknown */
+    const atomic_bool *stopping; /* Ends the probe early once it is set; may be NULL */
 };
 
 /* Asks one node after the other for the leader, and then asks the leader. Blocks at most two

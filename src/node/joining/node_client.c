@@ -227,18 +227,35 @@ static bool warning_is_due(struct node_client *node_client, const char *address)
            atomic_compare_exchange_strong(quiet_until_ms, &until_ms, now_ms + WARNING_PAUSE_MS);
 }
 
-enum node_client_result node_client_judge(struct node_client *node_client, const char *address,
-                                          const struct tierkv_client *client, int error)
+enum node_client_result node_client_ask(struct node_client *node_client, const char *address,
+                                        uint32_t timeout_ms, const char *target, const char *body,
+                                        json_t **ret_json)
 {
-    char reason[1024];
-    if (!node_client_explain(node_client, client, error, reason, sizeof(reason))) {
-        return error == 0 ? NODE_CLIENT_ANSWERED : NODE_CLIENT_SILENCE;
+    const struct call call = {.method = body != NULL ? "POST" : "GET",
+                              .target = target,
+                              .body = body,
+                              .body_len = body != NULL ? strlen(body) : 0,
+                              .content_type = body != NULL ? "application/json" : NULL,
+                              .anywhere = true};
+    struct tierkv_client *client;
+    char *text = NULL, reason[1024];
+    *ret_json = NULL;
+    if (node_client_open(node_client, address, timeout_ms, &client) != 0) {
+        return NODE_CLIENT_SILENCE;
     }
-    if (node_client != NULL && warning_is_due(node_client, address)) {
+    const int error = call_text(client, &call, &text);
+    const bool is_barred = node_client_explain(node_client, client, error, reason, sizeof(reason));
+    if (error == 0) {
+        *ret_json = json_loads(text, 0, NULL);
+    } else if (is_barred && node_client != NULL && warning_is_due(node_client, address)) {
         log_warning("another node cannot be asked for its status", LOG_TEXT("address", address),
                     LOG_TEXT("reason", reason));
     }
-    return NODE_CLIENT_BARRED;
+    free(text);
+    tierkv_client_close(client);
+    return is_barred           ? NODE_CLIENT_BARRED
+           : *ret_json != NULL ? NODE_CLIENT_ANSWERED
+                               : NODE_CLIENT_SILENCE;
 }
 
 int node_client_leave(const struct node_client *node_client, const char *endpoints,

@@ -13,6 +13,8 @@
 
 #include "tierkv/client.h"
 
+#include <jansson.h>
+
 #define NODE_CLIENT_WARNINGS 16
 
 struct node_client {
@@ -43,10 +45,12 @@ int node_client_open(const struct node_client *node_client, const char *endpoint
  * credentials. If so, writes the cause and the remedy to ret_reason. */
 bool node_client_explain(const struct node_client *node_client, const struct tierkv_client *client,
                          int error, char *ret_reason, size_t size);
-/* Classifies `error`, the result of the client's last request. Logs a warning for
- * NODE_CLIENT_BARRED, at most once a minute for each address. */
-enum node_client_result node_client_judge(struct node_client *node_client, const char *address,
-                                          const struct tierkv_client *client, int error);
+/* Asks the node at `address` for `target`: by GET, or by POST if there is a JSON `body`. Blocks for
+ * at most `timeout_ms`. *ret_json is the response, which the caller frees; it is NULL after a
+ * failure. Logs a warning for NODE_CLIENT_BARRED, at most once a minute for each address. */
+enum node_client_result node_client_ask(struct node_client *node_client, const char *address,
+                                        uint32_t timeout_ms, const char *target, const char *body,
+                                        json_t **ret_json);
 
 /* Asks the leader to remove `node` from the cluster: see client_leave(). Returns 0, or -1 with the
  * cause in ret_reason. */

@@ -40,12 +40,6 @@
  * leader. */
 #define DATA_IS_BACK 1
 
-static bool never(void *context)
-{
-    (void)context;
-    return false;
-}
-
 /* Returns the first cluster ID that a node in `endpoints` reports, or 0 if none does. A node
  * without an identity file can learn its cluster only from these configured addresses. */
 static uint64_t cluster_at(struct node_client *node_client, const char *endpoints)
@@ -71,10 +65,8 @@ static uint64_t leader_find(const struct config *config, struct node_client *nod
     char endpoints[2 * 4096 + 2];
     snprintf(endpoints, sizeof(endpoints), "%s%s%s", config->initial_cluster,
              *config->join != '\0' && *config->initial_cluster != '\0' ? "," : "", config->join);
-    struct membership_probe_options options = {.node_client = node_client,
-                                               .endpoints = endpoints,
-                                               .name = config->node_id,
-                                               .stopping = never};
+    struct membership_probe_options options = {
+        .node_client = node_client, .endpoints = endpoints, .name = config->node_id};
     for (;;) {
         options.cluster_id = cluster_id;
         if (cluster_id == 0) {

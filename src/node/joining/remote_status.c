@@ -3,8 +3,6 @@
 #include "node/joining/remote_status.h"
 
 #include "base/cluster_version_table.h"
-#include "client/library/call.h"
-#include "tierkv/client.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -74,19 +72,12 @@ static bool status_take(json_t *status, struct remote_status *ret_neighbour)
 enum node_client_result remote_status_ask(struct node_client *node_client, const char *address,
                                           uint32_t timeout_ms, struct remote_status *ret_neighbour)
 {
-    struct tierkv_client *client;
-    if (node_client_open(node_client, address, timeout_ms, &client) != 0) {
-        return NODE_CLIENT_SILENCE;
-    }
-    char *text = NULL;
-    enum node_client_result result =
-        node_client_judge(node_client, address, client, tierkv_status(client, &text));
-    if (result == NODE_CLIENT_ANSWERED && !status_take(json_loads(text, 0, NULL), ret_neighbour)) {
-        result = NODE_CLIENT_SILENCE;
-    }
-    free(text);
-    tierkv_client_close(client);
-    return result;
+    json_t *status;
+    const enum node_client_result result =
+        node_client_ask(node_client, address, timeout_ms, "/status", NULL, &status);
+    return result == NODE_CLIENT_ANSWERED && !status_take(status, ret_neighbour)
+               ? NODE_CLIENT_SILENCE
+               : result;
 }
 
 static uint64_t header_id_get(const json_t *answer, const char *name)
@@ -95,44 +86,20 @@ static uint64_t header_id_get(const json_t *answer, const char *name)
     return text != NULL ? strtoull(text, NULL, 10) : 0;
 }
 
-/* Sends a request that needs no right. Returns the JSON of the response, or NULL. */
-static json_t *public_ask(struct node_client *node_client, const char *address, uint32_t timeout_ms,
-                          const struct call *call)
-{
-    struct tierkv_client *client;
-    struct exchange_answer answer;
-    json_t *json = NULL;
-    if (node_client_open(node_client, address, timeout_ms, &client) != 0) {
-        return NULL;
-    }
-    if (call_run(client, call, &answer) == 0) {
-        if (answer.body != NULL) {
-            json = json_loads(answer.body, 0, NULL);
-        }
-        exchange_answer_free(&answer);
-    }
-    tierkv_client_close(client);
-    return json;
-}
-
 bool remote_status_ask_identity(struct node_client *node_client, const char *address,
                                 uint32_t timeout_ms, struct remote_status *ret_neighbour)
 {
-    const struct call call = {.method = "GET", .target = "/status/identity", .anywhere = true};
-    return status_take(public_ask(node_client, address, timeout_ms, &call), ret_neighbour);
+    json_t *status;
+    (void)node_client_ask(node_client, address, timeout_ms, "/status/identity", NULL, &status);
+    return status_take(status, ret_neighbour);
 }
 
 bool remote_status_ask_ids(struct node_client *node_client, const char *address,
                            uint32_t timeout_ms, uint64_t *ret_cluster_id, uint64_t *ret_raft_id)
 {
-    const struct call call = {.method = "POST",
-                              .target = "/v3/cluster/member/list",
-                              .body = "{}",
-                              .body_len = 2,
-                              .content_type = "application/json",
-                              .anywhere = true};
-    json_t *list = public_ask(node_client, address, timeout_ms, &call);
-    if (list == NULL) {
+    json_t *list;
+    if (node_client_ask(node_client, address, timeout_ms, "/v3/cluster/member/list", "{}", &list) !=
+        NODE_CLIENT_ANSWERED) {
         return false;
     }
     *ret_cluster_id = header_id_get(list, "cluster_id");

@@ -48,7 +48,7 @@ bool remote_status_ask_identity(struct node_client *node_client, const char *add
                                 uint32_t timeout_ms, struct remote_status *ret_neighbour);
 
 /* Gets a node's cluster ID and Raft ID through etcd's member list call, which needs no permission.
- * Use it if the node refuses neighbour_ask. Returns false if this request fails too. */
+ * Use it if the node refuses remote_status_ask. Returns false if this request fails too. */
 bool remote_status_ask_ids(struct node_client *node_client, const char *address,
                            uint32_t timeout_ms, uint64_t *ret_cluster_id, uint64_t *ret_raft_id);
 

@@ -186,7 +186,7 @@ static void stop_if_wrong_data(struct replica *replica, const struct preamble *p
 }
 
 /* Records a join refusal if this node is empty, but a peer addresses it as an existing member. Such
- * a node must not found a cluster: see cluster_found in node/joining/joining.c. */
+ * a node must not found a cluster: see cluster_found in node/joining/joiner.c. */
 static void record_join_refusal(struct replica *replica, const struct preamble *preamble)
 {
     const struct identity *own = &replica->identity;

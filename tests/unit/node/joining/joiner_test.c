@@ -1,7 +1,8 @@
 #include "lib/test.h"
 
-#include "node/joining/joiner.h"
+#include "client/library/join.h"
 #include "runtime/log.h"
+#include "unit/node/joining/joiner_fixture.h"
 
 #include <netinet/in.h>
 #include <poll.h>
@@ -13,29 +14,44 @@
 
 #define WAIT_MS_MOST 120000
 
-/* What the joiner is told, and how often it asked. */
+/* What the joiner is told, and how often it has asked to join. */
 struct membership {
     pthread_mutex_t mutex;
-    pthread_cond_t asked;
-    unsigned n_asked;
-    unsigned member_from; /* The answer is yes from this question on */
+    pthread_cond_t told;
+    unsigned n_requests;
+    unsigned member_from; /* The node is a member after this many requests */
+    bool is_told;         /* The joiner has read that */
 };
 
-static bool is_member(void *context)
+static struct membership *current;
+
+static void status_fill(void *context, struct replica_status *status)
 {
     struct membership *membership = context;
     pthread_mutex_lock(&membership->mutex);
-    bool answer = ++membership->n_asked >= membership->member_from;
-    pthread_cond_signal(&membership->asked);
+    membership->is_told = status->registered = membership->n_requests >= membership->member_from;
+    status->leader_id = status->registered;
+    pthread_cond_signal(&membership->told);
     pthread_mutex_unlock(&membership->mutex);
-    return answer;
 }
 
-static void wait_until_asked(struct membership *membership, unsigned times)
+int join_really(struct tierkv_client *client, const struct tierkv_node *node,
+                struct client_join join) __asm__("__real_client_join");
+
+WRAPPED(int, client_join, struct tierkv_client *client, const struct tierkv_node *node,
+        struct client_join join)
+{
+    pthread_mutex_lock(&current->mutex);
+    current->n_requests++;
+    pthread_mutex_unlock(&current->mutex);
+    return join_really(client, node, join);
+}
+
+static void wait_until_told(struct membership *membership)
 {
     pthread_mutex_lock(&membership->mutex);
-    while (membership->n_asked < times) {
-        pthread_cond_wait(&membership->asked, &membership->mutex);
+    while (!membership->is_told) {
+        pthread_cond_wait(&membership->told, &membership->mutex);
     }
     pthread_mutex_unlock(&membership->mutex);
 }
@@ -55,40 +71,33 @@ static int bound_socket(char ret_endpoint[static 32])
 
 static struct joiner *start(const char *endpoint, struct membership *membership)
 {
-    const struct joiner_options options = {.endpoints = endpoint,
-                                           .node = {.name = "n2",
-                                                    .http_address = "127.0.0.1:1",
-                                                    .raft_address = "127.0.0.1:2",
-                                                    .incarnation = 3},
-                                           .is_member = is_member,
-                                           .context = membership};
-    struct joiner *joiner;
-    assert_int_equal(joiner_start(&options, &joiner), 0);
-    return joiner;
+    static struct replica replica = {.status_fill = status_fill};
+    replica.context = current = membership;
+    return joiner_begin(&replica, endpoint);
 }
 
 TEST(it_asks_again_until_the_node_is_a_member)
 {
     struct membership membership = {
-        .mutex = PTHREAD_MUTEX_INITIALIZER, .asked = PTHREAD_COND_INITIALIZER, .member_from = 3};
+        .mutex = PTHREAD_MUTEX_INITIALIZER, .told = PTHREAD_COND_INITIALIZER, .member_from = 2};
     char endpoint[32];
     int fd = bound_socket(endpoint);
     struct joiner *joiner = start(endpoint, &membership);
-    wait_until_asked(&membership, 3);
+    wait_until_told(&membership);
     joiner_stop(joiner);
-    assert_int_equal(membership.n_asked, 3);
+    assert_int_equal(membership.n_requests, 2);
     close(fd);
 }
 
 TEST(a_node_that_is_a_member_asks_nobody)
 {
     struct membership membership = {
-        .mutex = PTHREAD_MUTEX_INITIALIZER, .asked = PTHREAD_COND_INITIALIZER, .member_from = 1};
+        .mutex = PTHREAD_MUTEX_INITIALIZER, .told = PTHREAD_COND_INITIALIZER, .member_from = 0};
     char endpoint[32];
     int fd = bound_socket(endpoint);
     assert_int_equal(listen(fd, 1), 0);
     struct joiner *joiner = start(endpoint, &membership);
-    wait_until_asked(&membership, 1);
+    wait_until_told(&membership);
     joiner_stop(joiner);
     struct pollfd poll_fd = {.fd = fd, .events = POLLIN};
     assert_int_equal(poll(&poll_fd, 1, 0), 0);
@@ -120,7 +129,7 @@ static ssize_t read_request(int fd, char *text, size_t size)
 TEST(stopping_waits_for_one_request_at_most)
 {
     struct membership membership = {.mutex = PTHREAD_MUTEX_INITIALIZER,
-                                    .asked = PTHREAD_COND_INITIALIZER,
+                                    .told = PTHREAD_COND_INITIALIZER,
                                     .member_from = 1000000};
     char endpoint[32], request[4096];
     int fd = bound_socket(endpoint);
@@ -135,7 +144,7 @@ TEST(stopping_waits_for_one_request_at_most)
     close(fd);
     close(connection);
     joiner_stop(joiner);
-    assert_in_range(membership.n_asked, 1, 2);
+    assert_in_range(membership.n_requests, 0, 2);
 }
 
 int main(void)

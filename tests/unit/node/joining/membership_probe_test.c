@@ -5,9 +5,9 @@
 #include "lib/http.h"
 #include "lib/test.h"
 #include "lib/wait.h"
-#include "node/joining/joiner.h"
 #include "runtime/log.h"
 #include "unit/client/library/stub.h"
+#include "unit/node/joining/joiner_fixture.h"
 
 #include <inttypes.h>
 #include <stdatomic.h>
@@ -16,9 +16,6 @@
 
 #define OWN     0xa1
 #define FOREIGN 0xb2
-
-static const struct tierkv_node n5 = {
-    .name = "n5", .http_address = "127.0.0.1:3", .raft_address = "127.0.0.1:4", .incarnation = 3};
 
 /* A server that answers as a node does. All that is not atomic is set before it is asked. */
 struct member {
@@ -29,8 +26,6 @@ struct member {
     const char *leader;         /* Address; NULL: it knows none */
     const char *listed;         /* Name of another member; NULL: there is none */
     atomic_uint joins;          /* POST /join */
-    atomic_uint refusals;       /* The node that asks has found the cluster too old */
-    atomic_uint removals;       /* The node that asks has concluded that it was removed */
 };
 
 static void status_answer(const struct member *member, char *text, size_t size)
@@ -80,15 +75,10 @@ static void member_start(struct member *member)
     }
 }
 
-static bool never(void *context)
-{
-    return false;
-}
-
 static struct membership find(const char *endpoints, uint64_t cluster_id)
 {
     const struct membership_probe_options options = {
-        .endpoints = endpoints, .name = "n5", .cluster_id = cluster_id, .stopping = never};
+        .endpoints = endpoints, .name = "n5", .cluster_id = cluster_id};
     struct membership membership;
     membership_probe(&options, &membership);
     return membership;
@@ -129,36 +119,37 @@ TEST(nobody_speaks_for_a_cluster_that_is_not_known_yet)
     stub_stop(starting.stub);
 }
 
-static uint64_t own_cluster(void *context)
+/* The node has the address of its own cluster's member, and hears from no leader. */
+static void knows_cluster(void *context, struct replica_status *status)
 {
-    return OWN;
+    const struct member *own = context;
+    status->cluster_id = OWN;
+    status->n_members = 1;
+    snprintf(status->members[0].http_address, sizeof(status->members[0].http_address), "%s",
+             stub_endpoint(own->stub));
 }
 
-/* It is as it would be once its own cluster has taken the new addresses. */
-static bool is_registered(void *context)
+/* It is registered once its own cluster has taken its request. */
+static void is_new(void *context, struct replica_status *status)
 {
     struct member *own = context;
-    return atomic_load(&own->joins) > 0;
+    status->registered = atomic_load(&own->joins) > 0;
+}
+
+static void has_moved(void *context, struct replica_status *status)
+{
+    knows_cluster(context, status);
+    is_new(context, status);
 }
 
 TEST(new_addresses_are_told_to_the_nodes_own_cluster_alone)
 {
     struct member foreign = {.cluster_id = FOREIGN, .leads = true, .listed = "n5"};
     struct member own = {.cluster_id = OWN, .leads = true, .listed = "n5"};
-    char endpoints[128];
     member_start(&foreign);
     member_start(&own);
-    snprintf(endpoints, sizeof(endpoints), "%s,%s", stub_endpoint(foreign.stub),
-             stub_endpoint(own.stub));
-    const struct joiner_options options = {.endpoints = endpoints,
-                                           .join = stub_endpoint(foreign.stub),
-                                           .node = n5,
-                                           .only_if_known = true,
-                                           .cluster_id = own_cluster,
-                                           .is_member = is_registered,
-                                           .context = &own};
-    struct joiner *joiner;
-    assert_int_equal(joiner_start(&options, &joiner), 0);
+    struct replica replica = {.status_fill = has_moved, .context = &own, .was_member = true};
+    struct joiner *joiner = joiner_begin(&replica, stub_endpoint(foreign.stub));
     WAIT_UNTIL(atomic_load(&own.joins) + atomic_load(&foreign.joins) > 0);
     joiner_stop(joiner);
     assert_true(atomic_load(&own.joins) > 0);
@@ -167,25 +158,14 @@ TEST(new_addresses_are_told_to_the_nodes_own_cluster_alone)
     stub_stop(foreign.stub);
 }
 
-static void refusal_count(void *context, const char *reason)
-{
-    struct member *member = context;
-    member->refusals += strstr(reason, "too old") != NULL;
-}
-
 TEST(a_new_node_asks_to_join_only_once_the_cluster_is_recent_enough)
 {
     struct member own = {
         .cluster_id = OWN, .leads = true, .cluster_version = CLUSTER_VERSION_OLDEST - 1};
     member_start(&own);
-    const struct joiner_options options = {.endpoints = stub_endpoint(own.stub),
-                                           .node = n5,
-                                           .is_member = is_registered,
-                                           .refused = refusal_count,
-                                           .context = &own};
-    struct joiner *joiner;
-    assert_int_equal(joiner_start(&options, &joiner), 0);
-    WAIT_UNTIL(own.refusals + own.joins >= 2);
+    struct replica replica = {.status_fill = is_new, .context = &own};
+    struct joiner *joiner = joiner_begin(&replica, stub_endpoint(own.stub));
+    WAIT_UNTIL(replica.refusals + own.joins >= 2);
     const unsigned early_joins = own.joins;
     own.cluster_version = CLUSTER_VERSION_OLDEST;
     WAIT_UNTIL(own.joins > 0);
@@ -194,38 +174,29 @@ TEST(a_new_node_asks_to_join_only_once_the_cluster_is_recent_enough)
     assert_int_equal(early_joins, 0);
 }
 
-static bool always(void *context)
+/* Its own member list has it, but not with its addresses. */
+static void is_taken_in(void *context, struct replica_status *status)
 {
-    return true;
+    knows_cluster(context, status);
+    status->members[status->n_members++].raft_id = OWN_RAFT_ID;
 }
 
-static void own_endpoint(void *context, char *ret_endpoints, size_t size)
+static void is_member(void *context, struct replica_status *status)
 {
-    const struct member *own = context;
-    snprintf(ret_endpoints, size, "%s", stub_endpoint(own->stub));
+    knows_cluster(context, status);
+    status->registered = true;
 }
 
-static void no_copy_runs(void *context, const char *address)
+/* Runs a joiner until it has asked to be taken in, or believes that it is out. Returns how often it
+ * has concluded that. */
+static unsigned conclude(struct member *own, const char *join,
+                         void (*status_fill)(void *context, struct replica_status *status))
 {
-    fail_msg("%s is taken for a copy", address);
-}
-
-static void removal_found(void *context)
-{
-    struct member *own = context;
-    atomic_fetch_add(&own->removals, 1);
-}
-
-/* Runs a joiner until it has asked to be taken in, or believes that it is out. */
-static void conclude(struct member *own, struct joiner_options options)
-{
-    struct joiner *joiner;
-    options.node = n5;
-    options.cluster_id = own_cluster;
-    options.context = own;
-    assert_int_equal(joiner_start(&options, &joiner), 0);
-    WAIT_UNTIL(atomic_load(&own->joins) + atomic_load(&own->removals) > 0);
+    struct replica replica = {.status_fill = status_fill, .context = own};
+    struct joiner *joiner = joiner_begin(&replica, join);
+    WAIT_UNTIL(atomic_load(&own->joins) + atomic_load(&replica.removals) > 0);
     joiner_stop(joiner);
+    return replica.removals;
 }
 
 /* It was taken in under the eyes of the operator, who removed it again at once. */
@@ -233,12 +204,9 @@ TEST(a_node_that_is_removed_while_it_joins_does_not_come_back)
 {
     struct member own = {.cluster_id = OWN, .leads = true};
     member_start(&own);
-    conclude(&own, (struct joiner_options){.endpoints = stub_endpoint(own.stub),
-                                           .is_member = never,
-                                           .is_taken_in = always,
-                                           .removal_found = removal_found});
+    const unsigned removals = conclude(&own, stub_endpoint(own.stub), is_taken_in);
     assert_int_equal(atomic_load(&own.joins), 0);
-    assert_int_equal(atomic_load(&own.removals), 1);
+    assert_int_equal(removals, 1);
     stub_stop(own.stub);
 }
 
@@ -246,14 +214,9 @@ TEST(a_member_that_is_removed_while_it_runs_finds_out)
 {
     struct member own = {.cluster_id = OWN, .leads = true};
     member_start(&own);
-    conclude(&own, (struct joiner_options){.endpoints = "",
-                                           .is_member = always,
-                                           .is_led = never,
-                                           .members = own_endpoint,
-                                           .removal_found = removal_found,
-                                           .copy_found = no_copy_runs});
+    const unsigned removals = conclude(&own, "", is_member);
     assert_int_equal(atomic_load(&own.joins), 0);
-    assert_int_equal(atomic_load(&own.removals), 1);
+    assert_int_equal(removals, 1);
     stub_stop(own.stub);
 }
 
@@ -261,11 +224,7 @@ TEST(a_place_that_a_copy_took_and_left_is_taken_back)
 {
     struct member own = {.cluster_id = OWN, .leads = true, .listed = "n5"};
     member_start(&own);
-    conclude(&own, (struct joiner_options){.endpoints = "",
-                                           .is_member = always,
-                                           .is_led = never,
-                                           .members = own_endpoint,
-                                           .copy_found = no_copy_runs});
+    (void)conclude(&own, "", is_member);
     assert_true(atomic_load(&own.joins) > 0);
     stub_stop(own.stub);
 }
