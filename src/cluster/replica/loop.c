@@ -518,9 +518,8 @@ static void snapshot_offered(void *context, raft_index index)
 static void peer_too_far_behind(void *context, raft_id id, raft_index first_index)
 {
     struct replica *replica = context;
-    const struct command_member *member = state_member_find(replica->state, id);
     log_warning("a member is too far behind and needs the whole state",
-                LOG_TEXT("name", member != NULL ? member->name : "?"), LOG_HEX("raft_id", id),
+                LOG_TEXT("name", replica_member_name(replica, id)), LOG_HEX("raft_id", id),
                 LOG_U64("first_log_index", first_index));
 }
 

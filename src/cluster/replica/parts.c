@@ -45,48 +45,54 @@
 
 #include <stdlib.h>
 
+/* The fields of struct replica that point to one part each. */
+#define PARTS(X)                                                                                   \
+    X(backend)                                                                                     \
+    X(truncation)                                                                                  \
+    X(leader_trust)                                                                                \
+    X(locks)                                                                                       \
+    X(precedence)                                                                                  \
+    X(quotas)                                                                                      \
+    X(pacer)                                                                                       \
+    X(batcher)                                                                                     \
+    X(packer)                                                                                      \
+    X(throttle)                                                                                    \
+    X(client)                                                                                      \
+    X(server)                                                                                      \
+    X(mail)                                                                                        \
+    X(confirm)                                                                                     \
+    X(hint_relay)                                                                                  \
+    X(timekeeper)                                                                                  \
+    X(leases)                                                                                      \
+    X(orphans)                                                                                     \
+    X(history_memory)                                                                              \
+    X(history_feed)                                                                                \
+    X(sharing)                                                                                     \
+    X(eraser)                                                                                      \
+    X(catch_up)                                                                                    \
+    X(health)                                                                                      \
+    X(pulse)                                                                                       \
+    X(agreement)                                                                                   \
+    X(roll_call)                                                                                   \
+    X(rival)                                                                                       \
+    X(changes)                                                                                     \
+    X(farewell)                                                                                    \
+    X(own_member)                                                                                  \
+    X(cluster_version)                                                                             \
+    X(releases)                                                                                    \
+    X(claims)                                                                                      \
+    X(admission)                                                                                   \
+    X(moved)                                                                                       \
+    X(forming)                                                                                     \
+    X(recovery)                                                                                    \
+    X(priority)                                                                                    \
+    X(fetching)
+
 struct replica_parts {
-    struct backend backend;
-    struct truncate_state truncation;
-    struct leader_trust leader_trust;
-    struct locks locks;
-    struct precedence precedence;
-    struct quotas quotas;
-    struct pacer pacer;
-    struct batcher batcher;
-    struct packer packer;
-    struct throttle throttle;
-    struct forward_client client;
-    struct forward_server server;
-    struct mail mail;
-    struct confirm confirm;
-    struct hint_relay hint_relay;
-    struct timekeeper timekeeper;
-    struct leases leases;
-    struct session_orphans orphans;
-    struct history_memory history_memory;
-    struct history_feed history_feed;
-    struct history_sharing sharing;
-    struct eraser eraser;
-    struct catch_up catch_up;
-    struct health health;
-    struct pulse pulse;
-    struct agreement agreement;
-    struct absence_log roll_call;
-    struct rival rival;
-    struct changes changes;
-    struct farewell farewell;
-    struct own_member own_member;
-    struct cluster_version cluster_version;
-    struct releases releases;
-    struct address_claims claims;
-    struct admission admission;
-    struct moved moved;
-    struct forming forming;
-    struct recovery recovery;
-    struct priority_state priority;
+#define X(name) typeof(*((struct replica *)0)->name) name;
+    PARTS(X)
+#undef X
     struct transfer_serving servings[TRANSFERS_MAX];
-    struct transfer_fetching fetching;
 };
 
 bool parts_allocate(struct replica *replica)
@@ -96,47 +102,10 @@ bool parts_allocate(struct replica *replica)
         return false;
     }
     replica->parts = parts;
-    replica->backend = &parts->backend;
-    replica->truncation = &parts->truncation;
-    replica->leader_trust = &parts->leader_trust;
-    replica->locks = &parts->locks;
-    replica->precedence = &parts->precedence;
-    replica->quotas = &parts->quotas;
-    replica->pacer = &parts->pacer;
-    replica->batcher = &parts->batcher;
-    replica->packer = &parts->packer;
-    replica->throttle = &parts->throttle;
-    replica->client = &parts->client;
-    replica->server = &parts->server;
-    replica->mail = &parts->mail;
-    replica->confirm = &parts->confirm;
-    replica->hint_relay = &parts->hint_relay;
-    replica->timekeeper = &parts->timekeeper;
-    replica->leases = &parts->leases;
-    replica->orphans = &parts->orphans;
-    replica->history_memory = &parts->history_memory;
-    replica->history_feed = &parts->history_feed;
-    replica->sharing = &parts->sharing;
-    replica->eraser = &parts->eraser;
-    replica->catch_up = &parts->catch_up;
-    replica->health = &parts->health;
-    replica->pulse = &parts->pulse;
-    replica->agreement = &parts->agreement;
-    replica->roll_call = &parts->roll_call;
-    replica->rival = &parts->rival;
-    replica->changes = &parts->changes;
-    replica->farewell = &parts->farewell;
-    replica->own_member = &parts->own_member;
-    replica->cluster_version = &parts->cluster_version;
-    replica->releases = &parts->releases;
-    replica->claims = &parts->claims;
-    replica->admission = &parts->admission;
-    replica->moved = &parts->moved;
-    replica->forming = &parts->forming;
-    replica->recovery = &parts->recovery;
-    replica->priority = &parts->priority;
+#define X(name) replica->name = &parts->name;
+    PARTS(X)
+#undef X
     replica->servings = parts->servings;
-    replica->fetching = &parts->fetching;
     return true;
 }
 

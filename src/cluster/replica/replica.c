@@ -46,39 +46,31 @@
 
 /* ---- Starting and stopping ---- */
 
-static int options_copy(struct replica_options *copy, const struct replica_options *options)
+/* Where the strings are in struct replica_options. The replica owns a copy of each. */
+#define TEXT(name) offsetof(struct replica_options, name)
+static const size_t option_texts[] = {
+    TEXT(directory),    TEXT(former_directory), TEXT(identity_path),    TEXT(name),
+    TEXT(raft_address), TEXT(raft_listen),      TEXT(http_address),     TEXT(version),
+    TEXT(founder),      TEXT(manifest_path),    TEXT(history_directory)};
+#define N_TEXTS (sizeof(option_texts) / sizeof(option_texts[0]))
+
+static const char **option_text(struct replica_options *options, size_t i)
 {
-    *copy = *options;
-    copy->directory = strdup(options->directory);
-    if (options->former_directory != NULL) {
-        copy->former_directory = strdup(options->former_directory);
-    }
-    copy->identity_path = strdup(options->identity_path);
-    copy->name = strdup(options->name);
-    copy->raft_address = strdup(options->raft_address);
-    copy->raft_listen = strdup(options->raft_listen);
-    copy->http_address = strdup(options->http_address);
-    copy->version = strdup(options->version);
-    copy->founder = strdup(options->founder != NULL ? options->founder : "");
-    if (options->manifest_path != NULL) {
-        copy->manifest_path = strdup(options->manifest_path);
-    }
-    if (options->history_directory != NULL) {
-        copy->history_directory = strdup(options->history_directory);
-    }
-    return copy->directory != NULL && copy->identity_path != NULL && copy->name != NULL &&
-                   copy->raft_address != NULL && copy->raft_listen != NULL &&
-                   copy->http_address != NULL && copy->version != NULL && copy->founder != NULL &&
-                   (copy->former_directory != NULL || options->former_directory == NULL) &&
-                   (copy->manifest_path != NULL || options->manifest_path == NULL) &&
-                   (copy->history_directory != NULL || options->history_directory == NULL)
-               ? 0
-               : -1;
+    return (const char **)(void *)((char *)options + option_texts[i]);
 }
 
-static void text_free(const char *text)
+static int options_copy(struct replica_options *copy, const struct replica_options *options)
 {
-    free((char *)(uintptr_t)text);
+    int result = 0;
+    *copy = *options;
+    copy->founder = options->founder != NULL ? options->founder : "";
+    for (size_t i = 0; i < N_TEXTS; i++) {
+        const char **text = option_text(copy, i);
+        if (*text != NULL && (*text = strdup(*text)) == NULL) {
+            result = -1;
+        }
+    }
+    return result;
 }
 
 static void replica_free(struct replica *replica)
@@ -96,17 +88,9 @@ static void replica_free(struct replica *replica)
     mail_close(replica->mail);
     history_sharing_close(replica->sharing);
     repair_free(replica->repair);
-    text_free(replica->options.directory);
-    text_free(replica->options.former_directory);
-    text_free(replica->options.identity_path);
-    text_free(replica->options.name);
-    text_free(replica->options.raft_address);
-    text_free(replica->options.raft_listen);
-    text_free(replica->options.http_address);
-    text_free(replica->options.version);
-    text_free(replica->options.founder);
-    text_free(replica->options.manifest_path);
-    text_free(replica->options.history_directory);
+    for (size_t i = 0; i < N_TEXTS; i++) {
+        free((char *)(uintptr_t)*option_text(&replica->options, i));
+    }
     status_close(&replica->status);
     moved_close(replica->moved);
     parts_free(replica);

@@ -79,7 +79,7 @@ struct replica {
     struct packer *packer;         /* Compresses their values */
     struct throttle *throttle;     /* Slows writes down when flushes fall behind */
 
-    /* forward/: requests between members */
+    /* messages/: requests between members */
     struct forward_client *client; /* Forwards operations to the leader */
     struct forward_server *server; /* Serves operations that followers forward */
     struct mail *mail;             /* Requests to one particular member */
@@ -124,5 +124,12 @@ struct replica {
     struct transfer_fetching *fetching; /* The state transfer to this node */
     struct repair *repair;              /* Replaces damaged values with intact copies */
 };
+
+/* Returns the name of the member `id` for a message, or "?" if the member table lacks it. */
+static inline const char *replica_member_name(const struct replica *replica, raft_id id)
+{
+    const struct command_member *row = state_member_find(replica->state, id);
+    return row != NULL ? row->name : "?";
+}
 
 #endif

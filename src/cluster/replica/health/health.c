@@ -101,10 +101,9 @@ static void short_voters_name(const struct replica *replica, char *names, size_t
     *names = '\0';
     for (unsigned i = 0; i < configuration->n && used < size; i++) {
         const struct raft_server *server = &configuration->servers[i];
-        const struct command_member *row = state_member_find(replica->state, server->id);
         if (server->role == RAFT_VOTER && peer_is_short(&replica->driver, server->id)) {
             used += (size_t)snprintf(names + used, size - used, "%s%s", used > 0 ? ", " : "",
-                                     row != NULL ? row->name : "?");
+                                     replica_member_name(replica, server->id));
         }
     }
 }
@@ -441,11 +440,10 @@ static bool leader_hand_over(struct replica *replica, uint64_t now_ms)
     if (successor == 0) {
         return false;
     }
-    const struct command_member *row = state_member_find(replica->state, successor);
     log_warning(health->cold_disk.state != REPLICA_COLD_WORKS
                     ? "this node lacks its cold disk and hands leadership over"
                     : "this node cannot take writes and hands leadership over",
-                LOG_TEXT("successor", row != NULL ? row->name : "?"));
+                LOG_TEXT("successor", replica_member_name(replica, successor)));
     health->handed_over_ms = now_ms;
     return ++health->handovers == 1; /* Writes wait only for the first attempt */
 }

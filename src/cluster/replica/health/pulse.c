@@ -87,12 +87,6 @@ static bool is_skewed(int64_t skew_ms)
     return llabs(skew_ms) > REPLICA_SKEW_MS_MAX;
 }
 
-static const char *name_of(const struct replica *replica, raft_id id)
-{
-    const struct command_member *row = state_member_find(replica->state, id);
-    return row != NULL ? row->name : "?";
-}
-
 static void log_clock_verdict(const char *member, bool is_wrong, int64_t skew_ms)
 {
     log_at(is_wrong ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO,
@@ -145,7 +139,7 @@ static void unheard_set(struct replica *replica, bool unheard)
     if (unheard != replica->pulse->unheard) {
         log_at(unheard ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO,
                unheard ? "the leader does not hear this node" : "the leader hears this node again",
-               LOG_TEXT("leader", name_of(replica, replica->pulse->leader)));
+               LOG_TEXT("leader", replica_member_name(replica, replica->pulse->leader)));
     }
     replica->pulse->unheard = unheard;
 }
@@ -220,7 +214,7 @@ static uint64_t ballot_count(struct replica *replica)
             continue;
         }
         row->is_outvoted = true;
-        log_state_verdict(replica, name_of(replica, row->raft_id), true);
+        log_state_verdict(replica, replica_member_name(replica, row->raft_id), true);
         if (row->raft_id == replica->identity.raft_id) {
             agreement_outvote(replica, census->ballot_index);
         } else {
@@ -273,14 +267,14 @@ static void member_judge(struct replica *replica, struct census_row *row,
         const int64_t skew_ms = census_skew_ms(census, row);
         if (row->is_skewed != ((flags & FLAG_SKEWED) != 0)) {
             row->is_skewed = !row->is_skewed;
-            log_clock_verdict(name_of(replica, row->raft_id), row->is_skewed, skew_ms);
+            log_clock_verdict(replica_member_name(replica, row->raft_id), row->is_skewed, skew_ms);
         }
         echo[ECHO_FLAGS] |= FLAG_HAS_CLOCK;
         echo[ECHO_SKEW] = (uint64_t)skew_ms;
     }
     if (row->differs != ((flags & FLAG_DIFFERS) != 0)) {
         row->differs = !row->differs;
-        log_state_verdict(replica, name_of(replica, row->raft_id), row->differs);
+        log_state_verdict(replica, replica_member_name(replica, row->raft_id), row->differs);
     }
     bool is_unlike = sample_take(replica, row, sample_at(frame, PULSE_POSITION));
     row->flushed_index = word_at(frame, PULSE_FLUSHED);

@@ -29,13 +29,6 @@
 #define PAUSE_MS_MIN 500
 #define PAUSE_MS_MAX 60000
 
-static const char *source_name(const struct replica *replica)
-{
-    const struct command_member *row =
-        state_member_find(replica->state, replica->sharing->copier.source);
-    return row != NULL ? row->name : "?";
-}
-
 static void free_piece(struct history_copier *copier)
 {
     replica_operation_free(copier->lookup.operation);
@@ -49,7 +42,8 @@ static void copy_fail(struct replica *replica, const char *where, int status)
     struct history_copier *copier = &replica->sharing->copier;
     if (!replica->sharing->has_ended) {
         log_at(status == REPLICA_BUSY ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING,
-               "history not copied: it tries again", LOG_TEXT("member", source_name(replica)),
+               "history not copied: it tries again",
+               LOG_TEXT("member", replica_member_name(replica, copier->source)),
                LOG_TEXT("where", where),
                LOG_TEXT("cause", status == REPLICA_BUSY
                                      ? "it is busy, erases versions or repairs a file"
@@ -186,7 +180,8 @@ static void copy_begin(struct replica *replica, const struct history_reach *sour
     copier->is_source_whole = source->wanted == 0;
     copier->n_repeats = 0;
     copier->next = (struct history_copy){.upto = own->wanted};
-    log_info("history is being copied", LOG_TEXT("member", source_name(replica)),
+    log_info("history is being copied",
+             LOG_TEXT("member", replica_member_name(replica, copier->source)),
              LOG_U64("its_oldest", source->oldest), LOG_U64("upto", own->wanted));
     piece_fetch(replica);
 }

@@ -344,15 +344,13 @@ static void instant_take(struct replica *replica, struct replica_operation *oper
 
 void history_operation_take(struct replica *replica, struct replica_operation *operation)
 {
-    struct tiers_position applied;
-    tiers_position_applied(replica->tiers, &applied);
-    const struct history_moment moment = {applied.index, applied.revision};
+    const struct history_moment moment = history_moment_now(replica);
     if (asks_instant(operation)) {
         instant_take(replica, operation, moment);
         return;
     }
-    if (operation->type == REPLICA_CHANGES && operation->changes->after >= applied.revision) {
-        operation->changes->upto = applied.revision;
+    if (operation->type == REPLICA_CHANGES && operation->changes->after >= moment.revision) {
+        operation->changes->upto = moment.revision;
         queue_return(replica, operation, 0);
         return;
     }
@@ -363,7 +361,7 @@ void history_operation_take(struct replica *replica, struct replica_operation *o
         return;
     }
     const uint64_t floor = operation->type == REPLICA_CHANGES
-                               ? changes_floor(replica, operation->changes, applied.revision)
+                               ? changes_floor(replica, operation->changes, moment.revision)
                                : 0;
     if (floor != 0 && operation->changes->after < floor) {
         operation->changes->upto = operation->changes->after;

@@ -165,8 +165,7 @@ void history_serve_turn(struct replica *replica)
     if (replica->sharing->errands == NULL || !errands_sweep(replica)) {
         return;
     }
-    struct tiers_position applied;
-    tiers_position_applied(replica->tiers, &applied);
+    const struct history_moment applied = history_moment_now(replica);
     for (struct history_errand *errand = replica->sharing->errands; errand != NULL;
          errand = errand->next) {
         if (errand->state != ERRAND_WAITS || errand->moment.index > applied.index) {

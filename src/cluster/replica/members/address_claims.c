@@ -205,9 +205,9 @@ int address_claims_vacate(struct replica *replica, const struct raft_server *ser
     do {
         snprintf(placeholder, sizeof(placeholder), "127.0.0.%u:0", ++n);
     } while (address_claims_holder(replica, placeholder) != NULL);
-    const struct command_member *row = state_member_find(replica->state, server->id);
     log_info("a member's peer address passes to another node",
-             LOG_TEXT("name", row != NULL ? row->name : "?"), LOG_TEXT("address", server->address));
+             LOG_TEXT("name", replica_member_name(replica, server->id)),
+             LOG_TEXT("address", server->address));
     /* The configuration will list the member at a placeholder address, where nobody listens. The
      * commit of this change may need that member, so set moved_from to the placeholder: the driver
      * redirects messages for moved_from to moved_to, the member's real new address. */

@@ -160,9 +160,8 @@ void priority_bid_receive(struct replica *replica, const struct messages_frame *
     if (!bid_wins(replica, bid) || driver_transfer(driver, frame->from) != 0) {
         return;
     }
-    const struct command_member *row = state_member_find(replica->state, frame->from);
     log_info("a voter has a higher leader-priority: this node hands leadership over",
-             LOG_TEXT("successor", row != NULL ? row->name : "?"));
+             LOG_TEXT("successor", replica_member_name(replica, frame->from)));
     own->n_handovers = (unsigned)number_min(own->n_handovers + 1, HANDOVERS_MAX);
     own->handed_over_ms = replica_now_ms(replica);
 }

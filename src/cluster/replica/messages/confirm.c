@@ -129,8 +129,7 @@ static size_t lagging_find(struct replica *replica, raft_index index, FILE *name
         }
         n++;
         if (names != NULL) {
-            const struct command_member *row = state_member_find(replica->state, id);
-            fprintf(names, "%s%s", n > 1 ? "," : "", row != NULL ? row->name : "?");
+            fprintf(names, "%s%s", n > 1 ? "," : "", replica_member_name(replica, id));
         }
     }
     return n;
