@@ -220,7 +220,7 @@ static bool key_rebase(struct kv_call *call, size_t n_sorted, const struct histo
     struct kv_rows *rows = rebase->rows;
     struct kv_row *row = kv_rows_find(rows->rows, n_sorted, key_of(first));
 
-    if (first->revision > rebase->upto && !call->reply->changes->deletes_only) {
+    if (first->revision > rebase->upto && call->reply->changes->kind != HISTORY_DELETES) {
         return true;
     }
     if (rebase->view != NULL && !view_contains(rebase->view, key_of(first))) {
@@ -308,11 +308,13 @@ static enum kv_step changes_ask(struct kv_call *call, uint64_t after, bool delet
 
     if (operation != NULL) {
         operation->changes->with_erased = rebase->way != REBASE_FORWARD;
-        operation->changes->keys_max = is_by_key ? rebase->keys_enough : 0;
+        operation->changes->kind = deletes_only                           ? HISTORY_DELETES
+                                   : is_by_key && rebase->keys_enough > 0 ? HISTORY_PAGE
+                                                                          : HISTORY_ALL_CHANGES;
+        operation->changes->keys_max = rebase->keys_enough;
         operation->changes->detail = !is_by_key || rebase->keep == 0 ? HISTORY_EXISTENCE
                                      : rebase->values                ? HISTORY_VALUES
                                                                      : HISTORY_METADATA;
-        operation->changes->deletes_only = deletes_only;
         /* On its first attempt, a list at the current revision uses only changes that are in
          * memory. If these do not suffice, the list restarts, and may then wait for the history on
          * the cold disk. */
@@ -363,19 +365,19 @@ static enum kv_step changes_taken(struct kv_call *call)
         return history_failed(call);
     }
     const struct history_changes *found = call->reply->changes;
-    call->oldest = found->deletes_only ? call->oldest : found->oldest;
+    call->oldest = found->kind == HISTORY_DELETES ? call->oldest : found->oldest;
     if (found->upto <= found->after) {
-        if (rebase->way != REBASE_BACK || found->deletes_only) {
+        if (rebase->way != REBASE_BACK || found->kind == HISTORY_DELETES) {
             return rebase_end(call, true);
         }
         return changes_ask(call, found->after, true);
     }
-    rebase->is_abridged = rebase->is_abridged || found->deletes_only;
+    rebase->is_abridged = rebase->is_abridged || found->kind == HISTORY_DELETES;
     if (found->is_cut && !span_cut(call, key_of(&found->changes[found->n - 1]))) {
         return kv_fail_memory(call);
     }
-    for (; n < found->n &&
-           (found->deletes_only || found->is_by_key || found->changes[n].revision <= rebase->upto);
+    for (; n < found->n && (found->kind == HISTORY_DELETES || found->is_by_key ||
+                            found->changes[n].revision <= rebase->upto);
          n++) {
         const struct history_change *change = &found->changes[n];
         if (!change->deleted && change->version == 0 && rebase->way != REBASE_BACK) {

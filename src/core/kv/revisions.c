@@ -54,6 +54,7 @@ static struct replica_operation *operation_new(const struct kv_revisions *asked,
         back->spans[i] =
             (struct history_span){from, bound_copy(&buffer, part->to), part->from.n, part->to.n};
     }
+    operation->changes->kind = HISTORY_REVISIONS;
     operation->changes->back = back;
     return operation;
 }

@@ -84,7 +84,8 @@ static enum kv_step deletes_ask(struct kv_call *call, const struct kv_span *span
         replica_changes_new(span->from.at, span->from.n, span->to.at, span->to.n, after, 1);
 
     if (operation != NULL) {
-        operation->changes->deletes_only = operation->changes->is_for_watcher = true;
+        operation->changes->kind = HISTORY_DELETES;
+        operation->changes->is_for_watcher = true;
     }
     return kv_submit(call, operation, deletes_taken);
 }

@@ -32,6 +32,7 @@ static enum kv_step ask(struct kv_call *call)
     if (when->kind != WHEN_REVISION) {
         struct replica_operation *operation = replica_changes_new("", 0, "", 0, 0, 0);
         if (operation != NULL) {
+            operation->changes->kind = HISTORY_INSTANT;
             operation->changes->instant.when = *when;
         }
         return kv_submit(call, operation, replied);

@@ -114,7 +114,7 @@ void history_changes_free(struct history_changes *changes)
     history_changes_cut(changes, 0);
     free(changes->changes);
     changes->changes = NULL;
-    if (changes->back != NULL) {
+    if (changes->kind == HISTORY_REVISIONS && changes->back != NULL) {
         free(changes->back->revisions);
         free(changes->back);
         changes->back = NULL;

@@ -242,7 +242,7 @@ static int search_continue(struct history_search *search, uint64_t until_ms)
 static int search_begin(struct period *period, struct history_changes *changes, uint64_t revision,
                         struct history_search **ret_search)
 {
-    if (changes->deletes_only && resumed_at(period, changes->after) == 0) {
+    if (changes->kind == HISTORY_DELETES && resumed_at(period, changes->after) == 0) {
         return delete_summary_find(period, changes, revision);
     }
     uint64_t begin;
@@ -265,7 +265,7 @@ static int search_begin(struct period *period, struct history_changes *changes, 
     changes->upto = revision;
     *search = (struct history_search){
         .period = period, .changes = changes, .revision = revision, .searched = changes->after};
-    if (changes->keys_max > 0) {
+    if (history_changes_are_paged(changes)) {
         return page_begin(stretches, n, changes, revision, &search->page);
     }
     return 0;

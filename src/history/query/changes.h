@@ -1,4 +1,4 @@
-/* A query to the history for all changes of a key range after a revision, and its answer. */
+/* The queries to the history about the changes of a key range after a revision, and their answers. */
 #ifndef TIERKV_HISTORY_QUERY_CHANGES_H
 #define TIERKV_HISTORY_QUERY_CHANGES_H
 
@@ -49,15 +49,41 @@ struct history_choice {
     /* The journal lacks the oldest changes, so the kept versions of each key are used. The caller
      * puts the present rows that are newer than `after` into the query's `changes`, in key order. */
     bool from_versions;
-    uint64_t until; /* The last chosen revision; 0: the query has no choice */
+    uint64_t until;                        /* The last chosen revision */
     char author[HISTORY_AUTHOR_BYTES_MAX]; /* See history_authorship_is() */
     size_t author_len;                     /* 0: anybody */
     uint64_t written;                      /* A revision whose keys get `is_written`, or 0 */
 };
 
+enum history_changes_kind {
+    HISTORY_ALL_CHANGES, /* Each change, in the order in which they were made */
+    /* Which keys were deleted, for revisions whose full changes are no longer kept
+     * (delete_summary.h). The answer ignores bytes_max, and is in key order. Each key has one
+     * change: its first delete after `after`, or revision 0 if that is not known. */
+    HISTORY_DELETES,
+    /* Like HISTORY_ALL_CHANGES, but allows an answer in key order (page.h). Requires `with_erased`.
+     */
+    HISTORY_PAGE,
+    /* A page in which each key's change is the first to take back (choice.h), and `previous` is the
+     * version that this change has replaced. A key without a chosen change may come with the
+     * revision 0. Only this node's history answers such a query. */
+    HISTORY_CHOICE,
+    HISTORY_REVISIONS, /* A list of revisions (revisions.h), within bytes_max */
+    HISTORY_INSTANT,   /* The revision at a time (instant.h) */
+};
+
 /* The query and its answer. An answer may be partial, but never divides the changes of one
  * revision. */
 struct history_changes {
+    enum history_changes_kind kind;
+    union {
+        struct {                          /* HISTORY_PAGE and HISTORY_CHOICE */
+            size_t keys_max;              /* The most keys of an answer in key order; at least 1 */
+            struct history_choice choice; /* Only for HISTORY_CHOICE */
+        };
+        struct history_revisions *back; /* HISTORY_REVISIONS; from malloc, freed with the answer */
+        struct history_instant instant; /* HISTORY_INSTANT */
+    };
     unsigned char from[TIERS_LONG_KEY_BYTES_MAX], to[TIERS_LONG_KEY_BYTES_MAX + 1];
     size_t from_len, to_len; /* The range is [from, to). to_len 0: it has no end */
     /* If not NULL, the answer may omit the keys outside these ranges. They are sorted and disjoint,
@@ -83,24 +109,8 @@ struct history_changes {
     bool is_of_present;
     bool spares_disk; /* Answer from memory only. If that is impossible, `upto` is set to `after` */
     size_t held_bytes_max; /* Memory limit for the whole answer; 0: none */
-    /* Asks only which keys were deleted, for revisions whose full changes are no longer kept
-     * (delete_summary.h). The answer ignores bytes_max, and is in key order. Each key has one
-     * change: its first delete after `after`, or revision 0 if that is not known. */
-    bool deletes_only;
-    /* If not 0, allows an answer in key order (page.h) with at most this many keys. Requires
-     * `with_erased`. */
-    size_t keys_max;
     /* What an answer in key order should include of each previous version. */
     enum history_detail { HISTORY_EXISTENCE, HISTORY_METADATA, HISTORY_VALUES } detail;
-    /* Needs `keys_max`. Each key's change in the answer is then the first to take back (choice.h), and
-     * `previous` is the version that this change has replaced. A key without a chosen change may come with the
-     * revision 0. Only this node's history answers such a query. */
-    struct history_choice choice;
-    /* If not NULL, a query for a list of revisions (revisions.h), which is answered instead of the
-     * query for changes, within bytes_max. Allocated with malloc, and freed with the answer. */
-    struct history_revisions *back;
-    /* If it is asked, a query for the revision at a time, which is answered instead, too. */
-    struct history_instant instant;
 
     /* If not 0, the answer is empty because it would exceed held_bytes_max. It needs at least this
      * many bytes. */
@@ -119,9 +129,10 @@ struct history_changes {
     size_t n;
 };
 
-static inline bool history_changes_have_choice(const struct history_changes *changes)
+/* Whether the query has `keys_max`. */
+static inline bool history_changes_are_paged(const struct history_changes *changes)
 {
-    return changes->choice.until != 0;
+    return changes->kind == HISTORY_PAGE || changes->kind == HISTORY_CHOICE;
 }
 
 /* Frees the answer. */

@@ -254,10 +254,10 @@ static int lists_fill(struct period *period, struct history_changes lists[LISTS]
     *deleted = lists[LIST_PRESENT];
     deleted->changes = NULL;
     deleted->n = 0;
-    deleted->choice = (struct history_choice){0};
+    deleted->kind = HISTORY_PAGE;
     deleted->detail = HISTORY_EXISTENCE;
     *journal = *deleted;
-    deleted->deletes_only = true;
+    deleted->kind = HISTORY_DELETES;
     int error = history_changes_find(period, deleted, revision);
     if (error != 0 || deleted->upto <= deleted->after) {
         return error != 0 ? error : UNKNOWABLE;

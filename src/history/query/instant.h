@@ -24,9 +24,4 @@ struct history_instant {
     uint64_t late;  /* The revision before the first late entry; the present one if there is none */
 };
 
-static inline bool history_instant_is_asked(const struct history_instant *instant)
-{
-    return instant->when.kind != WHEN_REVISION;
-}
-
 #endif

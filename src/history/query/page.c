@@ -750,7 +750,7 @@ static int keys_advance(struct page *page)
         return error;
     }
     page->source = 0;
-    if (history_changes_have_choice(page->changes)) {
+    if (page->changes->kind == HISTORY_CHOICE) {
         later_begin(page);
     } else {
         firsts_queue(page, false);
@@ -829,7 +829,8 @@ static int (*const stages[STAGE_DONE])(struct page *page) = {
 int page_begin(const struct page_stretch *stretches, size_t n, struct history_changes *changes,
                uint64_t revision, struct page **ret_page)
 {
-    assert(n > 0 && n <= PERIODS_CLOSED_MAX + 1 && changes->keys_max > 0);
+    assert(n > 0 && n <= PERIODS_CLOSED_MAX + 1 && history_changes_are_paged(changes) &&
+           changes->keys_max > 0);
     struct period *present = stretches[n - 1].period;
     const size_t keys_max =
         number_min(changes->keys_max, present->page_keys != 0 ? present->page_keys : PAGE_KEYS_MAX);
@@ -840,7 +841,7 @@ int page_begin(const struct page_stretch *stretches, size_t n, struct history_ch
     const uint64_t now_ms = clock_now_ms();
     *page = (struct page){.present = present,
                           .changes = changes,
-                          .revision = history_changes_have_choice(changes)
+                          .revision = changes->kind == HISTORY_CHOICE
                                           ? number_min(changes->choice.until, revision)
                                           : revision,
                           .applied = revision,

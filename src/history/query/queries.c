@@ -91,13 +91,14 @@ static int query_run(struct history *history, struct history_query *query, uint6
     if (query->copy != NULL) {
         return piece_export(history, query->copy);
     }
-    if (query->changes != NULL && query->changes->back != NULL) {
+    if (query->changes != NULL && query->changes->kind == HISTORY_REVISIONS) {
         return history_revisions_find(period, query->changes, query->before);
     }
-    if (query->changes != NULL && history_instant_is_asked(&query->changes->instant)) {
+    if (query->changes != NULL && query->changes->kind == HISTORY_INSTANT) {
         return history_instant_find(period, &query->changes->instant, query->before, until_ms);
     }
-    if (query->changes != NULL && query->changes->choice.from_versions) {
+    if (query->changes != NULL && query->changes->kind == HISTORY_CHOICE &&
+        query->changes->choice.from_versions) {
         return history_choice_find(period, query->changes, query->before);
     }
     if (query->changes != NULL) {

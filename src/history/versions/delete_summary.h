@@ -56,7 +56,7 @@ int delete_summary_export(const struct period *period, unsigned char **ret_bytes
 int delete_summary_import(const char *directory, const unsigned char *bytes, size_t n,
                           uint64_t upto);
 
-/* Answers a query for the keys that were deleted (history_changes.deletes_only), at most up to
+/* Answers a query for the keys that were deleted (HISTORY_DELETES), at most up to
  * `revision`. Searches the older periods, too. */
 int delete_summary_find(const struct period *period, struct history_changes *changes,
                         uint64_t revision);

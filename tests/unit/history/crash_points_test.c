@@ -97,7 +97,7 @@ static bool has_authorship(uint64_t revision)
 
 static bool knows_deletes(void)
 {
-    struct history_changes changes = {.deletes_only = true};
+    struct history_changes changes = {.kind = HISTORY_DELETES};
     return history_changes_find(&period, &changes, UINT64_MAX) == 0 &&
            changes.upto >= (promised->closed_period_begin != 0
                                 ? promised->closed_period_begin

@@ -96,14 +96,14 @@ static void versions_join(struct replica_history *asked, struct history_versions
 
 static bool changes_are_complete(const struct history_changes *changes)
 {
-    if (history_instant_is_asked(&changes->instant)) {
+    if (changes->kind == HISTORY_INSTANT) {
         return changes->instant.early >= changes->instant.late;
     }
-    if (changes->back != NULL) {
+    if (changes->kind == HISTORY_REVISIONS) {
         return changes->oldest <= 1 || changes->back->next >= changes->oldest;
     }
     return changes->upto > changes->after &&
-           (changes->deletes_only || changes->oldest <= changes->after + 1);
+           (changes->kind == HISTORY_DELETES || changes->oldest <= changes->after + 1);
 }
 
 static bool is_empty(const struct history_revisions *back)
@@ -139,10 +139,10 @@ static bool revisions_prefer(const struct history_changes *own, struct history_c
 
 static bool changes_prefer(const struct history_changes *own, struct history_changes *other)
 {
-    if (history_instant_is_asked(&own->instant)) {
+    if (own->kind == HISTORY_INSTANT) {
         return changes_are_complete(other) || other->instant.late < own->instant.late;
     }
-    if (own->back != NULL) {
+    if (own->kind == HISTORY_REVISIONS) {
         return revisions_prefer(own, other);
     }
     return changes_are_complete(other) || other->oldest < own->oldest;
@@ -167,11 +167,11 @@ enum history_promise history_answer_promise(const struct replica_operation *oper
                                                        : HISTORY_PROMISE_MAYBE;
     }
     const struct history_changes *changes = operation->changes;
-    if (history_instant_is_asked(&changes->instant)) {
+    if (changes->kind == HISTORY_INSTANT) {
         return !has_answer || oldest <= changes->instant.late + 1 ? HISTORY_PROMISE_MAYBE
                                                                   : HISTORY_PROMISE_NONE;
     }
-    if (changes->back != NULL) {
+    if (changes->kind == HISTORY_REVISIONS) {
         return !has_answer || fills_gap(changes, oldest) || is_empty(changes->back)
                    ? HISTORY_PROMISE_MAYBE
                    : HISTORY_PROMISE_NONE;
@@ -179,7 +179,8 @@ enum history_promise history_answer_promise(const struct replica_operation *oper
     if (oldest <= changes->after + 1) {
         return HISTORY_PROMISE_SURE;
     }
-    return !has_answer || changes->deletes_only ? HISTORY_PROMISE_MAYBE : HISTORY_PROMISE_NONE;
+    return !has_answer || changes->kind == HISTORY_DELETES ? HISTORY_PROMISE_MAYBE
+                                                           : HISTORY_PROMISE_NONE;
 }
 
 void history_answers_join(struct replica_operation *operation, struct replica_operation *other)
@@ -204,7 +205,7 @@ void history_answer_widen(struct replica_operation *operation, uint64_t own_olde
 {
     struct history_changes *changes =
         operation->type == REPLICA_CHANGES ? operation->changes : NULL;
-    if (changes != NULL && changes->back == NULL && oldest > changes->after + 1 &&
+    if (changes != NULL && changes->kind != HISTORY_REVISIONS && oldest > changes->after + 1 &&
         oldest < changes->oldest && changes->oldest <= own_oldest) {
         changes->oldest = oldest;
     }

@@ -9,6 +9,7 @@
 #include "base/number.h"
 #include "cluster/replica/messages/coder.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <xxhash.h>
 
@@ -97,7 +98,9 @@ static void changes_question(struct coder *coder, struct history_changes *asked,
     asked->bytes_max = size(coder, asked->bytes_max, SIZE_MAX);
     flag(coder, &asked->with_previous);
     asked->held_bytes_max = size(coder, asked->held_bytes_max, SIZE_MAX);
-    flag(coder, &asked->deletes_only);
+    if (size(coder, asked->kind == HISTORY_DELETES, asked->kind == HISTORY_ALL_CHANGES) == 1) {
+        asked->kind = HISTORY_DELETES;
+    }
     flag(coder, &asked->with_erased);
     coder_require(coder, asked->after < revision);
     if (coder->reads && asked->bytes_max > ASKED_BYTES_MAX) {
@@ -109,8 +112,7 @@ static void page_question(struct coder *coder, struct history_changes *asked)
 {
     asked->keys_max = size(coder, asked->keys_max, ASKED_N_MAX);
     asked->detail = (enum history_detail)size(coder, asked->detail, HISTORY_VALUES);
-    coder_require(coder, asked->keys_max > 0 && asked->with_erased && !asked->with_previous &&
-                             !asked->deletes_only);
+    coder_require(coder, asked->keys_max > 0 && asked->with_erased && !asked->with_previous);
 }
 
 /* Allocates a query for revisions with `n_spans` key ranges. The rest of the message is copied into
@@ -183,13 +185,13 @@ static enum kind kind_of(const struct replica_operation *operation)
     if (operation->type == REPLICA_HISTORY_COPY) {
         return KIND_COPY;
     }
-    if (operation->changes->back != NULL) {
-        return KIND_REVISIONS;
-    }
-    if (history_instant_is_asked(&operation->changes->instant)) {
-        return KIND_INSTANT;
-    }
-    return operation->changes->keys_max > 0 ? KIND_PAGE : KIND_CHANGES;
+    static const enum kind kinds[] = {[HISTORY_ALL_CHANGES] = KIND_CHANGES,
+                                      [HISTORY_DELETES] = KIND_CHANGES,
+                                      [HISTORY_PAGE] = KIND_PAGE,
+                                      [HISTORY_REVISIONS] = KIND_REVISIONS,
+                                      [HISTORY_INSTANT] = KIND_INSTANT};
+    assert(operation->changes->kind != HISTORY_CHOICE);
+    return kinds[operation->changes->kind];
 }
 
 /* Creates an operation of this kind with placeholder arguments, which decoding overwrites. Returns
@@ -202,7 +204,14 @@ static struct replica_operation *blank_operation_new(enum kind kind)
     if (kind == KIND_COPY) {
         return replica_history_copy_new();
     }
-    return replica_changes_new("", 0, "", 0, 0, 0);
+    struct replica_operation *operation = replica_changes_new("", 0, "", 0, 0, 0);
+    if (operation != NULL) {
+        operation->changes->kind = kind == KIND_PAGE        ? HISTORY_PAGE
+                                   : kind == KIND_REVISIONS ? HISTORY_REVISIONS
+                                   : kind == KIND_INSTANT   ? HISTORY_INSTANT
+                                                            : HISTORY_ALL_CHANGES;
+    }
+    return operation;
 }
 
 /* When decoding, it creates message->operation. */
@@ -373,14 +382,13 @@ static bool span_has_key(const struct history_span *span, const struct history_c
  * because the client's rights were checked only for these ranges. */
 static bool was_asked(const struct history_changes *changes, const struct history_change *found)
 {
-    const struct history_revisions *back = changes->back;
-    if (back == NULL) {
+    if (changes->kind != HISTORY_REVISIONS) {
         const struct history_span span = {changes->from, changes->to, changes->from_len,
                                           changes->to_len};
         return span_has_key(&span, found);
     }
-    for (size_t i = 0; i < back->n_spans; i++) {
-        if (span_has_key(&back->spans[i], found)) {
+    for (size_t i = 0; i < changes->back->n_spans; i++) {
+        if (span_has_key(&changes->back->spans[i], found)) {
             return true;
         }
     }
@@ -391,12 +399,12 @@ static bool was_asked(const struct history_changes *changes, const struct histor
  * were asked for, are in order, and are not after `revision`. */
 static void changes_answer(struct coder *coder, struct history_changes *changes, uint64_t revision)
 {
-    if (changes->keys_max > 0) {
+    if (changes->kind == HISTORY_PAGE) {
         flag(coder, &changes->is_by_key);
         flag(coder, &changes->is_cut);
     }
     const bool is_by_key = changes->is_by_key;
-    const bool is_ordered = changes->back == NULL && !changes->deletes_only;
+    const bool is_ordered = changes->kind == HISTORY_ALL_CHANGES || changes->kind == HISTORY_PAGE;
     uint64_t least = changes->after + 1;
     changes->lacked_bytes = size(coder, changes->lacked_bytes, SIZE_MAX / 4);
     word(coder, &changes->upto);

@@ -243,14 +243,13 @@ static bool on_local_answer(struct history_lookup *lookup)
 
 static bool asks_instant(const struct replica_operation *operation)
 {
-    return operation->type == REPLICA_CHANGES &&
-           history_instant_is_asked(&operation->changes->instant);
+    return operation->type == REPLICA_CHANGES && operation->changes->kind == HISTORY_INSTANT;
 }
 
 static bool members_can_answer(const struct replica *replica,
                                const struct replica_operation *operation)
 {
-    if (operation->type == REPLICA_CHANGES && history_changes_have_choice(operation->changes)) {
+    if (operation->type == REPLICA_CHANGES && operation->changes->kind == HISTORY_CHOICE) {
         return false;
     }
     return operation->type != REPLICA_HISTORY_COPY && history_sharing_is_possible(replica);
@@ -272,7 +271,8 @@ static void continue_with_members(struct history_lookup *lookup)
     const struct replica_operation *operation = lookup->operation;
     if (!members_can_answer(replica, operation)) {
         const bool awaits_copy =
-            operation->type == REPLICA_CHANGES && operation->changes->choice.from_versions &&
+            operation->type == REPLICA_CHANGES && operation->changes->kind == HISTORY_CHOICE &&
+            operation->changes->choice.from_versions &&
             operation->changes->upto <= operation->changes->after && history_is_copying(replica);
         inquiry_end(replica, inquiry, awaits_copy ? REPLICA_BUSY : operation->status);
         return;
@@ -309,7 +309,7 @@ static uint64_t changes_floor(const struct replica *replica, const struct histor
                               uint64_t applied)
 {
     const struct state_import *import = state_import(replica->state);
-    if (changes->back != NULL) {
+    if (changes->kind == HISTORY_REVISIONS) {
         return 0;
     }
     if (import->is_running) {

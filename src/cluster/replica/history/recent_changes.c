@@ -487,8 +487,8 @@ bool recent_changes_find(const struct recent_changes *recent, struct history_cha
                          uint64_t applied)
 {
     struct search search = {.recent = recent, .changes = changes};
-    if (changes->after < recent->begin || changes->deletes_only || changes->back != NULL ||
-        history_changes_have_choice(changes) || history_instant_is_asked(&changes->instant)) {
+    if (changes->after < recent->begin ||
+        (changes->kind != HISTORY_ALL_CHANGES && changes->kind != HISTORY_PAGE)) {
         return false;
     }
     changes->upto = changes->after;

@@ -586,6 +586,7 @@ static enum kv_step changes_ask(struct kv_call *call)
         replica_changes_new(from.at, from.n, to.at, to.n, undo->cursor.since, bytes);
     if (operation != NULL) {
         struct history_changes *changes = operation->changes;
+        changes->kind = HISTORY_CHOICE;
         changes->keys_max = UNDO_KEYS_MAX;
         changes->with_erased = true;
         changes->detail = HISTORY_VALUES;

@@ -121,7 +121,7 @@ TEST_WITH(a_copy_has_what_its_source_has_while_that_gives_changes_up, all_open, 
 
 static size_t deleted_count(struct keeper *keeper)
 {
-    struct history_changes changes = {.deletes_only = true};
+    struct history_changes changes = {.kind = HISTORY_DELETES};
     assert_int_equal(history_changes_find(&keeper->period, &changes, UINT64_MAX), 0);
     assert_int_equal(changes.upto, volume_series_begin(&source->period.journal));
     const size_t n = changes.n;

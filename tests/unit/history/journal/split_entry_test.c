@@ -90,7 +90,8 @@ static void job_run(enum command_type type, size_t n)
 /* Prepares the query for the next page of a revert. */
 static void page_prepare(uint64_t since)
 {
-    struct history_changes next = {.after = since,
+    struct history_changes next = {.kind = HISTORY_CHOICE,
+                                   .after = since,
                                    .bytes_max = 1 << 20,
                                    .with_erased = true,
                                    .keys_max = BATCH,

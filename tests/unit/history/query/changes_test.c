@@ -135,7 +135,10 @@ TEST_WITH(a_watcher_gets_the_same_changes_and_previous_versions, all_open, all_c
 
 TEST_WITH(a_list_gets_the_same_page, all_open, all_close)
 {
-    const struct history_changes query = {
-        .bytes_max = 1u << 20, .with_erased = true, .keys_max = 40, .detail = HISTORY_VALUES};
+    const struct history_changes query = {.kind = HISTORY_PAGE,
+                                          .bytes_max = 1u << 20,
+                                          .with_erased = true,
+                                          .keys_max = 40,
+                                          .detail = HISTORY_VALUES};
     queries_check(&query);
 }

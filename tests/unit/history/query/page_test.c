@@ -58,7 +58,8 @@ static void ask(const char *from, const char *to, uint64_t after, uint64_t upto,
 {
     keeper.period.page_ms = is_disk_slow ? 0 : UINT32_MAX;
     history_changes_free(&answer);
-    answer = (struct history_changes){.from_len = strlen(from),
+    answer = (struct history_changes){.kind = HISTORY_PAGE,
+                                      .from_len = strlen(from),
                                       .to_len = strlen(to),
                                       .after = after,
                                       .bytes_max = bytes_max,

@@ -50,7 +50,8 @@ static int tear_down(void **state)
 static struct history_changes page_of(const struct history_span *spans, size_t n_spans,
                                       uint64_t before, size_t n_max)
 {
-    struct history_changes page = {.bytes_max = 1u << 30,
+    struct history_changes page = {.kind = HISTORY_REVISIONS,
+                                   .bytes_max = 1u << 30,
                                    .back = malloc(sizeof(*page.back) + n_spans * sizeof(*spans))};
     assert_non_null(page.back);
     *page.back = (struct history_revisions){

@@ -152,6 +152,7 @@ static struct replica_operation *page(const char *keys, enum history_detail deta
 {
     struct replica_operation *operation = changes(1, NULL, 0);
     struct history_changes *found = operation->changes;
+    found->kind = HISTORY_PAGE;
     found->keys_max = 2;
     found->detail = detail;
     found->with_erased = found->is_by_key = found->is_cut = true;
@@ -205,6 +206,7 @@ static struct replica_operation *revisions(uint64_t oldest, uint64_t revision)
                                        .n_spans = 1};
     back->spans[0] = (struct history_span){"a", "c", 1, 1};
     back->revisions[0].revision = revision;
+    operation->changes->kind = HISTORY_REVISIONS;
     operation->changes->back = back;
     operation->changes->oldest = oldest;
     return operation;

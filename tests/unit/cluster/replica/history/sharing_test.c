@@ -193,6 +193,7 @@ static void clients_ask(size_t n, uint64_t after)
         struct replica_operation *operation = replica_changes_new("", 0, "", 0, after, 1);
         operation->reply = world->reply;
         operation->changes->with_erased = true;
+        operation->changes->kind = HISTORY_PAGE;
         operation->changes->keys_max = 5;
         queue_activate(operation);
         history_query_take(&world->members[ASKER].replica, operation,
