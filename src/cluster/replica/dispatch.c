@@ -8,7 +8,7 @@
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/lease/leases.h"
 #include "cluster/replica/members/change.h"
-#include "cluster/replica/messages/mail.h"
+#include "cluster/replica/messages/member_rpc.h"
 #include "cluster/replica/operation_return.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/write/write.h"
@@ -69,7 +69,7 @@ void dispatch_take_from(struct replica *replica, struct replica_operation *opera
         leases_take(replica, operation);
         break;
     case REPLICA_ASK:
-        mail_ask(replica, operation);
+        member_rpc_ask(replica, operation);
         break;
     case REPLICA_ANSWER:
         queue_return(replica, operation, 0);

@@ -18,8 +18,8 @@
 #include "cluster/replica/health/agreement.h"
 #include "cluster/replica/health/catch_up.h"
 #include "cluster/replica/health/health.h"
-#include "cluster/replica/health/pulse.h"
 #include "cluster/replica/health/rival.h"
+#include "cluster/replica/health/status_report.h"
 #include "cluster/replica/hint_relay.h"
 #include "cluster/replica/history/eraser.h"
 #include "cluster/replica/history/history_feed.h"
@@ -38,7 +38,7 @@
 #include "cluster/replica/messages/confirm.h"
 #include "cluster/replica/messages/forward/client.h"
 #include "cluster/replica/messages/forward/server.h"
-#include "cluster/replica/messages/mail.h"
+#include "cluster/replica/messages/member_rpc.h"
 #include "cluster/replica/quota/quotas.h"
 #include "cluster/replica/repair/repair.h"
 #include "cluster/replica/replica_private.h"
@@ -331,8 +331,8 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         truncate_applied(replica, bytes);
     }
     agreement_applied(replica);
-    if (index % PULSE_MARK_ENTRIES == 0) {
-        pulse_mark(replica);
+    if (index % STATUS_REPORT_MARK_ENTRIES == 0) {
+        status_report_mark(replica);
     }
     history_feed_applied(replica, index, payload->len, &effects);
     pacer_applied(replica, index, effects.tombstone_bytes);
@@ -533,7 +533,7 @@ static void operations_end(struct replica *replica, int status)
     forward_client_abandon(replica, status);
     confirm_abandon(replica);
     change_abandon(replica, status);
-    mail_abandon(replica);
+    member_rpc_abandon(replica);
     history_sharing_abandon(replica);
     assert(queue_is_idle(&replica->queue));
 }
@@ -736,7 +736,7 @@ static void run_turn(struct replica *replica)
     forming_turn(replica);
     change_advance(replica);
     batcher_resume(replica);
-    pulse_follow(replica);
+    status_report_follow(replica);
     catch_up_turn(replica);
 
     /* 4. Propose and forward */
@@ -784,7 +784,7 @@ static void on_housekeeping(uv_timer_t *timer)
         return;
     }
     health_check(replica);
-    pulse_turn(replica);
+    status_report_turn(replica);
     priority_turn(replica);
     rival_turn(replica);
     absence_log_turn(replica->roll_call, &replica->status.published,

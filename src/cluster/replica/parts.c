@@ -7,8 +7,8 @@
 #include "cluster/replica/health/agreement.h"
 #include "cluster/replica/health/catch_up.h"
 #include "cluster/replica/health/health.h"
-#include "cluster/replica/health/pulse.h"
 #include "cluster/replica/health/rival.h"
+#include "cluster/replica/health/status_report.h"
 #include "cluster/replica/hint_relay.h"
 #include "cluster/replica/history/eraser.h"
 #include "cluster/replica/history/history_feed.h"
@@ -31,7 +31,7 @@
 #include "cluster/replica/messages/confirm.h"
 #include "cluster/replica/messages/forward/client.h"
 #include "cluster/replica/messages/forward/server.h"
-#include "cluster/replica/messages/mail.h"
+#include "cluster/replica/messages/member_rpc.h"
 #include "cluster/replica/quota/quotas.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/transfer/transfer.h"
@@ -59,7 +59,7 @@
     X(throttle)                                                                                    \
     X(client)                                                                                      \
     X(server)                                                                                      \
-    X(mail)                                                                                        \
+    X(rpc)                                                                                         \
     X(confirm)                                                                                     \
     X(hint_relay)                                                                                  \
     X(timekeeper)                                                                                  \
@@ -71,7 +71,7 @@
     X(eraser)                                                                                      \
     X(catch_up)                                                                                    \
     X(health)                                                                                      \
-    X(pulse)                                                                                       \
+    X(reports)                                                                                     \
     X(agreement)                                                                                   \
     X(roll_call)                                                                                   \
     X(rival)                                                                                       \

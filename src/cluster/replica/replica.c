@@ -22,7 +22,7 @@
 #include "cluster/replica/members/wrong_data.h"
 #include "cluster/replica/messages/forward/client.h"
 #include "cluster/replica/messages/forward/server.h"
-#include "cluster/replica/messages/mail.h"
+#include "cluster/replica/messages/member_rpc.h"
 #include "cluster/replica/parts.h"
 #include "cluster/replica/quota/quotas.h"
 #include "cluster/replica/repair/repair.h"
@@ -85,7 +85,7 @@ static void replica_free(struct replica *replica)
     packer_close(replica->packer);
     forward_client_close(replica);
     forward_server_close(replica);
-    mail_close(replica->mail);
+    member_rpc_close(replica->rpc);
     history_sharing_close(replica->sharing);
     repair_free(replica->repair);
     for (size_t i = 0; i < N_TEXTS; i++) {
@@ -119,7 +119,7 @@ static struct replica *replica_new(const struct replica_options *options)
     if (quotas_open(replica) != 0 || replica->repair == NULL || replica->recent == NULL ||
         options_copy(&replica->options, options) != 0 ||
         queue_open(&replica->queue, options) != 0 || batcher_open(replica) != 0 ||
-        mail_open(replica->mail) != 0 || history_sharing_open(replica->sharing) != 0) {
+        member_rpc_open(replica->rpc) != 0 || history_sharing_open(replica->sharing) != 0) {
         replica_free(replica);
         return NULL;
     }

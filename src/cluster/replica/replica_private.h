@@ -8,7 +8,7 @@
  * The Raft loop (loop.c) owns the core and every part. Other threads reach them only through
  * inboxes, atomic fields and fields with a mutex:
  * - The threads that serve clients use `queue`, `status` and `read_lease`. They also read what
- *   `loop`, `health`, `catch_up` and `quotas` publish, and take questions from `mail`.
+ *   `loop`, `health`, `catch_up` and `quotas` publish, and take questions from `rpc`.
  * - The engine reports flushes to `truncation`, and damaged values to `repair`.
  * - The history's thread returns finished queries to `sharing`.
  * - The thread that joins a cluster reports new addresses to `moved`.
@@ -82,7 +82,7 @@ struct replica {
     /* messages/: requests between members */
     struct forward_client *client; /* Forwards operations to the leader */
     struct forward_server *server; /* Serves operations that followers forward */
-    struct mail *mail;             /* Requests to one particular member */
+    struct member_rpc *rpc;        /* Requests to one particular member */
     struct confirm *confirm;       /* Waits until all members have flushed a change of rights */
     struct hint_relay *hint_relay; /* Tells followers which keys are read often */
 
@@ -99,12 +99,12 @@ struct replica {
     struct eraser *eraser;                 /* Removes erased versions from the files */
 
     /* health/: whether this node may serve */
-    struct catch_up *catch_up;     /* Whether it has applied what was committed */
-    struct health *health;         /* Whether it can take writes */
-    struct pulse *pulse;           /* Whether the leader hears it */
-    struct agreement *agreement;   /* Whether its state matches the cluster's */
-    struct absence_log *roll_call; /* Which peers do not answer the leader */
-    struct rival *rival;           /* Another running cluster with the same origin */
+    struct catch_up *catch_up;      /* Whether it has applied what was committed */
+    struct health *health;          /* Whether it can take writes */
+    struct status_reports *reports; /* Whether the leader hears it */
+    struct agreement *agreement;    /* Whether its state matches the cluster's */
+    struct absence_log *roll_call;  /* Which peers do not answer the leader */
+    struct rival *rival;            /* Another running cluster with the same origin */
 
     /* members/: who belongs to the cluster */
     struct changes *changes;                 /* Changes of the membership */

@@ -6,8 +6,8 @@
 #include "cluster/replica/health/agreement.h"
 #include "cluster/replica/health/catch_up.h"
 #include "cluster/replica/health/health.h"
-#include "cluster/replica/health/pulse.h"
 #include "cluster/replica/health/rival.h"
+#include "cluster/replica/health/status_report.h"
 #include "cluster/replica/history/eraser.h"
 #include "cluster/replica/history/history_feed.h"
 #include "cluster/replica/leadership.h"
@@ -140,7 +140,7 @@ static bool is_caught_up(const struct replica *replica)
 
 static bool state_differs(const struct replica *replica)
 {
-    return replica->pulse->state_differs || replica->has_other_state ||
+    return replica->reports->state_differs || replica->has_other_state ||
            !agreement_holds(replica->agreement) || driver_refuses_leader(&replica->driver);
 }
 
@@ -170,12 +170,12 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     }
     status->proposals_waiting = atomic_load(&replica->queue.limit.n);
     status->caught_up = is_caught_up(replica);
-    status->unheard = pulse_is_unheard(replica, status->leader_id);
-    status->clock_skew_ms = replica->pulse->clock_skew_ms;
+    status->unheard = status_report_is_unheard(replica, status->leader_id);
+    status->clock_skew_ms = replica->reports->clock_skew_ms;
     status->state_differs = state_differs(replica);
     status->rival = replica->rival->known;
     status->origin_id = state_cluster_id_before(replica->state);
-    status->leader_in_wrong_cluster = replica->pulse->leader_in_wrong_cluster;
+    status->leader_in_wrong_cluster = replica->reports->leader_in_wrong_cluster;
     status->wrong_data = replica->has_wrong_data;
     status->too_far_behind = replica->catch_up->too_far_behind;
     status->no_space = atomic_load(&replica->health->no_space);

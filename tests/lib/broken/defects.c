@@ -1,7 +1,7 @@
 /* Defects put into a tierkvd of the tests' own, tierkvd_broken, to show that the judges of
  * histories find them. The linker puts these functions in the place of the driver's; BROKEN in the
  * environment says which defect it has. Nothing of this is in tierkvd. */
-#include "cluster/replica/health/pulse.h"
+#include "cluster/replica/health/status_report.h"
 #include "cluster/replica/operation_return.h"
 #include "cluster/replica/quota/quotas.h"
 #include "cluster/replica/replica_private.h"
@@ -143,7 +143,8 @@ bool ready_maybe(struct tiers *tiers)
 {
     struct tiers_position position;
     tiers_position_applied(tiers, &position);
-    return (position.index < PULSE_MARK_ENTRIES + 1 || !is_broken("misreads a key, and stalls")) &&
+    return (position.index < STATUS_REPORT_MARK_ENTRIES + 1 ||
+            !is_broken("misreads a key, and stalls")) &&
            ready_really(tiers);
 }
 

@@ -3,7 +3,7 @@
  * "dispute" is a difference that no majority has decided yet. See agreement.h. */
 #include "cluster/replica/health/agreement.h"
 
-#include "cluster/replica/health/pulse.h"
+#include "cluster/replica/health/status_report.h"
 #include "cluster/replica/members/wrong_data.h"
 #include "cluster/replica/replica_private.h"
 
@@ -86,7 +86,7 @@ bool agreement_allows_read(struct replica *replica, uint64_t index, uint64_t lea
     }
     const uint64_t own = agreement_fingerprint_at(agreement, index);
     const bool is_compared = own != 0 && leader_fingerprint != 0;
-    const bool differs = is_compared ? own != leader_fingerprint : replica->pulse->state_differs;
+    const bool differs = is_compared ? own != leader_fingerprint : replica->reports->state_differs;
     /* A follower that still knows its own fingerprint at `index` compares it with the leader's,
      * which begins or ends a dispute. A leader decides from the reports of all members instead
      * (census.h). */

@@ -10,7 +10,7 @@
  *   records that on disk (members/wrong_data.h), and stops.
  *
  * States are compared by their fingerprints at the same log index. The members' regular reports
- * carry fingerprints (pulse.h), and so does each read index. So a follower never answers a
+ * carry fingerprints (status_report.h), and so does each read index. So a follower never answers a
  * `consistent` read if its state at that index differed from the leader's.
  *
  * All functions run on the Raft loop.

@@ -1,5 +1,4 @@
-/* Answers the history requests of other members from the local history (see sharing.h). An "errand"
- * is one such request in progress.
+/* Answers the history requests of other members from the local history (see sharing.h).
  *
  * 1. The request waits until this node has applied as much of the log as the requester had. This
  *    node then knows every erasure that the requester knows.
@@ -14,22 +13,22 @@
 
 #include <stdlib.h>
 
-#define ERRANDS_MAX 64 /* Further requests are refused with REPLICA_BUSY */
+#define INCOMING_MAX 64 /* Further requests are refused with REPLICA_BUSY */
 /* Limit on the total size of the answers that members are still fetching. Above it, new requests
  * wait. */
 #define HELD_BYTES_MAX (32u << 20)
 #define FORGET_MS      4000
 
-struct history_errand {
+struct history_incoming_request {
     struct history_lookup lookup;
-    struct history_errand *next;
-    enum { ERRAND_WAITS, ERRAND_LOOKS, ERRAND_ANSWERS, ERRAND_OVER } state;
+    struct history_incoming_request *next;
+    enum { INCOMING_WAITS, INCOMING_LOOKS, INCOMING_ANSWERS, INCOMING_OVER } state;
     struct messages_envelope reply;
     uint64_t stamp;
     struct history_moment moment;
     uint64_t asked_ms; /* When the member last asked for a part */
     size_t part_bytes_max;
-    /* The encoded answer. During ERRAND_LOOKS, the history's thread writes this field and
+    /* The encoded answer. During INCOMING_LOOKS, the history's thread writes this field and
      * answer_bytes. */
     unsigned char *answer;
     size_t answer_bytes;
@@ -42,60 +41,65 @@ static void refuse(struct replica *replica, struct messages_envelope reply, uint
     history_sharing_send(replica, reply, words, 5, NULL, 0);
 }
 
-static void errand_refuse(struct replica *replica, struct history_errand *errand, int status)
+static void incoming_refuse(struct replica *replica, struct history_incoming_request *request,
+                            int status)
 {
-    refuse(replica, errand->reply, 0, status);
-    errand->state = ERRAND_OVER;
+    refuse(replica, request->reply, 0, status);
+    request->state = INCOMING_OVER;
 }
 
-static void part_send(struct replica *replica, struct history_errand *errand, size_t offset)
+static void part_send(struct replica *replica, struct history_incoming_request *request,
+                      size_t offset)
 {
-    const size_t left = errand->answer_bytes - offset;
-    const size_t n = left < errand->part_bytes_max ? left : errand->part_bytes_max;
-    const uint64_t words[] = {0, errand->stamp, errand->answer_bytes, offset, n};
-    history_sharing_send(replica, errand->reply, words, 5, errand->answer + offset, n);
-    errand->state = n == left ? ERRAND_OVER : ERRAND_ANSWERS;
+    const size_t left = request->answer_bytes - offset;
+    const size_t n = left < request->part_bytes_max ? left : request->part_bytes_max;
+    const uint64_t words[] = {0, request->stamp, request->answer_bytes, offset, n};
+    history_sharing_send(replica, request->reply, words, 5, request->answer + offset, n);
+    request->state = n == left ? INCOMING_OVER : INCOMING_ANSWERS;
 }
 
 /* Encodes the answer. Runs on the history's thread. */
 static bool encode_answer(struct history_lookup *lookup)
 {
-    struct history_errand *errand = container_of(lookup, struct history_errand, lookup);
+    struct history_incoming_request *request =
+        container_of(lookup, struct history_incoming_request, lookup);
     if (lookup->operation->status == 0) {
-        errand->answer = history_answer_encode(lookup->operation, &errand->answer_bytes);
+        request->answer = history_answer_encode(lookup->operation, &request->answer_bytes);
     }
     return false;
 }
 
 static void send_first_part(struct history_lookup *lookup)
 {
-    struct history_errand *errand = container_of(lookup, struct history_errand, lookup);
+    struct history_incoming_request *request =
+        container_of(lookup, struct history_incoming_request, lookup);
     const int status = lookup->operation->status;
     replica_operation_free(lookup->operation);
     lookup->operation = NULL;
-    if (errand->answer != NULL) {
-        part_send(lookup->replica, errand, 0);
+    if (request->answer != NULL) {
+        part_send(lookup->replica, request, 0);
     } else {
-        errand_refuse(lookup->replica, errand, status != 0 ? status : REPLICA_NO_MEMORY);
+        incoming_refuse(lookup->replica, request, status != 0 ? status : REPLICA_NO_MEMORY);
     }
 }
 
-/* Allocates an errand for an encoded request. Returns NULL if the request is malformed or memory
+/* Allocates a request for an encoded question. Returns NULL if that is malformed, or if memory
  * runs out. */
-static struct history_errand *errand_new(const void *question, size_t bytes)
+static struct history_incoming_request *incoming_new(const void *question, size_t bytes)
 {
-    struct history_errand *errand = calloc(1, sizeof(*errand));
-    if (errand == NULL) {
+    struct history_incoming_request *request = calloc(1, sizeof(*request));
+    if (request == NULL) {
         return NULL;
     }
-    struct replica_operation *operation = history_question_decode(question, bytes, &errand->moment);
+    struct replica_operation *operation =
+        history_question_decode(question, bytes, &request->moment);
     if (operation == NULL) {
-        free(errand);
+        free(request);
         return NULL;
     }
-    errand->lookup = (struct history_lookup){
+    request->lookup = (struct history_lookup){
         .operation = operation, .answered = encode_answer, .landed = send_first_part};
-    return errand;
+    return request;
 }
 
 void history_serve_receive(struct replica *replica, const struct messages_frame *frame)
@@ -108,74 +112,74 @@ void history_serve_receive(struct replica *replica, const struct messages_frame 
     if (payload.failed || part_bytes_max == 0) {
         return;
     }
-    struct history_errand **link = &replica->sharing->errands, *errand;
+    struct history_incoming_request **link = &replica->sharing->incoming, *request;
     size_t n = 0;
-    for (; (errand = *link) != NULL; link = &errand->next, n++) {
-        if (messages_answers(&errand->reply, frame)) {
+    for (; (request = *link) != NULL; link = &request->next, n++) {
+        if (messages_answers(&request->reply, frame)) {
             break;
         }
     }
-    if (errand == NULL && (offset != 0 || n >= ERRANDS_MAX)) {
+    if (request == NULL && (offset != 0 || n >= INCOMING_MAX)) {
         refuse(replica, reply, offset, REPLICA_BUSY);
         return;
     }
-    if (errand == NULL) {
-        if ((errand = *link = errand_new(question, bytes)) == NULL) {
+    if (request == NULL) {
+        if ((request = *link = incoming_new(question, bytes)) == NULL) {
             refuse(replica, reply, offset, REPLICA_INVALID);
             return;
         }
-        errand->reply = reply;
-        errand->stamp = replica->run + ++replica->sharing->stamp;
+        request->reply = reply;
+        request->stamp = replica->run + ++replica->sharing->stamp;
     }
-    errand->asked_ms = replica_now_ms(replica);
-    errand->part_bytes_max =
+    request->asked_ms = replica_now_ms(replica);
+    request->part_bytes_max =
         part_bytes_max < HISTORY_PART_BYTES_MAX ? part_bytes_max : HISTORY_PART_BYTES_MAX;
-    if (errand->state == ERRAND_ANSWERS && offset < errand->answer_bytes) {
-        part_send(replica, errand, offset);
+    if (request->state == INCOMING_ANSWERS && offset < request->answer_bytes) {
+        part_send(replica, request, offset);
     }
 }
 
-/* Frees the errands that are finished, or whose requester has been silent for FORGET_MS. Returns
- * whether the next errand may query the local history. */
-static bool errands_sweep(struct replica *replica)
+/* Frees the requests that are finished, or whose requester has been silent for FORGET_MS. Returns
+ * whether the next request may query the local history. */
+static bool incoming_sweep(struct replica *replica)
 {
-    struct history_errand **link = &replica->sharing->errands;
+    struct history_incoming_request **link = &replica->sharing->incoming;
     size_t held_bytes = 0;
     bool looks = false;
-    for (struct history_errand *errand; (errand = *link) != NULL;) {
-        if (errand->state == ERRAND_LOOKS) {
+    for (struct history_incoming_request *request; (request = *link) != NULL;) {
+        if (request->state == INCOMING_LOOKS) {
             looks = true;
-        } else if (errand->state == ERRAND_OVER || replica->sharing->has_ended ||
-                   replica_now_ms(replica) - errand->asked_ms >= FORGET_MS) {
-            *link = errand->next;
-            replica_operation_free(errand->lookup.operation);
-            free(errand->answer);
-            free(errand);
+        } else if (request->state == INCOMING_OVER || replica->sharing->has_ended ||
+                   replica_now_ms(replica) - request->asked_ms >= FORGET_MS) {
+            *link = request->next;
+            replica_operation_free(request->lookup.operation);
+            free(request->answer);
+            free(request);
             continue;
         } else {
-            held_bytes += errand->answer_bytes;
+            held_bytes += request->answer_bytes;
         }
-        link = &errand->next;
+        link = &request->next;
     }
     return !looks && held_bytes < HELD_BYTES_MAX;
 }
 
 void history_serve_turn(struct replica *replica)
 {
-    if (replica->sharing->errands == NULL || !errands_sweep(replica)) {
+    if (replica->sharing->incoming == NULL || !incoming_sweep(replica)) {
         return;
     }
     const struct history_moment applied = history_moment_now(replica);
-    for (struct history_errand *errand = replica->sharing->errands; errand != NULL;
-         errand = errand->next) {
-        if (errand->state != ERRAND_WAITS || errand->moment.index > applied.index) {
+    for (struct history_incoming_request *request = replica->sharing->incoming; request != NULL;
+         request = request->next) {
+        if (request->state != INCOMING_WAITS || request->moment.index > applied.index) {
             continue;
         }
-        errand->state = ERRAND_LOOKS;
-        const int status = history_lookup_begin(replica, &errand->lookup, errand->moment);
+        request->state = INCOMING_LOOKS;
+        const int status = history_lookup_begin(replica, &request->lookup, request->moment);
         if (status == 0) {
             return;
         }
-        errand_refuse(replica, errand, status);
+        incoming_refuse(replica, request, status);
     }
 }

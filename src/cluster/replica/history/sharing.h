@@ -235,7 +235,8 @@ struct history_sharing {
     struct history_copier copier;
     struct history_repairer repairer;
 
-    struct history_errand *errands; /* Requests from other members, oldest first (serve.c) */
+    /* Requests from other members, oldest first (serve.c). */
+    struct history_incoming_request *incoming;
     uint64_t stamp; /* Counter for the stamps, the ids of the answers that this node gives */
 
     /* Queue of the clients' queries that wait to be sent to another member (query.c). */

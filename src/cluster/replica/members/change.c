@@ -16,7 +16,7 @@
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/members/address_claims.h"
 #include "cluster/replica/members/moved_members.h"
-#include "cluster/replica/messages/mail.h"
+#include "cluster/replica/messages/member_rpc.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/write/stage.h"
 
@@ -121,7 +121,7 @@ static void change_finish(struct replica *replica, struct change *change, int st
     operation->change->is_begun |= change->logged;
     operation->change->leader_id = leadership_leader(replica);
     change->operation = NULL;
-    mail_change_return(replica, operation, status_for_requester(change, status));
+    member_rpc_change_return(replica, operation, status_for_requester(change, status));
 }
 
 /* Returns the name of the node that the change adds or gives a vote to, or NULL. */
@@ -227,7 +227,7 @@ static void read_ignore(void *owner, int status, raft_index index)
 void change_take(struct replica *replica, struct replica_operation *operation)
 {
     if (!driver_is_leader(&replica->driver)) {
-        mail_change_return(replica, operation, replica_not_leader_status(replica));
+        member_rpc_change_return(replica, operation, replica_not_leader_status(replica));
         return;
     }
     struct changes *changes = replica->changes;
@@ -238,13 +238,13 @@ void change_take(struct replica *replica, struct replica_operation *operation)
         }
     }
     if (change == NULL) {
-        mail_change_return(replica, operation, REPLICA_BUSY);
+        member_rpc_change_return(replica, operation, REPLICA_BUSY);
         return;
     }
     if (contradicts_another(replica, operation)) {
         snprintf(operation->change->detail, REPLICA_DETAIL_BYTES,
                  "another change of the same member is under way");
-        mail_change_return(replica, operation, REPLICA_CONFLICT);
+        member_rpc_change_return(replica, operation, REPLICA_CONFLICT);
         return;
     }
     *change = (struct change){

@@ -2,7 +2,7 @@
  * handlers. Each such message is a "frame", and frames of one kind travel together in a "batch". */
 #include "cluster/replica/messages/messages.h"
 
-#include "cluster/replica/health/pulse.h"
+#include "cluster/replica/health/status_report.h"
 #include "cluster/replica/hint_relay.h"
 #include "cluster/replica/history/sharing.h"
 #include "cluster/replica/lease/timekeeper.h"
@@ -12,7 +12,7 @@
 #include "cluster/replica/messages/confirm.h"
 #include "cluster/replica/messages/forward/client.h"
 #include "cluster/replica/messages/forward/server.h"
-#include "cluster/replica/messages/mail.h"
+#include "cluster/replica/messages/member_rpc.h"
 #include "cluster/replica/repair/repair.h"
 #include "cluster/replica/replica_private.h"
 
@@ -28,10 +28,10 @@ static const frame_receiver receivers[MESSAGES_KINDS] = {
     [MESSAGES_CONFIRMED] = confirm_receive,
     [MESSAGES_HINTS_WANTED] = hint_relay_asked,
     [MESSAGES_HINTS] = hint_relay_receive,
-    [MESSAGES_LETTER] = mail_letter_receive,
-    [MESSAGES_REPLY] = mail_reply_receive,
-    [MESSAGES_PULSE] = pulse_receive,
-    [MESSAGES_ECHO] = pulse_receive,
+    [MESSAGES_RPC_REQUEST] = member_rpc_request_receive,
+    [MESSAGES_RPC_REPLY] = member_rpc_reply_receive,
+    [MESSAGES_STATUS_REPORT] = status_report_receive,
+    [MESSAGES_STATUS_REPLY] = status_report_receive,
     [MESSAGES_CLOCK] = timekeeper_receive,
     [MESSAGES_RELEASE_WANTED] = releases_question_receive,
     [MESSAGES_RELEASE] = releases_answer_receive,
@@ -92,6 +92,6 @@ void messages_turn(struct replica *replica)
         deliver_to_self(replica, &replica->server->batch);
     }
     confirm_turn(replica);
-    mail_turn(replica);
+    member_rpc_turn(replica);
     farewell_turn(replica);
 }

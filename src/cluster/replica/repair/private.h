@@ -57,7 +57,7 @@ struct repair_asking {
 };
 
 struct repair_serving {
-    struct repair_errand *errands;
+    struct repair_incoming_request *incoming;
     size_t held_bytes;
     int64_t allowance_bytes;
     uint64_t n_sent;

@@ -9,7 +9,7 @@
 #include "cluster/replica/write/pacer.h"
 
 #include "base/number.h"
-#include "cluster/replica/health/pulse.h"
+#include "cluster/replica/health/status_report.h"
 #include "cluster/replica/history/history_feed.h"
 #include "cluster/replica/lease/leases.h"
 #include "cluster/replica/operation_private.h"
@@ -52,7 +52,7 @@ static uint64_t flushed_index(const struct replica *replica)
 static bool debts_are_low(const struct replica *replica)
 {
     const struct flush_debt *debt = &replica->pacer->debt;
-    const struct census *census = &replica->pulse->census;
+    const struct census *census = &replica->reports->census;
     const uint64_t bytes_max = debt_bytes_max(replica), now_ms = replica_now_ms(replica);
     const uint64_t wait_ms = FOLLOWER_WAITS * (uint64_t)replica->options.delete_wait_ms_max;
     const uint64_t old_ms = now_ms > wait_ms ? now_ms - wait_ms : 0;

@@ -11,7 +11,7 @@
 #include "base/container.h"
 #include "cluster/replica/dispatch.h"
 #include "cluster/replica/health/catch_up.h"
-#include "cluster/replica/health/pulse.h"
+#include "cluster/replica/health/status_report.h"
 #include "cluster/replica/messages/confirm.h"
 #include "cluster/replica/replica_private.h"
 
@@ -59,7 +59,7 @@ void forward_server_close(struct replica *replica)
 static void operation_returned(struct replica *replica, struct replica_operation *operation)
 {
     if (operation->type == REPLICA_READ_INDEX) {
-        operation->present = pulse_read_fingerprint(replica, operation->index);
+        operation->present = status_report_read_fingerprint(replica, operation->index);
     }
     done_append(replica, container_of(operation, struct response, operation));
 }

@@ -3,7 +3,7 @@
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/health/agreement.h"
-#include "cluster/replica/health/pulse.h"
+#include "cluster/replica/health/status_report.h"
 #include "cluster/replica/transfer/manifest.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
@@ -64,9 +64,9 @@ TEST(a_state_beyond_the_leaders_log_is_outvoted_for_good)
 TEST(a_report_without_a_fingerprint_holds_reads_back_but_stops_nobody)
 {
     follower_start(START, NULL);
-    replica.pulse->state_differs = true;
+    replica.reports->state_differs = true;
     assert_false(agreement_allows_read(&replica, START, 0));
-    replica.pulse->state_differs = false;
+    replica.reports->state_differs = false;
     assert_true(agreement_allows_read(&replica, START, 0));
 }
 

@@ -1,5 +1,5 @@
-/* Letters survive their frames, and damaged frames are refused. */
-#include "cluster/replica/messages/mail_codec.h"
+/* Requests survive their frames, and damaged frames are refused. */
+#include "cluster/replica/messages/member_rpc_codec.h"
 
 #include "lib/test.h"
 
@@ -8,18 +8,18 @@
 
 static struct messages_batch batch;
 
-/* Returns the size of the shortest part of the letter's frame that is accepted. */
+/* Returns the size of the shortest part of the request's frame that is accepted. */
 static size_t carry(struct replica_operation *sent, struct replica_operation *got,
                     struct replica_change *buffer)
 {
     size_t n = 0;
-    messages_batch_begin(&batch, MESSAGES_LETTER, 1);
-    assert_true(messages_batch_encode(&batch, 1, mail_code, sent));
+    messages_batch_begin(&batch, MESSAGES_RPC_REQUEST, 1);
+    assert_true(messages_batch_encode(&batch, 1, member_rpc_code, sent));
     for (bool is_read = false; !is_read && ++n <= batch.bytes;) {
         unsigned char *part = memcpy(malloc(n), batch.payload, n);
         *got = (struct replica_operation){0};
-        is_read =
-            mail_letter_decode(&(struct messages_frame){.payload = part, .bytes = n}, got, buffer);
+        is_read = member_rpc_request_decode(&(struct messages_frame){.payload = part, .bytes = n},
+                                            got, buffer);
         free(part);
     }
     n = n <= batch.bytes ? n : 0;

@@ -1,5 +1,6 @@
-/* Encodes and decodes requests to one member, and their replies. mail_codec.h has the format. */
-#include "cluster/replica/messages/mail_codec.h"
+/* Encodes and decodes requests to one member, and their replies. member_rpc_codec.h has the format.
+ */
+#include "cluster/replica/messages/member_rpc_codec.h"
 
 #include "base/number.h"
 #include "cluster/replica/operation_private.h"
@@ -59,7 +60,7 @@ static void change_code(struct coder *coder, struct replica_change *change)
 }
 
 /* When decoding, operation->change must point to a buffer, and the other fields must be zero. */
-void mail_code(struct coder *coder, void *subject)
+void member_rpc_code(struct coder *coder, void *subject)
 {
     struct replica_operation *operation = subject;
     size_t type = N_TYPES - 1;
@@ -83,11 +84,11 @@ void mail_code(struct coder *coder, void *subject)
         coder_string_owned(coder, operation->message, &operation->message_bytes, SIZE_MAX, 8);
 }
 
-bool mail_letter_decode(const struct messages_frame *frame, struct replica_operation *operation,
-                        struct replica_change *buffer)
+bool member_rpc_request_decode(const struct messages_frame *frame,
+                               struct replica_operation *operation, struct replica_change *buffer)
 {
     operation->change = buffer;
-    if (!coder_read(mail_code, operation, frame->payload, frame->bytes)) {
+    if (!coder_read(member_rpc_code, operation, frame->payload, frame->bytes)) {
         return false;
     }
     /* Clear `detail`, the text that explains the result. A former leader may have set it in an
@@ -96,13 +97,14 @@ bool mail_letter_decode(const struct messages_frame *frame, struct replica_opera
     return operation->type == REPLICA_ANSWER || operation_change_is_valid(operation->type, buffer);
 }
 
-bool mail_reply_decode(const struct messages_frame *frame, struct replica_operation *operation)
+bool member_rpc_reply_decode(const struct messages_frame *frame,
+                             struct replica_operation *operation)
 {
     const bool is_question = operation->type == REPLICA_ASK;
     struct replica_change told = {.forward = !is_question && operation->change->forward};
     struct replica_operation reply = {0};
     reply.change = &told;
-    if (!coder_read(mail_code, &reply, frame->payload, frame->bytes) ||
+    if (!coder_read(member_rpc_code, &reply, frame->payload, frame->bytes) ||
         is_question != (reply.type == REPLICA_ANSWER)) {
         free(reply.type == REPLICA_ANSWER ? reply.message : NULL);
         return false;

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* More than the entries between two marks of replica/health/pulse.h */
+/* More than the entries between two marks of replica/health/status_report.h */
 #define ENTRIES_PAST_MARK 130
 
 #define ELECTION_MS 200
