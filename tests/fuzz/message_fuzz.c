@@ -25,7 +25,7 @@ static void encode_again(const struct raft_message *message)
     assert(head != NULL);
     message_head_write(message, head);
     for (size_t at = 0; at < bytes; at += head_bytes) {
-        unsigned char *room = message_decoder_room(&decoder, &head_bytes);
+        unsigned char *room = message_decoder_buffer(&decoder, &head_bytes);
         int error;
         memcpy(room, head + at, head_bytes);
         checksums_forge(&decoder, head_bytes);
@@ -55,7 +55,7 @@ static size_t decode(const uint8_t *data, size_t size, size_t piece_max, bool fo
     for (size_t at = 0; at < size && error == 0;) {
         struct raft_message message;
         size_t piece;
-        unsigned char *room = slices_decoder_room(&decoder, &piece);
+        unsigned char *room = slices_decoder_buffer(&decoder, &piece);
         bool complete;
         piece = piece < piece_max ? piece : piece_max;
         piece = piece < size - at ? piece : size - at;

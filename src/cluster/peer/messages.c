@@ -276,9 +276,9 @@ static void append_result_read(const unsigned char *at, struct raft_append_entri
  * 1. Returns NULL if out of memory. */
 static void *payload_begin(struct message_decoder *decoder, size_t bytes)
 {
-    decoder->room = raft_malloc(bytes);
-    decoder->room_bytes = bytes;
-    return decoder->room;
+    decoder->buffer = raft_malloc(bytes);
+    decoder->buffer_bytes = bytes;
+    return decoder->buffer;
 }
 
 /* Decodes and validates the head of an AppendEntries. Allocates the entries, and one buffer for all
@@ -432,29 +432,29 @@ static int prefix_read(struct message_decoder *decoder)
     if (!head_bytes_valid(decoder->prefix[0], bytes)) {
         return RAFT_MALFORMED;
     }
-    decoder->room = decoder->head = raft_malloc(bytes);
-    decoder->room_bytes = bytes;
+    decoder->buffer = decoder->head = raft_malloc(bytes);
+    decoder->buffer_bytes = bytes;
     return decoder->head != NULL ? 0 : RAFT_NOMEM;
 }
 
-unsigned char *message_decoder_room(struct message_decoder *decoder, size_t *ret_bytes)
+unsigned char *message_decoder_buffer(struct message_decoder *decoder, size_t *ret_bytes)
 {
-    if (decoder->room_bytes == 0) {
-        decoder->room = decoder->prefix;
-        decoder->room_bytes = sizeof(decoder->prefix);
+    if (decoder->buffer_bytes == 0) {
+        decoder->buffer = decoder->prefix;
+        decoder->buffer_bytes = sizeof(decoder->prefix);
     }
-    *ret_bytes = decoder->room_bytes;
-    return decoder->room;
+    *ret_bytes = decoder->buffer_bytes;
+    return decoder->buffer;
 }
 
 int message_decoder_filled(struct message_decoder *decoder, size_t n, bool *ret_complete,
                            struct raft_message *ret_message)
 {
-    assert(n > 0 && n <= decoder->room_bytes);
+    assert(n > 0 && n <= decoder->buffer_bytes);
     *ret_complete = false;
-    decoder->room += n;
-    decoder->room_bytes -= n;
-    if (decoder->room_bytes > 0) {
+    decoder->buffer += n;
+    decoder->buffer_bytes -= n;
+    if (decoder->buffer_bytes > 0) {
         return 0;
     }
     if (decoder->message.type == 0 && decoder->head == NULL) {
@@ -464,7 +464,7 @@ int message_decoder_filled(struct message_decoder *decoder, size_t n, bool *ret_
         int error = head_read(decoder);
         raft_free(decoder->head);
         decoder->head = NULL;
-        if (error != 0 || decoder->room_bytes > 0) {
+        if (error != 0 || decoder->buffer_bytes > 0) {
             return error;
         }
     }

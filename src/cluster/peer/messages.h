@@ -46,15 +46,15 @@ struct message_decoder {
     unsigned char prefix[MESSAGE_PREFIX_BYTES];
     unsigned char *head;         /* The head's buffer while the head arrives; else NULL */
     struct raft_message message; /* Set once the head is decoded; its type is 0 before that */
-    unsigned char *room;         /* Where the next bytes belong */
-    size_t room_bytes;
+    unsigned char *buffer;       /* Where the next bytes belong */
+    size_t buffer_bytes;
     uint64_t payloads_seal;
 };
 
 /* Returns the buffer into which the next received bytes go. *ret_bytes is its size, at least 1. */
-unsigned char *message_decoder_room(struct message_decoder *decoder, size_t *ret_bytes);
+unsigned char *message_decoder_buffer(struct message_decoder *decoder, size_t *ret_bytes);
 /* Decodes the `n` bytes, at least 1, that the caller has put into the buffer of
- * message_decoder_room. If they complete a message, it sets *ret_complete and *ret_message. The
+ * message_decoder_buffer. If they complete a message, it sets *ret_complete and *ret_message. The
  * caller owns the message, and must fill in its sender.
  *
  * Returns 0, RAFT_CORRUPT for a wrong checksum, RAFT_MALFORMED or RAFT_NOMEM. After an error only

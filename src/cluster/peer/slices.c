@@ -15,14 +15,14 @@ void slice_prefix_write(size_t bytes, unsigned char ret_prefix[MESSAGE_PREFIX_BY
     checksum_put_prefix(ret_prefix);
 }
 
-unsigned char *slices_decoder_room(struct slices_decoder *decoder, size_t *ret_bytes)
+unsigned char *slices_decoder_buffer(struct slices_decoder *decoder, size_t *ret_bytes)
 {
     if (decoder->left_bytes == 0) {
-        return message_decoder_room(&decoder->whole, ret_bytes);
+        return message_decoder_buffer(&decoder->whole, ret_bytes);
     }
-    unsigned char *room = message_decoder_room(&decoder->sliced, ret_bytes);
+    unsigned char *buffer = message_decoder_buffer(&decoder->sliced, ret_bytes);
     *ret_bytes = *ret_bytes < decoder->left_bytes ? *ret_bytes : decoder->left_bytes;
-    return room;
+    return buffer;
 }
 
 static int slice_begin(struct slices_decoder *decoder)

@@ -29,10 +29,10 @@ struct slices_decoder {
     size_t n_ended;    /* Complete slices that need a receipt. The caller resets the count */
 };
 
-/* slices_decoder_room returns the buffer for the next received bytes. slices_decoder_filled decodes
+/* slices_decoder_buffer returns the buffer for the next received bytes. slices_decoder_filled decodes
  * the `n` bytes put there, like message_decoder_filled in messages.h. slices_decoder_close frees
  * the decoder's memory. */
-unsigned char *slices_decoder_room(struct slices_decoder *decoder, size_t *ret_bytes);
+unsigned char *slices_decoder_buffer(struct slices_decoder *decoder, size_t *ret_bytes);
 int slices_decoder_filled(struct slices_decoder *decoder, size_t n, bool *ret_complete,
                           struct raft_message *ret_message);
 void slices_decoder_close(struct slices_decoder *decoder);

@@ -67,7 +67,7 @@ struct buffer {
 };
 
 /* Returns room for n further bytes, or NULL. */
-static unsigned char *buffer_room(struct buffer *buffer, size_t n)
+static unsigned char *buffer_reserve(struct buffer *buffer, size_t n)
 {
     buffer->has_failed |= !array_reserve(&buffer->bytes, &buffer->capacity, buffer->n + n + 1);
     return buffer->has_failed ? NULL : buffer->bytes + buffer->n;
@@ -75,9 +75,9 @@ static unsigned char *buffer_room(struct buffer *buffer, size_t n)
 
 static void buffer_add(struct buffer *buffer, const void *bytes, size_t n)
 {
-    unsigned char *room = buffer_room(buffer, n);
-    if (room != NULL && n > 0) {
-        memcpy(room, bytes, n);
+    unsigned char *end = buffer_reserve(buffer, n);
+    if (end != NULL && n > 0) {
+        memcpy(end, bytes, n);
         buffer->n += n;
     }
 }
@@ -91,9 +91,9 @@ static void buffer_add_number(struct buffer *buffer, uint64_t number, size_t siz
 
 static void buffer_add_varint(struct buffer *buffer, uint64_t number)
 {
-    unsigned char *room = buffer_room(buffer, BYTES_VARINT_MAX);
-    if (room != NULL) {
-        buffer->n += (size_t)((unsigned char *)bytes_varint_put(room, number) - room);
+    unsigned char *end = buffer_reserve(buffer, BYTES_VARINT_MAX);
+    if (end != NULL) {
+        buffer->n += (size_t)((unsigned char *)bytes_varint_put(end, number) - end);
     }
 }
 
@@ -102,11 +102,11 @@ static size_t buffer_add_compressed(struct buffer *buffer, const struct buffer *
 {
     const int bound = LZ4_compressBound((int)plain->n);
     buffer->has_failed |= plain->has_failed;
-    char *room = (char *)buffer_room(buffer, (size_t)bound);
-    if (room == NULL) {
+    char *end = (char *)buffer_reserve(buffer, (size_t)bound);
+    if (end == NULL) {
         return 0;
     }
-    const int n = LZ4_compress_default((const char *)plain->bytes, room, (int)plain->n, bound);
+    const int n = LZ4_compress_default((const char *)plain->bytes, end, (int)plain->n, bound);
     buffer->n += (size_t)n;
     return (size_t)n;
 }
@@ -293,7 +293,7 @@ static int entry_split(struct splitter *splitter, struct command_entry_view entr
     const struct split_entry_whole *whole = splitter->whole;
     struct buffer *head = &splitter->head;
     buffer_add(head, (unsigned char[HEAD_PIECES]){0}, HEAD_PIECES);
-    (void)buffer_room(&splitter->rest, whole->entry_bytes + whole->outcome_bytes);
+    (void)buffer_reserve(&splitter->rest, whole->entry_bytes + whole->outcome_bytes);
     buffer_add(&splitter->rest, whole->entry, whole->entry_bytes);
     buffer_add(&splitter->rest, whole->outcome, whole->outcome_bytes);
     if (splitter->rest.has_failed) {

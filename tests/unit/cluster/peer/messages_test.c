@@ -331,7 +331,7 @@ static size_t decode(struct random *random, const unsigned char *bytes, size_t n
     *ret_error = 0;
     while (at < n && !complete && *ret_error == 0) {
         size_t room_bytes;
-        unsigned char *room = message_decoder_room(&decoder, &room_bytes);
+        unsigned char *room = message_decoder_buffer(&decoder, &room_bytes);
         size_t piece = 1 + random_below(random, room_bytes);
         piece = piece < n - at ? piece : n - at;
         memcpy(room, bytes + at, piece);

@@ -62,7 +62,7 @@ static struct decoded decode(size_t piece_max)
     for (size_t at = 0, piece; at < stream_bytes && decoded.error == 0; at += piece) {
         struct raft_message message;
         bool complete;
-        unsigned char *room = slices_decoder_room(&decoder, &piece);
+        unsigned char *room = slices_decoder_buffer(&decoder, &piece);
         decoded.reservation_bytes_max =
             piece > decoded.reservation_bytes_max ? piece : decoded.reservation_bytes_max;
         piece = piece < piece_max ? piece : piece_max;
