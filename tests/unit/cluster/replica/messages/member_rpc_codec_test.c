@@ -60,3 +60,33 @@ TEST(a_question_arrives_whole_or_not_at_all)
     free(got.message);
     replica_operation_free(sent);
 }
+
+/* Members of earlier releases read these bytes, which follow from member_rpc_codec.h. */
+TEST(frames_keep_their_layout)
+{
+    static struct replica_change change = {.join = {"n", "h", "r", "e", "v", 6, true},
+                                           .name = "o",
+                                           .is_begun = true,
+                                           .leader_id = 7,
+                                           .detail = "d"};
+    static const unsigned char question[32] = {0, 0, 1, 0, 3, [8] = 5, [16] = 2, [24] = 'a', 'b'};
+    static const unsigned char replacement[1264] = {
+        3,   [8] = 5, [16] = 9, [24] = 6, [32] = 7, [40] = 'o', 0,   'd', 0,
+        'n', 0,       'h',      0,        'r',      0,          'e', 0,   'v'};
+    struct replica_operation *asked = replica_ask_new("n1", "ab", 2);
+    asked->is_about_checks = true;
+    asked->status = REPLICA_BUSY;
+    asked->allowed_by = 5;
+    messages_batch_begin(&batch, MESSAGES_RPC_REQUEST, 1);
+    assert_true(messages_batch_encode(&batch, 1, member_rpc_code, asked));
+    assert_true(messages_batch_encode(
+        &batch, 2, member_rpc_code,
+        &(struct replica_operation){.type = REPLICA_REPLACE, .allowed_by = 5, .change = &change}));
+    assert_int_equal(batch.frames[1].at, sizeof(question));
+    assert_memory_equal(batch.payload, question, sizeof(question));
+    assert_int_equal(batch.frames[1].bytes, sizeof(replacement));
+    assert_memory_equal(batch.payload + sizeof(question), replacement, sizeof(replacement));
+    messages_batch_free(&batch);
+    batch.capacity = 0;
+    replica_operation_free(asked);
+}

@@ -161,3 +161,34 @@ TEST(a_dry_write_stays_dry_and_its_refusal_comes_back)
     messages_batch_free(batch);
     free(batch);
 }
+
+/* Members of earlier releases read these bytes, which follow from codec.h. */
+TEST(the_response_to_a_write_keeps_its_layout)
+{
+    static const unsigned char expected[48] = {
+        16, [4] = 1, [8] = 2, [16] = 3, [24] = 4, [32] = 2, [36] = 5, [40] = 6};
+    const struct replica_put puts[] = {{"a", 1, "", 0}, {"b", 1, "", 0}};
+    struct messages_batch *batch = calloc(1, sizeof(*batch));
+    struct replica_operation *done = replica_put_new(puts, 2), *asked = replica_put_new(puts, 2);
+    size_t bytes;
+    done->status = REPLICA_REFUSED;
+    done->refused_at = 1;
+    done->index = 2;
+    done->revision = 3;
+    done->present = 4;
+    done->counts = memcpy(malloc(8), (const uint32_t[]){5, 6}, 8);
+    messages_batch_begin(batch, MESSAGES_RESPONSES, 1);
+    assert_true(forward_response_encode(batch, 1, done));
+    const unsigned char *frame = frame_of(batch, &bytes);
+    assert_int_equal(bytes, sizeof(expected));
+    assert_memory_equal(frame, expected, bytes);
+
+    /* The first operation is a request id that the asking node has added. */
+    assert_true(forward_response_decode(expected, bytes, true, asked));
+    assert_int_equal(asked->refused_at, 0);
+    assert_int_equal(asked->counts[0], 6);
+    replica_operation_free(asked);
+    replica_operation_free(done);
+    messages_batch_free(batch);
+    free(batch);
+}
