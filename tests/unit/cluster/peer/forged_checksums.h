@@ -8,7 +8,7 @@
 /* Call it after `n` bytes were put into the decoder's room, and before message_decoder_filled. */
 static inline void checksums_forge(struct message_decoder *decoder, size_t n)
 {
-    if (n < decoder->room_bytes) {
+    if (n < decoder->buffer_bytes) {
         return;
     }
     if (decoder->message.type != 0) {
