@@ -323,6 +323,18 @@ int file_write(int fd, const void *bytes, size_t n_bytes, uint64_t offset)
     return 0;
 }
 
+int file_write_zeros(int fd, uint64_t n_bytes, uint64_t offset)
+{
+    /* Not const, so that it takes no space in the program's file. */
+    alignas(4096) static unsigned char zeros[1 << 20];
+    for (uint64_t at = 0; at < n_bytes; at += sizeof(zeros)) {
+        if (file_write(fd, zeros, number_min(n_bytes - at, sizeof(zeros)), offset + at) != 0) {
+            return -1;
+        }
+    }
+    return 0;
+}
+
 /* Changes a file's size or blocks with `call`, and repeats that if a signal interrupts it. */
 static int space_change(const struct file_op *op, int (*call)(const struct file_op *op))
 {

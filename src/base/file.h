@@ -63,6 +63,8 @@ int file_explain(const char *action, const char *path, char *error_text, size_t 
                                   size_t *ret_n);
 /* Writes all bytes. Returns 0 or -1. */
 [[nodiscard]] int file_write(int fd, const void *bytes, size_t n_bytes, uint64_t offset);
+/* Writes `n_bytes` zeros at `offset`, from memory that is aligned for O_DIRECT. Returns 0 or -1. */
+[[nodiscard]] int file_write_zeros(int fd, uint64_t n_bytes, uint64_t offset);
 [[nodiscard]] int file_truncate(int fd, uint64_t bytes);
 /* Calls fallocate(2). */
 [[nodiscard]] int file_allocate(int fd, int mode, uint64_t offset, uint64_t bytes);

@@ -33,7 +33,6 @@
 
 #define NAME_BYTES      24       /* 16 digits and the suffix */
 #define PURGED_NAME     "purged" /* File with the last purge's serial number, as text */
-#define ZEROS_BYTES     (1u << 20)
 #define XFS_SUPER_MAGIC 0x58465342
 /* How many discarded segment files are normally kept for reuse. */
 #define DISCARDED_MIN 2
@@ -87,22 +86,6 @@ static void segment_name(uint64_t segment, char ret_name[NAME_BYTES])
 
 /* ---- On the worker: preparing and removing ---- */
 
-static int write_zeros(int fd, uint64_t bytes)
-{
-    void *zeros;
-    if (posix_memalign(&zeros, LOG_BLOCK_BYTES, ZEROS_BYTES) != 0) {
-        return -ENOMEM;
-    }
-    memset(zeros, 0, ZEROS_BYTES);
-    int error = 0;
-    for (uint64_t at = 0; at < bytes && error == 0; at += ZEROS_BYTES) {
-        size_t part = bytes - at < ZEROS_BYTES ? (size_t)(bytes - at) : ZEROS_BYTES;
-        error = file_write(fd, zeros, part, at) == 0 ? 0 : -errno;
-    }
-    free(zeros);
-    return error;
-}
-
 /* Gives an open segment file its size and its blocks, and syncs it. */
 static int segment_allocate(const struct log_disk *disk, int fd, uint64_t bytes)
 {
@@ -113,11 +96,8 @@ static int segment_allocate(const struct log_disk *disk, int fd, uint64_t bytes)
     if (error != 0) {
         return error;
     }
-    if (disk->overwrites) {
-        error = write_zeros(fd, bytes);
-        if (error != 0) {
-            return error;
-        }
+    if (disk->overwrites && file_write_zeros(fd, bytes, 0) != 0) {
+        return -errno;
     }
     return file_sync(fd) == 0 ? 0 : -errno;
 }
@@ -309,10 +289,8 @@ static int open_for_reading(struct log_disk *disk, uint64_t segment)
     if (disk->read_fd >= 0 && disk->read_segment == segment) {
         return 0;
     }
-    char name[NAME_BYTES];
     close_if_open(&disk->read_fd);
-    segment_name(segment, name);
-    disk->read_fd = file_open(disk->folder, name, O_RDONLY, 0);
+    disk->read_fd = log_files_open(disk->folder, segment, O_RDONLY);
     disk->read_segment = segment;
     return disk->read_fd < 0 ? -errno : 0;
 }
@@ -356,9 +334,7 @@ int log_disk_sync(struct log_disk *disk, uint64_t segment)
 
 int log_disk_shrink(struct log_disk *disk, uint64_t segment, uint64_t bytes)
 {
-    char name[NAME_BYTES];
-    segment_name(segment, name);
-    const int fd = file_open(disk->folder, name, O_WRONLY, 0);
+    const int fd = log_files_open(disk->folder, segment, O_WRONLY);
     if (fd < 0) {
         return -errno;
     }
@@ -369,10 +345,8 @@ int log_disk_write(struct log_disk *disk, uint64_t segment, uint64_t offset, con
                    size_t bytes)
 {
     if (disk->write_fd < 0 || disk->write_segment != segment) {
-        char name[NAME_BYTES];
         close_if_open(&disk->write_fd);
-        segment_name(segment, name);
-        int fd = file_open_direct(disk->folder, name, O_WRONLY | O_DSYNC, LOG_BLOCK_BYTES);
+        const int fd = log_files_open(disk->folder, segment, O_WRONLY | O_DSYNC | O_DIRECT);
         if (fd < 0) {
             return -errno;
         }
@@ -468,22 +442,9 @@ uint64_t log_disk_purged(struct log_disk *disk)
 
 /* ---- Term, vote and receipt ---- */
 
-static int block_read(const struct log_disk *disk, unsigned block, void *ret_block)
-{
-    memset(ret_block, 0, LOG_BLOCK_BYTES);
-    int fd = file_open(disk->folder, LOG_RECORD_NAME, O_RDONLY, 0);
-    if (fd < 0) {
-        return errno == ENOENT ? 0 : -errno;
-    }
-    ssize_t n = file_read(fd, ret_block, LOG_BLOCK_BYTES, (uint64_t)block * LOG_BLOCK_BYTES);
-    int error = n < 0 ? -errno : 0;
-    close(fd);
-    return error;
-}
-
 int log_disk_receipt_read(struct log_disk *disk, void *ret_block)
 {
-    return block_read(disk, LOG_DISK_COPIES, ret_block);
+    return log_files_record_read(disk->folder, LOG_DISK_COPIES, ret_block);
 }
 
 void log_disk_receipt_write(struct log_disk *disk, const void *bytes, size_t n)
@@ -494,7 +455,7 @@ void log_disk_receipt_write(struct log_disk *disk, const void *bytes, size_t n)
 int log_disk_record_read(struct log_disk *disk, unsigned copy, void *ret_block)
 {
     assert(copy < LOG_DISK_COPIES);
-    return block_read(disk, copy, ret_block);
+    return log_files_record_read(disk->folder, copy, ret_block);
 }
 
 int log_disk_record_write(struct log_disk *disk, unsigned copy, const void *block)

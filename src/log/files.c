@@ -82,25 +82,20 @@ static uint64_t groups_last_index(uint64_t number, const char *bytes, size_t n, 
  * Returns 0 if there is no valid receipt. */
 static uint64_t receipt_index(int folder)
 {
-    unsigned char block[LOG_BLOCK_BYTES] = {0};
+    unsigned char block[LOG_BLOCK_BYTES];
     struct log_receipt receipt;
-    const int fd = file_open(folder, LOG_RECORD_NAME, O_RDONLY, 0);
-    if (fd < 0) {
-        return 0;
-    }
-    const ssize_t n = file_read(fd, block, sizeof(block), LOG_DISK_COPIES * sizeof(block));
-    close(fd);
-    return n > 0 && log_receipt_decode(block, &receipt) ? receipt.header.index : 0;
+    return log_files_record_read(folder, LOG_DISK_COPIES, block) == 0 &&
+                   log_receipt_decode(block, &receipt)
+               ? receipt.header.index
+               : 0;
 }
 
 /* Sets *ret_index to the last entry index in a segment file, or to 0 if the file is unreadable.
  * Returns false if the segment was never used. */
 static bool segment_last_index(int folder, uint64_t number, uint64_t *ret_index)
 {
-    char name[32];
     struct log_segment_header header = {0};
-    snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)number);
-    const int fd = file_open(folder, name, O_RDONLY, 0);
+    const int fd = log_files_open(folder, number, O_RDONLY);
     if (fd < 0 && errno == ENOENT) {
         /* The file has vanished since the folder was listed. It counts as unused, because opening
          * the log removes unused files. */
@@ -145,4 +140,25 @@ uint64_t log_files_last_index(const char *directory)
     free(numbers);
     close(folder);
     return index;
+}
+
+int log_files_record_read(int folder, unsigned block, void *ret_block)
+{
+    memset(ret_block, 0, LOG_BLOCK_BYTES);
+    const int fd = file_open(folder, LOG_RECORD_NAME, O_RDONLY, 0);
+    if (fd < 0) {
+        return errno == ENOENT ? 0 : -errno;
+    }
+    const ssize_t n = file_read(fd, ret_block, LOG_BLOCK_BYTES, (uint64_t)block * LOG_BLOCK_BYTES);
+    return file_close(fd, n < 0 ? -1 : 0) == 0 ? 0 : -errno;
+}
+
+int log_files_open(int folder, uint64_t segment, int flags)
+{
+    char name[32];
+    snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)segment);
+    if ((flags & O_DIRECT) != 0) {
+        return file_open_direct(folder, name, flags & ~O_DIRECT, LOG_BLOCK_BYTES);
+    }
+    return file_open(folder, name, flags, 0);
 }

@@ -25,4 +25,11 @@
  * meanwhile. */
 uint64_t log_files_last_index(const char *directory);
 
+/* Opens a segment's file, like file_open. With O_DIRECT in `flags`, works like file_open_direct. */
+[[nodiscard]] int log_files_open(int folder, uint64_t segment, int flags);
+
+/* Reads one block of the file LOG_RECORD_NAME. What the file lacks reads as zeros. Returns 0 or
+ * -errno. */
+[[nodiscard]] int log_files_record_read(int folder, unsigned block, void *ret_block);
+
 #endif

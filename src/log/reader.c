@@ -3,6 +3,7 @@
 #include "log/reader.h"
 
 #include "base/file.h"
+#include "log/files.h"
 #include "log/private.h"
 
 #include <errno.h>
@@ -58,10 +59,8 @@ static int segment_open(struct log_reader *reader, uint64_t segment)
     if (reader->fd >= 0 && reader->segment == segment) {
         return 0;
     }
-    char name[32];
     segment_close(reader);
-    snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)segment);
-    reader->fd = file_open_direct(reader->folder, name, O_RDONLY, LOG_BLOCK_BYTES);
+    reader->fd = log_files_open(reader->folder, segment, O_RDONLY | O_DIRECT);
     reader->segment = segment;
     return reader->fd >= 0 ? 0 : errno == ENOENT ? -EBADMSG : -errno;
 }

@@ -484,32 +484,15 @@ static int install_end(struct install *install)
                         warm_fill_end(install->fill, &install->receiver.position));
 }
 
-/* Makes the directory if it does not exist, and syncs its name. */
-static int directory_make(const struct install *install, const char *path)
-{
-    if ((file_folder_make(AT_FDCWD, path, 0700) != 0 && errno != EEXIST) ||
-        file_parent_sync(path) != 0) {
-        return file_fail(install, "cannot create the directory %s", path);
-    }
-    return 0;
-}
-
 static int directories_open(struct install *install, const char *warm_dir, const char *cold_dir)
 {
-    int error = directory_make(install, warm_dir);
-    if (error == 0) {
-        error = directory_make(install, cold_dir);
-    }
-    if (error) {
-        return error;
-    }
-    install->cold_fd = file_open(AT_FDCWD, cold_dir, O_RDONLY | O_DIRECTORY, 0);
-    if (install->cold_fd < 0) {
-        return file_fail(install, "cannot open %s", cold_dir);
-    }
-    install->warm_fd = file_open(AT_FDCWD, warm_dir, O_RDONLY | O_DIRECTORY, 0);
+    install->warm_fd = file_folder_open(warm_dir);
     if (install->warm_fd < 0) {
-        return file_fail(install, "cannot open %s", warm_dir);
+        return file_fail(install, "cannot create the directory %s", warm_dir);
+    }
+    install->cold_fd = file_folder_open(cold_dir);
+    if (install->cold_fd < 0) {
+        return file_fail(install, "cannot create the directory %s", cold_dir);
     }
     struct stat warm, cold;
     install->shares_disk = fstat(install->warm_fd, &warm) != 0 ||

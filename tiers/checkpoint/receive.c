@@ -15,22 +15,10 @@
 #include "record/record.h"
 #include "warm/block/item.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define KEY_SHOWN_BYTES 200
-
-int checkpoint_fail(const struct checkpoint_receiver *receiver, int error, const char *format, ...)
-{
-    va_list arguments;
-    if (receiver->error_text != NULL && receiver->error_text_size > 0) {
-        va_start(arguments, format);
-        vsnprintf(receiver->error_text, receiver->error_text_size, format, arguments);
-        va_end(arguments);
-    }
-    return error;
-}
 
 static int malformed(const struct checkpoint_receiver *receiver, const char *what)
 {

@@ -8,6 +8,7 @@
 #ifndef TIERS_CHECKPOINT_RECEIVE_H
 #define TIERS_CHECKPOINT_RECEIVE_H
 
+#include "base/error_text.h"
 #include "checkpoint/audit.h"
 #include "checkpoint/frame.h"
 #include "warm/block/codec.h"
@@ -88,7 +89,7 @@ struct checkpoint_receiver {
 [[nodiscard]] int checkpoint_segment_check(struct checkpoint_receiver *receiver, uint64_t id,
                                            uint64_t offset, const void *bytes, size_t n);
 /* Sets the error text, and returns `error`. */
-[[nodiscard]] int checkpoint_fail(const struct checkpoint_receiver *receiver, int error,
-                                  const char *format, ...) __attribute__((format(printf, 3, 4)));
+#define checkpoint_fail(receiver, error, ...)                                                      \
+    (error_text_print((receiver)->error_text, (receiver)->error_text_size, __VA_ARGS__), (error))
 
 #endif

@@ -601,8 +601,7 @@ void tiers_preload_close(struct tiers_preload *preload)
         place = &(*place)->next;
     }
     *place = preload->next;
-    preload->tiers->n_preloaded -= preload->n;
-    records_release(preload);
+    tiers_preload_clear(preload);
     items_free(preload);
     pthread_cond_destroy(&preload->ended);
     pthread_mutex_destroy(&preload->mutex);

@@ -22,7 +22,6 @@
  */
 #include "tiers/reindex.h"
 
-#include "base/array.h"
 #include "base/damage_site.h"
 #include "base/error_text.h"
 #include "base/file.h"
@@ -47,15 +46,6 @@
 
 #define TRANSACTION_BYTES (16u << 20)
 
-struct segment {
-    uint64_t id;
-    /* The segment's row in the old index; zeros if the row is lost. */
-    struct warm_segment_row stored;
-    /* The segment's row, recomputed from the keys whose values lie in the segment. `bytes` is the
-     * end of the last record. */
-    struct warm_segment_row counted;
-};
-
 struct attempt {
     struct reindex reindex;
     const char *warm_dir, *cold_dir, *new_dir;
@@ -63,8 +53,7 @@ struct attempt {
     bool may_lose_unreadable;
     bool has_found_trees; /* The meta page and the roots of the old file's trees were readable */
     bool is_whole;        /* No key is unreadable */
-    struct segment *segments; /* The cold segments, sorted by id */
-    size_t n_segments, segments_capacity;
+    struct warm_segment_tallies segments; /* `stored` has the row of the damaged index, or zeros */
     bool lacks_segment_rows;
 };
 
@@ -313,30 +302,6 @@ static int copy_values(struct reindex *reindex)
 
 /* ---- Rebuilding the rows that describe the cold tier's segment files ---- */
 
-/* Returns the segment with this id, and adds it if it is new. Returns NULL if out of memory. */
-static struct segment *find_or_add_segment(struct attempt *attempt, uint64_t id)
-{
-    size_t low = 0;
-    for (size_t high = attempt->n_segments; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (attempt->segments[middle].id < id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    if (low == attempt->n_segments || attempt->segments[low].id != id) {
-        if (!array_reserve(&attempt->segments, &attempt->segments_capacity,
-                           attempt->n_segments + 1)) {
-            return NULL;
-        }
-        memmove(&attempt->segments[low + 1], &attempt->segments[low],
-                (attempt->n_segments++ - low) * sizeof(*attempt->segments));
-        attempt->segments[low] = (struct segment){.id = id};
-    }
-    return &attempt->segments[low];
-}
-
 /* Remembers a row of the old tree "segments", or notes that a row is lost. */
 static int note_segment_row(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
@@ -347,7 +312,8 @@ static int note_segment_row(void *context, const MDB_val *key, size_t len, MDB_v
         attempt->lacks_segment_rows = true;
         return TIERS_NOT_FOUND;
     }
-    struct segment *segment = find_or_add_segment(attempt, warm_segment_id(key));
+    struct warm_segment_tally *segment =
+        warm_segment_tally_of(&attempt->segments, warm_segment_id(key));
     if (segment == NULL) {
         return TIERS_NO_MEMORY;
     }
@@ -362,24 +328,10 @@ static int on_damaged_segment_page(void *context, const MDB_val *low, const MDB_
     return 0;
 }
 
-/* Adds a live cold record to the counts of its segment. */
-static int count_record(struct attempt *attempt, const struct warm_item *item)
-{
-    const struct cold_location *place = &item->location;
-    struct segment *segment = find_or_add_segment(attempt, place->segment);
-    if (segment == NULL) {
-        return TIERS_NO_MEMORY;
-    }
-    segment->counted.bytes = number_max(segment->counted.bytes, place->offset + place->bytes);
-    segment->counted.live_bytes += cold_share(place, item->value_len);
-    segment->counted.live_records++;
-    return 0;
-}
-
 /* Sets the file size in the segment's new row. If the old row is lost or its size is too small,
  * uses the real size of the file, because at startup the engine truncates each segment file to the
  * size in its row. */
-static int find_segment_size(const struct attempt *attempt, struct segment *segment)
+static int find_segment_size(const struct attempt *attempt, struct warm_segment_tally *segment)
 {
     assert(attempt->is_whole);
     char name[COLD_NAME_BYTES], path[WARM_PATH_BYTES];
@@ -396,10 +348,10 @@ static int find_segment_size(const struct attempt *attempt, struct segment *segm
 
 /* Writes the row of one segment: the recomputed row if all keys are readable, or else the old row.
  */
-static int put_segment(struct attempt *attempt, struct segment *segment)
+static int put_segment(struct attempt *attempt, struct warm_segment_tally *segment)
 {
     assert(attempt->reindex.write != NULL);
-    assert(segment == attempt->segments || segment[-1].id < segment->id);
+    assert(segment == attempt->segments.items || segment[-1].id < segment->id);
     struct reindex *reindex = &attempt->reindex;
     if (attempt->is_whole) {
         const int error = find_segment_size(attempt, segment);
@@ -432,8 +384,8 @@ static int put_segments(struct attempt *attempt)
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     error = reindex_begin(reindex);
-    for (size_t i = 0; i < attempt->n_segments && error == 0; i++) {
-        error = put_segment(attempt, &attempt->segments[i]);
+    for (size_t i = 0; i < attempt->segments.n && error == 0; i++) {
+        error = put_segment(attempt, &attempt->segments.items[i]);
     }
     return error;
 }
@@ -458,7 +410,7 @@ static int sum_key_space(struct attempt *attempt, struct warm_read *read, enum t
         sums->digests += item.digest;
         sums->short_keys += !warm_key_is_long(key_len);
         if (item.cold) {
-            error = count_record(attempt, &item);
+            error = warm_segment_tallies_add(&attempt->segments, &item);
         }
     }
     attempt->is_whole &= error == TIERS_NOT_FOUND;
@@ -470,7 +422,7 @@ static int sum_key_space(struct attempt *attempt, struct warm_read *read, enum t
 static int check_keys(struct attempt *attempt)
 {
     assert(attempt->reindex.write == NULL);
-    assert(attempt->n_segments == 0);
+    assert(attempt->segments.n == 0);
     struct warm *warm = attempt->reindex.warm;
     struct warm_read *read = NULL;
     struct sums sums[WARM_SPACE_KEPT + 1] = {0};
@@ -544,7 +496,7 @@ static int copy_index(struct attempt *attempt, int fd, const struct strategy *st
 static int run_attempt(struct attempt *attempt, int fd, const struct strategy *strategy,
                        struct tiers_reindexed *ret_result)
 {
-    assert(attempt->reindex.reader == NULL && attempt->segments == NULL);
+    assert(attempt->reindex.reader == NULL && attempt->segments.items == NULL);
     struct reindex *reindex = &attempt->reindex;
     int error = copy_index(attempt, fd, strategy);
     if (error != 0) {
@@ -574,7 +526,7 @@ static int run_attempt(struct attempt *attempt, int fd, const struct strategy *s
 done:
     close_new_index(reindex);
     raw_reader_close(reindex->reader);
-    free(attempt->segments);
+    free(attempt->segments.items);
     if (error != 0) {
         return error;
     }

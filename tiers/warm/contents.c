@@ -9,6 +9,7 @@
 #include "warm/lmdb/layout.h"
 #include "warm/private.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* Opens the trees. The very first transaction creates all of them. If one is missing later, its
@@ -137,26 +138,14 @@ static int meta_load(struct warm *warm, MDB_txn *txn)
 /* Adds up the live records and bytes of all cold segments, into `warm->usage`. */
 static int cold_usage_load(struct warm *warm, MDB_txn *txn)
 {
-    MDB_cursor *cursor = NULL;
-    int rc = mdb_cursor_open(txn, warm->segments, &cursor);
-    if (rc != 0) {
-        return warm_error(rc);
+    struct warm_segment *segments = NULL;
+    size_t n = 0;
+    const int error = warm_segments_list(warm, txn, &segments, &n);
+    for (size_t i = 0; i < n; i++) {
+        warm->usage.cold_keys += segments[i].live_records;
+        warm->usage.cold_live_bytes += segments[i].live_bytes;
     }
-    int error = 0;
-    MDB_val key;
-    MDB_val data;
-    while (error == 0 && (rc = warm_cursor_get(cursor, &key, &data, MDB_NEXT)) == 0) {
-        struct warm_segment_row row;
-        error = warm_segment_row_decode(&key, &data, &row);
-        if (error == 0) {
-            warm->usage.cold_keys += row.live_records;
-            warm->usage.cold_live_bytes += row.live_bytes;
-        }
-    }
-    mdb_cursor_close(cursor);
-    if (error == 0 && rc != MDB_NOTFOUND) {
-        error = warm_error(rc);
-    }
+    free(segments);
     return error;
 }
 

@@ -13,7 +13,6 @@
  */
 #include "warm/copy.h"
 
-#include "base/array.h"
 #include "base/damage_site.h"
 #include "base/file.h"
 #include "base/number.h"
@@ -47,10 +46,7 @@ struct warm_copy {
     uint64_t format;
     /* The cold records of kept versions in each segment, sorted by segment id. They are subtracted
      * from the segment's row, because a copy has no kept versions. */
-    struct kept_share {
-        uint64_t id, bytes, records;
-    } * shares;
-    size_t n_shares, shares_capacity;
+    struct warm_segment_tallies shares;
     bool has_shares;
     unsigned char segment_row[WARM_SEGMENT_ROW_BYTES];
 };
@@ -86,8 +82,10 @@ int warm_copy_row_decode(enum warm_copy_table table, struct warm_copy_row *row,
     }
     const int error = warm_segment_row_decode(&key, &data, &counts);
     if (error == 0) {
-        row->segment = (struct warm_segment){
-            .id = warm_segment_id(&key), .bytes = counts.bytes, .live_bytes = counts.live_bytes};
+        row->segment = (struct warm_segment){.id = warm_segment_id(&key),
+                                             .bytes = counts.bytes,
+                                             .live_bytes = counts.live_bytes,
+                                             .live_records = counts.live_records};
     }
     return error;
 }
@@ -127,46 +125,13 @@ void warm_copy_close(struct warm_copy *copy)
 {
     mdb_cursor_close(copy->cursor);
     warm_read_close(copy->read);
-    free(copy->shares);
+    free(copy->shares.items);
     free(copy);
 }
 
 void warm_copy_position(const struct warm_copy *copy, struct tiers_position *ret_position)
 {
     *ret_position = copy->position;
-}
-
-/* Returns the index of the first element of `shares` whose segment id is at least `id`. */
-static size_t share_find(const struct warm_copy *copy, uint64_t id)
-{
-    size_t low = 0;
-    for (size_t high = copy->n_shares; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (copy->shares[middle].id < id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
-static int share_add(struct warm_copy *copy, const struct warm_item *item)
-{
-    const struct cold_location *place = &item->location;
-    const size_t i = share_find(copy, place->segment);
-    if (i == copy->n_shares || copy->shares[i].id != place->segment) {
-        if (!array_reserve(&copy->shares, &copy->shares_capacity, copy->n_shares + 1)) {
-            return TIERS_NO_MEMORY;
-        }
-        memmove(&copy->shares[i + 1], &copy->shares[i],
-                (copy->n_shares++ - i) * sizeof(*copy->shares));
-        copy->shares[i] = (struct kept_share){.id = place->segment};
-    }
-    assert(i == 0 || copy->shares[i - 1].id < copy->shares[i].id);
-    copy->shares[i].bytes += cold_share(place, item->value_len);
-    copy->shares[i].records++;
-    return 0;
 }
 
 /* Walks all kept versions, and adds up their cold records for each segment. A snapshot that skips
@@ -177,11 +142,11 @@ static int shares_count(struct warm_copy *copy)
     size_t key_len = 0;
     struct warm_item item;
     int error = 0;
-    copy->n_shares = 0;
+    copy->shares.n = 0;
     while (error == 0 && (error = warm_next(copy->read, WARM_SPACE_KEPT, key, key_len, &key,
                                             &key_len, &item)) == 0) {
         if (item.cold) {
-            error = share_add(copy, &item);
+            error = warm_segment_tallies_add(&copy->shares, &item);
         }
     }
     copy->has_shares = error == TIERS_NOT_FOUND ||
@@ -205,13 +170,15 @@ static int segment_take(struct warm_copy *copy, struct warm_copy_row *row)
     if (error) {
         return error;
     }
-    const size_t i = share_find(copy, warm_segment_id(&key));
-    if (i < copy->n_shares && copy->shares[i].id == warm_segment_id(&key)) {
-        counts.live_bytes -= copy->shares[i].bytes;
-        counts.live_records -= copy->shares[i].records;
-        warm_segment_row_encode(&counts, row->key, copy->segment_row);
-        row->bytes = copy->segment_row;
+    const struct warm_segment_tally *kept =
+        warm_segment_tally_of(&copy->shares, warm_segment_id(&key));
+    if (kept == NULL) {
+        return TIERS_NO_MEMORY;
     }
+    counts.live_bytes -= kept->counted.live_bytes;
+    counts.live_records -= kept->counted.live_records;
+    warm_segment_row_encode(&counts, row->key, copy->segment_row);
+    row->bytes = copy->segment_row;
     return warm_copy_row_decode(WARM_COPY_SEGMENTS, row, NULL);
 }
 

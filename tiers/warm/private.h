@@ -269,6 +269,24 @@ void warm_kept_count(struct warm_write *write, size_t key_len, const struct warm
  * TIERS_CORRUPT. */
 [[nodiscard]] int warm_segment_live_count(struct warm_write *write, const struct warm_item *item,
                                           int sign);
+/* Sums of cold records, for each segment. A zeroed struct is empty; the caller frees `items`. */
+struct warm_segment_tallies {
+    struct warm_segment_tally {
+        uint64_t id;
+        struct warm_segment_row counted; /* `bytes` is the end of the last record */
+        struct warm_segment_row stored;  /* For the caller */
+    } * items;                           /* In id order */
+    size_t n, capacity;
+};
+/* Returns the segment's tally, and adds a zeroed one if there is none. Returns NULL if memory is
+ * short. */
+struct warm_segment_tally *warm_segment_tally_of(struct warm_segment_tallies *tallies, uint64_t id);
+/* Counts the record of a cold item. Returns 0 or TIERS_NO_MEMORY. */
+[[nodiscard]] int warm_segment_tallies_add(struct warm_segment_tallies *tallies,
+                                           const struct warm_item *item);
+/* Like warm_segments, within a transaction of LMDB. */
+[[nodiscard]] int warm_segments_list(struct warm *warm, MDB_txn *txn,
+                                     struct warm_segment **ret_segments, size_t *ret_n);
 /* Writes the buffered `changes` into the rows of their segments. Call it before the commit. */
 [[nodiscard]] int warm_segment_changes_put(struct warm_write *write);
 

@@ -8,6 +8,7 @@
  */
 #include "warm/private.h"
 
+#include "base/array.h"
 #include "base/damage_site.h"
 #include "record/record.h"
 #include "warm/block/frame.h"
@@ -399,34 +400,38 @@ int warm_next_readable(struct warm_read *read, enum tiers_space space, const voi
     return error;
 }
 
-/* Reads up to `n_max` rows of the tree "segments", one for each cold segment, into `segments`. */
-static int segments_collect(struct warm *warm, MDB_txn *txn, struct warm_segment *segments,
-                            size_t n_max, size_t *ret_n)
+int warm_segments_list(struct warm *warm, MDB_txn *txn, struct warm_segment **ret_segments,
+                       size_t *ret_n)
 {
     MDB_cursor *cursor = NULL;
-    int rc = mdb_cursor_open(txn, warm->segments, &cursor);
-    if (rc != 0) {
-        return warm_error(rc);
+    MDB_val key, data;
+    struct warm_segment *segments = NULL;
+    size_t n = 0, capacity = 0;
+    if (!array_reserve(&segments, &capacity, 1)) {
+        return TIERS_NO_MEMORY;
     }
-    size_t n = 0;
-    int error = 0;
-    MDB_val key;
-    MDB_val data;
-    while (n < n_max && (rc = warm_cursor_get(cursor, &key, &data, MDB_NEXT)) == 0) {
-        struct warm_segment_row row;
+    int error = warm_error(mdb_cursor_open(txn, warm->segments, &cursor));
+    while (error == 0 &&
+           (error = warm_error(warm_cursor_get(cursor, &key, &data, MDB_NEXT))) == 0) {
+        struct warm_segment_row row = {0};
         error = warm_segment_row_decode(&key, &data, &row);
-        if (error) {
-            break;
+        if (!array_reserve(&segments, &capacity, n + 1)) {
+            error = TIERS_NO_MEMORY;
+        } else if (error == 0) {
+            segments[n++] = (struct warm_segment){.id = warm_segment_id(&key),
+                                                  .bytes = row.bytes,
+                                                  .live_bytes = row.live_bytes,
+                                                  .live_records = row.live_records};
         }
-        segments[n++] = (struct warm_segment){
-            .id = warm_segment_id(&key), .bytes = row.bytes, .live_bytes = row.live_bytes};
     }
     mdb_cursor_close(cursor);
-    if (error == 0 && rc != 0 && rc != MDB_NOTFOUND) {
-        error = warm_error(rc);
+    if (error != TIERS_NOT_FOUND) {
+        free(segments);
+        return error;
     }
+    *ret_segments = segments;
     *ret_n = n;
-    return error;
+    return 0;
 }
 
 int warm_segments(struct warm *warm, struct warm_segment **ret_segments, size_t *ret_n)
@@ -436,26 +441,7 @@ int warm_segments(struct warm *warm, struct warm_segment **ret_segments, size_t 
     if (error) {
         return error;
     }
-    MDB_stat stat;
-    struct warm_segment *segments = NULL;
-    size_t n = 0;
-    error = warm_error(mdb_stat(txn, warm->segments, &stat));
-    if (error) {
-        goto done;
-    }
-    segments = malloc((stat.ms_entries + 1) * sizeof(*segments));
-    if (segments == NULL) {
-        error = TIERS_NO_MEMORY;
-        goto done;
-    }
-    error = segments_collect(warm, txn, segments, stat.ms_entries, &n);
-done:
+    error = warm_segments_list(warm, txn, ret_segments, ret_n);
     mdb_txn_abort(txn);
-    if (error) {
-        free(segments);
-        return error;
-    }
-    *ret_segments = segments;
-    *ret_n = n;
-    return 0;
+    return error;
 }

@@ -8,7 +8,9 @@
  */
 #include "warm/private.h"
 
+#include "base/array.h"
 #include "base/damage_site.h"
+#include "base/number.h"
 
 #include <assert.h>
 #include <string.h>
@@ -132,8 +134,10 @@ int warm_segment_get(struct warm_write *write, uint64_t id, struct warm_segment 
     struct warm_segment_row row = {0};
     int error = segment_row_current(write, id, &row);
     if (error == 0) {
-        *ret_segment =
-            (struct warm_segment){.id = id, .bytes = row.bytes, .live_bytes = row.live_bytes};
+        *ret_segment = (struct warm_segment){.id = id,
+                                             .bytes = row.bytes,
+                                             .live_bytes = row.live_bytes,
+                                             .live_records = row.live_records};
     }
     return error;
 }
@@ -171,4 +175,39 @@ int warm_segment_delete(struct warm_write *write, uint64_t id)
     MDB_val key = warm_val(key_bytes, sizeof(key_bytes));
     return warm_write_error(write,
                             mdb_del(write->view.txn, write->view.warm->segments, &key, NULL));
+}
+
+struct warm_segment_tally *warm_segment_tally_of(struct warm_segment_tallies *tallies, uint64_t id)
+{
+    size_t low = 0;
+    for (size_t high = tallies->n; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (tallies->items[middle].id < id) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    if (low == tallies->n || tallies->items[low].id != id) {
+        if (!array_reserve(&tallies->items, &tallies->capacity, tallies->n + 1)) {
+            return NULL;
+        }
+        memmove(&tallies->items[low + 1], &tallies->items[low],
+                (tallies->n++ - low) * sizeof(*tallies->items));
+        tallies->items[low] = (struct warm_segment_tally){.id = id};
+    }
+    return &tallies->items[low];
+}
+
+int warm_segment_tallies_add(struct warm_segment_tallies *tallies, const struct warm_item *item)
+{
+    const struct cold_location *place = &item->location;
+    struct warm_segment_tally *tally = warm_segment_tally_of(tallies, place->segment);
+    if (tally == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    tally->counted.bytes = number_max(tally->counted.bytes, place->offset + place->bytes);
+    tally->counted.live_bytes += cold_share(place, item->value_len);
+    tally->counted.live_records++;
+    return 0;
 }

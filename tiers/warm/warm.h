@@ -145,6 +145,7 @@ struct warm_segment {
     uint64_t id;
     uint64_t bytes;      /* Size of the segment's file */
     uint64_t live_bytes; /* Size of the records that items point to */
+    uint64_t live_records;
 };
 
 /* Opens the index, or creates it. The directory must exist. `map_bytes` 0 means the default, or

@@ -100,18 +100,6 @@ static int free_pages_find(struct warm *warm, uint64_t first, uint64_t end, bool
     return rc == MDB_NOTFOUND ? 0 : warm_error(rc);
 }
 
-/* Overwrites a range of the file with zeros. Returns 0 or an errno value. */
-static int zeros_write(int fd, uint64_t offset, uint64_t bytes)
-{
-    void *zeros = calloc(1, bytes);
-    if (zeros == NULL) {
-        return ENOMEM;
-    }
-    const int cause = file_write(fd, zeros, bytes, offset) != 0 ? errno : 0;
-    free(zeros);
-    return cause;
-}
-
 /* Punches holes for the pages in `is_free`, and advances *next_page. If the file system does not
  * support holes, overwrites the pages with zeros if `wipes` is set, and otherwise returns
  * TIERS_NOT_FOUND. */
@@ -132,7 +120,7 @@ static int holes_punch(struct warm *warm, const bool *is_free, bool wipes, uint6
         if (cause == EOPNOTSUPP && wipes) {
             n = n < STEP_HOLES ? n : STEP_HOLES;
             holes += n;
-            cause = zeros_write(warm->fd, offset, n * warm->page_bytes);
+            cause = file_write_zeros(warm->fd, n * warm->page_bytes, offset) == 0 ? 0 : errno;
         }
         holes += n > 0;
         if (cause == 0) {

@@ -108,12 +108,7 @@ static int slack_wipe(struct warm_pages *pages, uint64_t offset, const unsigned 
     if (n == 0 || (present[0] == 0 && memcmp(present, present + 1, n - 1) == 0)) {
         return 0;
     }
-    void *zeros = calloc(1, n);
-    if (zeros == NULL) {
-        return TIERS_NO_MEMORY;
-    }
-    const int cause = file_write(pages->fd, zeros, n, offset) != 0 ? errno : 0;
-    free(zeros);
+    const int cause = file_write_zeros(pages->fd, n, offset) == 0 ? 0 : errno;
     const int error = warm_error(cause);
     if (error == 0 || error == TIERS_NO_SPACE || error == TIERS_NO_MEMORY) {
         return error;
