@@ -7,6 +7,7 @@
 #include "api/consul/consul.h"
 #include "api/etcd/etcd.h"
 #include "api/etcd/rights.h"
+#include "api/native/check.h"
 #include "api/native/erase.h"
 #include "api/native/history.h"
 #include "api/native/import.h"
@@ -82,6 +83,7 @@ static const struct parameter
         {"max_stale", PARAMETER_DURATION, MEMBER(read.stale_ms_max), 0, UINT64_MAX, NULL},
         {"level",     PARAMETER_LEVEL,    MEMBER(read.level),        0, 0, NULL},
         {"peek",      PARAMETER_FLAG,     MEMBER(read.peek),         0, 0, NULL},
+        {"assume_write", PARAMETER_FLAG,  MEMBER(assume_write),      0, 0, NULL},
         DRY_RUN},
     unlock_list[] = {LEASE},
     member_list[] = {FORCE};
@@ -93,7 +95,7 @@ static const struct parameter_list
     of_prefix = LIST("prefix and all", prefix_list),
     of_rollout = LIST("prefix and lease", rollout_list),
     of_dry_run = LIST("dry_run", dry_run_list),
-    of_txn = LIST("level, max_stale, peek and dry_run", txn_list),
+    of_txn = LIST("level, max_stale, peek, dry_run and assume_write", txn_list),
     of_unlock = LIST("lease", unlock_list),
     of_member = LIST("force", member_list);
 
@@ -123,6 +125,8 @@ static const struct route rows[] = {
     {ROUTE_LIKE("/key", ""),               .methods = "POST",   .rights = GRANTS_RIGHT_WRITE,   .write = keys_post_endpoint, .parameters = &of_post, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_AT("/key"),                     .methods = "DELETE", .rights = GRANTS_RIGHT_WRITE,   .write = list_delete_endpoint, .parameters = &of_prefix, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_AT("/txn"),                     .methods = "POST",   .rights = TXN_RIGHTS,           .write = txn_endpoint, .parameters = &of_txn, .headers = ROUTE_HEADER_ORIGIN},
+    {ROUTE_AT("/check/schemas"),           .methods = "POST",   .rights = GRANTS_RIGHT_READ | GRANTS_RIGHT_WRITE, .write = check_schemas_endpoint, .reads_query = true},
+    {ROUTE_AT("/check/quotas"),            .methods = "POST",   .rights = GRANTS_RIGHT_READ,    .write = check_quotas_endpoint, .reads_query = true},
     {ROUTE_AT("/undo"),                    .methods = "POST",   .rights = GRANTS_RIGHT_READ,    .write = undo_endpoint, .times = undo_times, .reads_query = true, .headers = ROUTE_HEADER_ORIGIN},
     {ROUTE_AT("/watch"),                   .methods = "POST",   .rights = GRANTS_RIGHT_WATCH,   .handler = watch_endpoint, .times = watch_times, .reads_query = true},
     {ROUTE_AT("/watch"),                   .methods = READS,    .rights = GRANTS_RIGHT_WATCH,   .handler = watch_endpoint, .times = watch_times, .reads_query = true, .report = watchers_sign_off_report},

@@ -245,6 +245,11 @@ static void run_new(const struct write_request *write, enum mode mode, struct tx
         respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NOT_APPLIED);
         return;
     }
+    if (write->query.assume_write && mode != MODE_DRY_RUN) {
+        respond_error(req, loop, 400, "invalid_query", "assume_write goes only with dry_run",
+                      RESPOND_OUTCOME_NOT_APPLIED);
+        return;
+    }
     struct run *run = native_call_new(req, loop, &read, RUNNER_OWNER_BYTES(run), done);
     if (run == NULL) {
         return;
@@ -277,6 +282,7 @@ static void run_new(const struct write_request *write, enum mode mode, struct tx
     }
     if (mode == MODE_DRY_RUN) {
         options.is_dry = call->peeks = true;
+        options.assumes_write = write->query.assume_write;
         options.txn.is_dry = write_gate_has_rules(loop);
         options.txn.origin = (struct kv_origin){0};
     }

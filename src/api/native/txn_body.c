@@ -10,15 +10,17 @@
 
 #include <string.h>
 
-#define ITEMS_MAX 4096
+#define ITEMS_MAX   4096
+#define CHANGES_MAX 65536 /* The most fields of a document that is checked as a whole */
 
 /* One of the body's arrays, while its elements are parsed. */
 struct items {
     struct arena *arena;
     size_t value_bytes_max;
     struct txn_time *time;
+    bool has_sizes; /* The changes of a check have a size in place of a value */
     void *items;
-    size_t n, capacity;
+    size_t n, n_max, capacity;
 };
 
 /* The fields that the elements of the arrays have. Each kind of element uses some of them. */
@@ -39,10 +41,10 @@ static bool out_of_memory(struct body_error *error)
 static bool item_add(const struct body_reader *reader, struct items *items, const void *item,
                      size_t size)
 {
-    if (items->n == ITEMS_MAX) {
+    if (items->n == items->n_max) {
         return body_refuse(reader->error, 413, "too_many_operations",
-                           "%.*s has more than %d members", (int)strcspn(reader->place, "["),
-                           reader->place, ITEMS_MAX);
+                           "%.*s has more than %zu members", (int)strcspn(reader->place, "["),
+                           reader->place, items->n_max);
     }
     if (!arena_reserve(items->arena, &items->items, items->n, &items->capacity, size)) {
         return out_of_memory(reader->error);
@@ -304,6 +306,32 @@ static bool row_read(struct body_reader *reader, const struct body_object *objec
     return item_add(reader, items, &op, sizeof(op));
 }
 
+/* Parses a change of POST /check/... into a struct kv_row. */
+static bool checked_read(struct body_reader *reader, const struct body_object *object,
+                         void *context)
+{
+    static const struct body_field with_value[] = {{FIELD("key", BODY_AS_BYTES, key)},
+                                                   {FIELD("value", BODY_AS_VALUE, value)},
+                                                   {FIELD("flags", BODY_AS_DIGITS, flags)},
+                                                   {0}};
+    static const struct body_field with_size[] = {
+        {FIELD("key", BODY_AS_BYTES, key)},
+        {FIELD("size", BODY_AS_DIGITS, number), .max = UINT32_MAX},
+        {0}};
+    struct items *items = context;
+    struct element given = {0};
+
+    if (!element_read(reader, items->has_sizes ? with_size : with_value, object, &given)) {
+        return false;
+    }
+    const struct kv_row row = {
+        .key = given.key,
+        .value = {given.value.at, items->has_sizes ? given.number : given.value.n},
+        .flags = given.flags,
+        .mod_revision = given.value.at != NULL || has(object, "size")};
+    return item_add(reader, items, &row, sizeof(row));
+}
+
 /* ---- The body ---- */
 
 /* Parses the body's outer object, which the caller frees, and prepares a reader for its arrays. */
@@ -341,7 +369,8 @@ struct kv_branch *txn_body_read(struct arena *arena, const char *bytes, size_t n
     static const struct body_field fields[] = {
         {.name = "if"}, {.name = "then"}, {.name = "else"}, {0}};
     struct body_reader reader = {.error = ret_error, .place = "the body"};
-    struct items conditions = {.arena = arena, .value_bytes_max = value_bytes_max, .time = time};
+    struct items conditions = {
+        .arena = arena, .value_bytes_max = value_bytes_max, .time = time, .n_max = ITEMS_MAX};
     struct items success = conditions, failure = conditions;
     struct body_object body;
 
@@ -374,7 +403,7 @@ struct kv_branch *txn_body_read_rows(struct arena *arena, const char *bytes, siz
 {
     /* A list response has further fields, such as revisions. */
     struct body_reader reader = {.error = ret_error, .place = "the body", .skips_unknown = true};
-    struct items rows = {.arena = arena, .value_bytes_max = value_bytes_max};
+    struct items rows = {.arena = arena, .value_bytes_max = value_bytes_max, .n_max = ITEMS_MAX};
     struct body_object body;
 
     if (!body_open(arena, (struct kv_bytes){bytes, n},
@@ -392,4 +421,25 @@ struct kv_branch *txn_body_read_rows(struct arena *arena, const char *bytes, siz
         return NULL;
     }
     return branch_keep(arena, &(struct kv_branch){.success = {rows.items, rows.n}}, ret_error);
+}
+
+bool txn_body_read_changes(struct arena *arena, const char *bytes, size_t n, bool has_sizes,
+                           struct kv_rows *ret_changes, struct body_error *ret_error)
+{
+    static const struct body_field fields[] = {{.name = "keys"}, {0}};
+    struct body_reader reader = {.error = ret_error, .place = "the body"};
+    struct items rows = {
+        .arena = arena, .has_sizes = has_sizes, .n_max = has_sizes ? ITEMS_MAX : CHANGES_MAX};
+    struct body_object body;
+
+    if (!body_open(arena, (struct kv_bytes){bytes, n}, "{\"keys\":[{\"key\":\"key\"}]}", &body,
+                   &reader)) {
+        return false;
+    }
+    const bool is_valid =
+        body_fields_read(&reader, fields, &body, NULL) &&
+        body_elements_read(&reader, body_object_find(&body, "keys"), checked_read, &rows);
+    body_object_free(&body);
+    *ret_changes = (struct kv_rows){rows.items, rows.n, rows.capacity};
+    return is_valid;
 }

@@ -23,5 +23,10 @@ struct kv_branch *txn_body_read(struct arena *arena, const char *bytes, size_t n
  * its keys. */
 struct kv_branch *txn_body_read_rows(struct arena *arena, const char *bytes, size_t n,
                                      size_t value_bytes_max, struct body_error *ret_error);
+/* Parses the body of POST /check/..., which is {"keys":[...]}. A change without a value, or with
+ * `has_sizes` without a size, is a delete, and gets the mod_revision 0. A size becomes the length of a
+ * value without bytes. *ret_changes is also set on failure. */
+bool txn_body_read_changes(struct arena *arena, const char *bytes, size_t n, bool has_sizes,
+                           struct kv_rows *ret_changes, struct body_error *ret_error);
 
 #endif

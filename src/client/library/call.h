@@ -88,6 +88,7 @@ struct call {
      * idempotency key, because the request is then sent without such a key. */
     bool fragile;
     bool write;       /* The request changes state, so a lost response leaves the outcome unknown */
+    bool is_dry;      /* The request is the dry run of a write */
     bool anywhere;    /* Any node may answer: ask the endpoints, not the leader */
     uint64_t wait_ms; /* Extra time beyond the client's timeout, as for a long poll */
     uint64_t until_ms; /* Deadline by exchange_now_ms(), which also limits `wait_ms`; 0 for none */
@@ -135,6 +136,7 @@ enum {
     CALL_DRY = 2,   /* Check the transaction without applying it */
     /* Do not retry if the server's checks have timed out, because the caller can send less instead. */
     CALL_MAY_SPLIT = 4,
+    CALL_ASSUMES_WRITE = 8, /* With CALL_DRY: the right to read is enough */
 };
 /* Special ttl_ms for a put that removes the key's lease and expiry, even with CALL_KEEPS. */
 #define CALL_PERMANENT UINT64_MAX

@@ -123,7 +123,8 @@ static int body_send(struct tierkv_client *client, const char *body, enum tierkv
     if (level != TIERKV_LEVEL_DEFAULT) {
         snprintf(target, sizeof(target), "/txn?level=%s", call_levels[level]);
     } else {
-        snprintf(target, sizeof(target), "/txn%s", is_dry ? "?dry_run" : "");
+        snprintf(target, sizeof(target), "/txn%s%s", is_dry ? "?dry_run" : "",
+                 (options & CALL_ASSUMES_WRITE) != 0 ? "&assume_write" : "");
     }
     return call_text(
         client,
@@ -135,6 +136,7 @@ static int body_send(struct tierkv_client *client, const char *body, enum tierkv
                        .may_split = (options & CALL_MAY_SPLIT) != 0 && traits.n_operations > 1,
                        .anywhere = level == TIERKV_LEVEL_STALE,
                        .write = writes,
+                       .is_dry = is_dry,
                        .once = writes && traits.is_remembered,
                        .fragile = writes && !traits.is_remembered},
         ret_json);

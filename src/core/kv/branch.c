@@ -26,6 +26,8 @@
 static bool op_permit(struct kv_call *call, const struct branch_op *op)
 {
     const struct kv_op *request = op->request;
+    const unsigned to_write =
+        GRANTS_RIGHT_WRITE | (call->branching->options.assumes_write ? GRANTS_RIGHT_READ : 0);
     bool reads = true;
 
     switch (request->type) {
@@ -42,7 +44,7 @@ static bool op_permit(struct kv_call *call, const struct branch_op *op)
     case KV_RANGE:
         break;
     }
-    return (request->type == KV_RANGE || kv_permit_span(call, GRANTS_RIGHT_WRITE, &op->span)) &&
+    return (request->type == KV_RANGE || kv_permit_span(call, to_write, &op->span)) &&
            (!reads || kv_permit_span(call, GRANTS_RIGHT_READ, &op->span));
 }
 

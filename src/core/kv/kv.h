@@ -98,7 +98,8 @@ struct kv_branch_options {
      * txn.is_dry is set too, the puts and deletes that would run are checked against the rules for
      * their prefixes. */
     bool is_dry;
-    bool is_permitted; /* Skip the check of rights on the keys, because the API has done its own */
+    bool assumes_write; /* In a dry run, the right to read a key stands in for that to write it */
+    bool is_permitted;  /* Skip the check of rights on the keys, because the API has done its own */
 };
 
 /* Runs an "if, then, else" transaction. The result is call->result. The caller needs the rights for

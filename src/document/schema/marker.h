@@ -23,6 +23,7 @@ struct document_key {
     uint64_t holder; /* The lease that holds the key as a lock, or 0 */
     const char *value;
     uint64_t flags;
+    bool is_field; /* With a hint, the key is a field even if the schema does not name it */
 };
 
 /* `tierkv import` splits a configuration file into one key for each field. It records how the field

@@ -13,7 +13,7 @@
 struct write_query {
     uint64_t ttl_ms, lease, flags, from, token;
     struct parameter_text locked, prefix;
-    bool dry_run, keep, force, rows, all;
+    bool dry_run, assume_write, keep, force, rows, all;
     struct uri_query read; /* For a transaction that only reads: level, max_stale and peek */
     uint64_t given;        /* Bit i is set if the route's i-th parameter was given */
 };

@@ -227,7 +227,7 @@ TEST(a_dry_run_needs_only_the_right_to_read)
         "for line in 'import pr --into pr' \"rollback pr/a.json $(<good)\" \"rollback --prefix pr/ "
         "$(<good)\";"
         "do as reader $line --dry-run >out; grep '^+ pr/a.json.1' out; no 4 as reader $line; done",
-        0, "the server has not checked the changes");
+        0, "the dry run assumes the right to write");
     expect("echo hunter2 >pr/b.json; no 4 as reader rollback pr/a.json $(<broken) --dry-run;"
            "as reader import pr --into pr --dry-run >/dev/null",
            4, "key \"pr/b.json\" breaks rule \"pr/*.json\"");

@@ -79,6 +79,17 @@ class RulesTest(KeysCase):
             self.with_module("keys/drafts.js", f"({{drafts}}) => drafts.discard({draft})")
         self.assertEqual(self.texts("img"), [])
 
+    def test_drafts_that_together_break_a_schema_are_not_published(self) -> None:
+        self.api("POST", "/key", {"whole/a": "1", "whole/b": "2"})
+        self.rule("whole", prefix="whole/", format="json",
+                  schema={"properties": {name: {"type": "integer"} for name in "abc"}, "maxProperties": 2})
+        self.open("keys/whole/a")
+        self.see("JSON Schema", ".rules")
+        draft = json.dumps({"key": "whole/c", "revision": 0, "base": None, "value": "3"})
+        self.with_module("keys/drafts.js", f"({{drafts}}) => drafts.set({draft})")
+        self.see("Together the fields break rule “whole”", ".review")
+        self.assertEqual(self.texts("[aria-disabled=true]"), ["Publish 1 key"])
+
     def test_a_restore_keeps_a_format_hint_and_drops_a_byte_order_mark(self) -> None:
         hint = f"flags={0x6b << 46}"
         self.put("old/db/text", b"one\ntwo", hint)

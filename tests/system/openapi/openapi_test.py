@@ -181,6 +181,8 @@ class OpenApi(unittest.TestCase):
         self.call("POST /watch?after=1", {"prefix": ["app/", "web/"]})
         self.call("GET /revision?at=0s")
         self.call("POST /undo?prefix=app/&since=1&dry_run&values", {"keys": ["app/color"]})
+        self.call("POST /check/schemas?strict", {"keys": [{"key": "app/color", "value": "red"}]})
+        self.call("POST /check/quotas?more", {"keys": [{"key": "app/color", "size": 3}]})
         self.call("GET /key/never", status=404)
         self.call("GET /key/l?meta")
         self.call("GET /key?prefix=app/&start=app/d&count")

@@ -252,14 +252,13 @@ int change_set_write(const struct change_set *change_set)
                         .conditions = change_set->conditions,
                         .n = change_set->n,
                         .n_conditions = change_set->n,
-                        .options = (changes->transients.n_kept > 0 ? CALL_KEEPS : 0) |
-                                   (cli->dry_run ? CALL_DRY : 0)};
+                        .options = changes_options(changes) | (cli->dry_run ? CALL_DRY : 0)};
     const int status = changes_send(changes, &step);
     if (status == 0) {
         return CLI_OK;
     }
-    if (dry_run_lacks_right(cli)) {
-        return dry_run_send_alone(change_set);
+    if (dry_run_assume_write(changes)) {
+        return change_set_write(change_set);
     }
     const long answer = tierkv_client_status(cli->client);
     const bool is_too_slow = changes_step_halve(changes, status, change_set->n);

@@ -61,6 +61,12 @@ size_t changes_step_limit(const struct changes *changes, size_t n)
     return changes->step_max > 0 && changes->step_max < n ? changes->step_max : n;
 }
 
+unsigned changes_options(const struct changes *changes)
+{
+    return (changes->transients.n_kept > 0 ? CALL_KEEPS : 0) |
+           (changes->assumes_write ? CALL_ASSUMES_WRITE : 0);
+}
+
 /* Returns the step that begins with the change `first`, and with the condition `first_condition`. */
 static struct step step_of(const struct changes *changes, size_t first, size_t first_condition)
 {
@@ -75,7 +81,7 @@ static struct step step_of(const struct changes *changes, size_t first, size_t f
     }
     /* A key that is written without a condition may have got a lease or TTL since it was read, so
      * ask the server to keep the keys' leases and TTLs. */
-    step.options = changes->transients.n_kept > 0 || step.n_conditions < step.n ? CALL_KEEPS : 0;
+    step.options = changes_options(changes) | (step.n_conditions < step.n ? CALL_KEEPS : 0);
     return step;
 }
 

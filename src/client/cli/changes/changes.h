@@ -18,6 +18,7 @@ struct changes {
     size_t total;    /* Number of changes that were written so far */
     size_t n_stayed; /* Keys that were not changed, because of other writes, rules or rights */
     size_t n_puts, n_deletes; /* The changes that a dry run has printed */
+    bool assumes_write;       /* The user of a dry run may only read */
     bool lets_keys_stay;      /* See struct step */
     uint64_t revision;
     /* The most changes of a transaction, once the server has found a larger one too slow to check.
@@ -35,6 +36,8 @@ struct changes {
 /* Returns whether a transaction that already has `n` changes and `bytes` bytes is too full to take
  * `operation`. */
 bool changes_lack_room(size_t n, size_t bytes, const struct tierkv_operation *operation);
+/* Returns the options that every step needs: CALL_KEEPS and CALL_ASSUMES_WRITE. */
+unsigned changes_options(const struct changes *changes);
 /* Returns whether the server has not applied a transaction of `n` changes, because its checks took
  * too long. `status` is that call's TIERKV_ code. If so, lowers changes->step_max to half of `n`. */
 bool changes_step_halve(struct changes *changes, int status, size_t n);

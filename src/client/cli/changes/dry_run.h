@@ -10,12 +10,9 @@
  * the sum of the transactions against the quotas. Returns an exit code; failures are reported. */
 int dry_run_send(const struct change_set *change_set);
 
-/* Returns whether the last request failed for a missing right, and the command may continue anyway.
- * That is so with --dry-run, unless --need-write was given. */
-bool dry_run_lacks_right(const struct cli *cli);
-/* Checks the change set on the client, after dry_run_lacks_right() has returned true. Checks what a
- * user with read access can check, and warns about the rest. Returns an exit code; failures are
- * reported. */
-int dry_run_send_alone(const struct change_set *change_set);
+/* If the last request failed for a missing right, --dry-run may go on without it, unless --need-write
+ * was given. Then this warns, sets changes->assumes_write and returns true, but only once. The caller
+ * repeats the request. */
+bool dry_run_assume_write(struct changes *changes);
 
 #endif

@@ -64,6 +64,7 @@ int step_put_alone(struct tierkv_client *client, const struct tierkv_operation *
                        .header = present != NULL ? cli_key_condition(*present, condition) : NULL,
                        .is_bulk = operation->value_len > BULK_BYTES,
                        .write = !is_dry,
+                       .is_dry = is_dry,
                        .once = !is_dry},
         &root);
     free(target);

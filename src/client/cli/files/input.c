@@ -497,7 +497,9 @@ done:
 
 /* ---- Comparing the input with the cluster ---- */
 
-bool input_skips(const struct input *input, const struct tierkv_row *stored)
+/* Whether a stored key corresponds to a skipped file, or lies in a skipped folder. Such a key is
+ * neither compared nor deleted. */
+static bool input_skips(const struct input *input, const struct tierkv_row *stored)
 {
     const size_t begin = input->prefix_len;
 

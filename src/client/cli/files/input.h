@@ -95,16 +95,10 @@ void input_cursor_open_span(struct input_cursor *cursor, const struct input *inp
 /* Adds the current row to `span`, which is empty or ends just before that row. */
 void input_cursor_span_extend(const struct input_cursor *cursor, struct input_span *span);
 void input_cursor_next(struct input_cursor *cursor);
-/* Moves forward to the first row that does not sort before `row`. Returns whether it has that key. */
-bool input_cursor_finds(struct input_cursor *cursor, const struct tierkv_row *row);
 /* Returns `code`, or the cursor's own if that is CLI_OK. */
 int input_cursor_close(struct input_cursor *cursor, int code);
 /* Returns the scope of the input's keys, without a prefix. It borrows the input. */
 struct rival_scope input_scope(struct input *input);
-
-/* Whether a stored key corresponds to a skipped file, or lies in a skipped folder. Such a key is
- * neither compared nor deleted. */
-bool input_skips(const struct input *input, const struct tierkv_row *stored);
 
 /* Returns the flags that an import gives the key `own`. `stored` is the present key, or NULL. */
 uint64_t input_flags(const struct input *input, const struct tierkv_row *own,

@@ -84,14 +84,6 @@ void input_cursor_next(struct input_cursor *cursor)
     }
 }
 
-bool input_cursor_finds(struct input_cursor *cursor, const struct tierkv_row *row)
-{
-    while (cursor->row != NULL && row_compare(cursor->row, row) < 0) {
-        input_cursor_next(cursor);
-    }
-    return cursor->row != NULL && row_compare(cursor->row, row) == 0;
-}
-
 int input_cursor_close(struct input_cursor *cursor, int code)
 {
     dump_cursor_close(&cursor->in_dump);
@@ -110,7 +102,10 @@ static bool dump_has(void *context, const struct tierkv_row *row)
     }
     sought->n = 0;
     text_add(sought, row->key, row->key_len);
-    return input_cursor_finds(&input->search, row);
+    while (input->search.row != NULL && row_compare(input->search.row, row) < 0) {
+        input_cursor_next(&input->search);
+    }
+    return input->search.row != NULL && row_compare(input->search.row, row) == 0;
 }
 
 struct rival_scope input_scope(struct input *input)

@@ -4,8 +4,8 @@
  * steps in flight are awaited. The step then goes to the change set's own code (the "visitor"),
  * which sends it again, and halves it or explains the refusal. A short schedule needs no senders.
  *
- * Steps may overtake each other, except where the order matters: under a quota, and for a key that
- * the dump has twice.
+ * Steps may overtake each other, except for a key that the dump has twice. If a quota refuses a step
+ * that has overtaken one which frees space, the visitor's attempt comes after both.
  */
 #include "client/cli/files/pipeline.h"
 
@@ -16,7 +16,6 @@
 #include "client/cli/files/sender.h"
 #include "client/cli/files/worst_case.h"
 #include "client/library/call.h"
-#include "client/library/row.h"
 
 #include <assert.h>
 
@@ -34,7 +33,7 @@ struct pipeline {
     void *context;
     struct sender senders[SENDERS];
     size_t n_started, n_finished; /* Both count on; a sender's index is the rest by SENDERS */
-    size_t width;                 /* The most steps in flight; 0 means that no sender is used */
+    bool has_senders;
 };
 
 static struct sender *sender_at(struct pipeline *pipeline, size_t number)
@@ -112,7 +111,7 @@ static int room_make(struct pipeline *pipeline, const struct change_set *step)
     if (must_wait(pipeline, step)) {
         return drain(pipeline, CLI_OK);
     }
-    if (pipeline->n_started - pipeline->n_finished < pipeline->width) {
+    if (pipeline->n_started - pipeline->n_finished < SENDERS) {
         return CLI_OK;
     }
     struct sender *oldest = sender_at(pipeline, pipeline->n_finished);
@@ -127,7 +126,8 @@ static int room_make(struct pipeline *pipeline, const struct change_set *step)
 /* Passes a step on. If a sender takes it over, `step` is left empty. */
 static int step_pass(struct pipeline *pipeline, struct change_set *step)
 {
-    if (pipeline->width > 0 && pipeline->changes->step_max == 0) {
+    if (pipeline->has_senders && pipeline->changes->step_max == 0 &&
+        !pipeline->changes->assumes_write) {
         const int code = room_make(pipeline, step);
         if (code != CLI_OK) {
             return code;
@@ -157,22 +157,6 @@ bool pipeline_is_long(const struct input *input, size_t n_changes)
            (n_changes > SHORT_CHANGES_MAX || input->dump.text->n > SHORT_BYTES_MAX);
 }
 
-static size_t width_choose(const struct schedule *schedule, const struct cli *cli,
-                           enum change_set_purpose purpose)
-{
-    if (purpose == CHANGE_SET_LOOK || !pipeline_is_long(schedule->input, schedule->source.n)) {
-        return 0;
-    }
-    /* The check of the quotas has read the rules. */
-    for (size_t i = 0; purpose == CHANGE_SET_WRITE && i < json_array_size(cli->rules); i++) {
-        const json_t *rule = json_array_get(cli->rules, i);
-        if (row_number(rule, "bytes") != 0 || row_number(rule, "keys") != 0) {
-            return 1;
-        }
-    }
-    return SENDERS;
-}
-
 static int steps_each(const struct change_set *change_set, enum change_set_purpose purpose,
                       int round, change_set_visitor *visit, void *context)
 {
@@ -184,8 +168,10 @@ static int steps_each(const struct change_set *change_set, enum change_set_purpo
                                 .purpose = purpose,
                                 .visit = visit,
                                 .context = context,
-                                .width = width_choose(schedule, change_set->changes->cli, purpose)};
-    if (purpose == CHANGE_SET_REHEARSE && pipeline.width > 0 && !schedule->source.has_deletes &&
+                                .has_senders =
+                                    purpose != CHANGE_SET_LOOK &&
+                                    pipeline_is_long(schedule->input, schedule->source.n)};
+    if (purpose == CHANGE_SET_REHEARSE && pipeline.has_senders && !schedule->source.has_deletes &&
         worst_case_passes(change_set->changes->cli, schedule->input)) {
         return CLI_OK;
     }

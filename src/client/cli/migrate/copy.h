@@ -16,7 +16,7 @@
 #include "client/cli/migrate/baseline.h"
 #include "client/cli/migrate/leased_keys.h"
 #include "client/cli/migrate/lock_contenders.h"
-#include "client/cli/migrate/quota_forecast.h"
+#include "client/cli/rules/server_check.h"
 
 /* If the source sends no change for this long, the copy assumes that none is pending. */
 #define COPY_QUIET_MS 300
@@ -28,7 +28,7 @@ struct copy {
     struct target *target;
     struct backlog backlog;
     struct leased leased;
-    struct quota_forecast forecast;
+    struct server_check_quotas forecast; /* Of a dry run */
     struct lock_contenders contenders;
     struct baselines baselines;
     bool is_surveyed; /* The initial read-only pass has found no conflict, or was not needed */

@@ -33,7 +33,7 @@ static int complete_target(struct copy *copy)
 {
     struct target *target = copy->target;
     const bool is_gone = copy->source->is_gone, exports = cli_copy_options.to_etcd != NULL;
-    int code = quota_forecast_judge(&copy->forecast, copy->cli);
+    int code = server_check_quotas_finish(copy->cli, &copy->forecast);
     if (target->leases.pool != NULL && (target->leases.is_hidden || copy->source->prefix_len > 0)) {
         summary_omit("leases without copied keys");
     }

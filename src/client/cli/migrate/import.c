@@ -278,7 +278,7 @@ static int compare_once(struct copy *copy)
     copy->target->n_equal = copy->target->n_extra = 0;
     copy->target->leases.round++;
     copy->target->leases.list_ms = 0;
-    quota_forecast_clear(&copy->forecast);
+    server_check_quotas_clear(&copy->forecast);
     lock_contenders_clear(&copy->contenders);
     code = start_comparison(copy, &comparison);
     if (code == CLI_OK) {
@@ -644,7 +644,7 @@ int import_copy(struct cli *cli)
 done:
     lock_contenders_clear(&copy.contenders);
     backlog_clear(&copy.backlog);
-    quota_forecast_clear(&copy.forecast);
+    server_check_quotas_clear(&copy.forecast);
     target_close(copy.target);
     source_close(copy.source != etcd ? copy.source : NULL);
     source_close(etcd);

@@ -50,13 +50,17 @@ static int transient_is_copied(struct copy *copy, const struct tierkv_row *here,
     return source_report(copy->source, status);
 }
 
-static int change_forecast(struct copy *copy, const struct tierkv_row *before,
-                           const struct tierkv_row *after)
+static void change_forecast(struct copy *copy, const struct tierkv_row *row,
+                            enum tierkv_change change)
 {
-    if (!copy->cli->dry_run || cli_copy_options.to_etcd != NULL) {
-        return CLI_OK;
+    const struct tierkv_operation operation = {
+        .change = change,
+        .key = row->key,
+        .key_len = row->key_len,
+        .value_len = change == TIERKV_CHANGE_PUT ? row->value_len : 0};
+    if (copy->cli->dry_run && cli_copy_options.to_etcd == NULL) {
+        server_check_quotas_add(copy->cli, &copy->forecast, &operation);
     }
-    return quota_forecast_add(&copy->forecast, copy->cli, before, after);
 }
 
 /* Skips a key because of its state in the target. The printed reason has the target's name between
@@ -105,10 +109,7 @@ static int key_delete(struct copy *copy, const struct tierkv_row *here)
         return code;
     }
     if (may) {
-        code = change_forecast(copy, here, NULL);
-        if (code != CLI_OK) {
-            return code;
-        }
+        change_forecast(copy, here, TIERKV_CHANGE_DELETE);
         return target_delete(target, here, here->revision);
     }
     if (transient_kind(here) != NULL) {
@@ -136,7 +137,8 @@ static int check_put(struct copy *copy, const struct tierkv_row *there,
         }
     }
     if (*ret_may) {
-        return change_forecast(copy, here, there);
+        change_forecast(copy, there, TIERKV_CHANGE_PUT);
+        return CLI_OK;
     }
     if (row_equal(there, here, true)) {
         return transient_skip(copy->target, here,

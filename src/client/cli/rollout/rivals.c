@@ -302,10 +302,10 @@ int rivals_judge(const struct rivals *rivals, const struct rival *rival,
     }
     struct change_set candidate = {.copies_values = true};
     struct stage present = {0};
-    enum combined_check_verdict verdict = COMBINED_CHECK_FITS;
+    bool breaks = false;
     status = stage_changes(rivals->cli, rival->prefix, &rival->stage, &candidate);
     if (status == 0) {
-        status = combined_check_judge(rivals->cli, change_set, &candidate, &verdict);
+        status = combined_check_judge(rivals->cli, change_set, &candidate, &breaks);
     }
     /* Check that the rival rollout still runs. If it has finished and written its keys meanwhile,
      * the schema check above has read keys that already contain its change, so the result is
@@ -317,7 +317,7 @@ int rivals_judge(const struct rivals *rivals, const struct rival *rival,
             status = TIERKV_CHANGED;
         }
     }
-    *ret_rivalry = verdict == COMBINED_CHECK_BREAKS ? RIVAL_CONFLICT_SCHEMA : *ret_rivalry;
+    *ret_rivalry = breaks ? RIVAL_CONFLICT_SCHEMA : *ret_rivalry;
     stage_free(&present);
     change_set_free(&candidate);
     return status;

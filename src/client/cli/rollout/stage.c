@@ -338,15 +338,15 @@ int stage_abort_as_writer(struct tierkv_client *client, const char *prefix,
 static int recheck_schema(struct cli *cli, const struct stage *stage,
                           const struct change_set *changes)
 {
-    enum combined_check_verdict verdict = COMBINED_CHECK_FITS;
+    bool breaks;
     if (json_is_false(json_object_get(stage->plan, "fits"))) {
         return 0;
     }
-    const int status = combined_check_judge(cli, NULL, changes, &verdict);
+    const int status = combined_check_judge(cli, NULL, changes, &breaks);
     if (status != 0) {
         return status;
     }
-    if (verdict != COMBINED_CHECK_FITS) {
+    if (breaks) {
         return call_fail(
             cli->client, TIERKV_REFUSED,
             "the change breaks a schema together with what was written since its start");

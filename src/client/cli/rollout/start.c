@@ -502,13 +502,13 @@ static int hosts_prepare(struct driver *driver)
  * because `tierkv put`, unlike an import, checks only its one key. */
 static int record_schema_fit(struct driver *driver)
 {
-    enum combined_check_verdict verdict;
-    const int status = combined_check_judge(driver->cli, NULL, driver->changes, &verdict);
+    bool breaks;
+    const int status = combined_check_judge(driver->cli, NULL, driver->changes, &breaks);
     if (status != 0) {
         return cli_report(driver->cli, status);
     }
-    json_t *facts = json_pack("{sb sb}", "fits", verdict == COMBINED_CHECK_FITS, "files",
-                              driver->cli->client->writes_files);
+    json_t *facts =
+        json_pack("{sb sb}", "fits", !breaks, "files", driver->cli->client->writes_files);
     if (json_object_update_new(driver->stage.plan, facts) != 0) {
         return cli_no_memory();
     }

@@ -1,24 +1,18 @@
 /* Checks an import against the cluster's *rules* before anything is written. A rule may demand a
  * format and a schema for the keys with a given prefix and suffix. An import splits a file into one
- * key for each field, and the server checks only one key at a time. So for each rule that applies,
- * this code:
+ * key for each field. For each rule that applies:
  *
- * 1. Collects the imported fields, and the stored fields that the import leaves in place.
- * 2. Builds from them the file that `tierkv render` would write.
- * 3. Validates that file against the schema.
+ * - The server judges the imported fields together with the stored ones that stay (server_check.h).
+ * - This file checks what the server never sees: the name and the text of the file, and fields that go
+ *   into a folder of which the schema knows nothing.
  *
- * A violation stops the import, and so does a stored field whose value the cluster has lost. It also
- * stops, unless --force is given, if the user may not read the stored fields, or if they cannot be
- * combined into a file.
+ * A violation stops the import. So does a document that cannot be checked, unless --force is given.
  */
 #include "client/cli/rules/document.h"
 
-#include "base/text.h"
-#include "client/cli/overlays/overlay_format.h"
 #include "client/cli/overlays/shape.h"
-#include "client/cli/rows.h"
-#include "client/cli/rules/field_types.h"
 #include "client/cli/rules/rulebook.h"
+#include "client/cli/rules/server_check.h"
 #include "client/library/row.h"
 
 #include <assert.h>
@@ -85,32 +79,24 @@ static void print_schema_advice(const struct document_rule *form, const struct r
     }
 }
 
-/* Validates `text` against `form`, and prints a violation. The string `how` is inserted into that
- * message after the name of the input. */
-static int text_check(const json_t *rule, const struct document_rule *form,
-                      const struct reach *reach, const char *text, size_t n, const char *how)
+/* Prints a violation. The string `how` follows the name of the input. Returns CLI_REFUSED. */
+static int violation_refuse(const json_t *rule, const struct input *input, const char *how,
+                            const struct document_fault *fault)
 {
-    const struct input *input = reach->input;
+    fprintf(stderr, "tierkv: %s%s breaks rule \"%s\"", name_of(input), how, row_text(rule, "name"));
+    rulebook_fault_write(stderr, fault);
+    return CLI_REFUSED;
+}
+
+/* Validates the text of the imported file. */
+static int text_check(const json_t *rule, const struct document_rule *form,
+                      const struct input *input)
+{
     struct document_fault fault;
-    const enum document_result result =
-        document_text_check(form->syntax, form->schema, text, n, &fault);
+    const enum document_result result = document_text_check(
+        form->syntax, form->schema, input->document, input->document_len, &fault);
     if (result == DOCUMENT_BROKEN) {
-        /* The validator's message may name a YAML document by its line and by its number. If `text`
-         * was generated from fields, its line numbers do not match the user's file, so remove the
-         * line from the message. */
-        char *line = text != input->document ? strstr(fault.message, " (in the document") : NULL;
-        const char *number = line != NULL ? strstr(line, "is document ") : NULL;
-        if (number != NULL) {
-            memmove(line + strlen(" (in "), number + strlen("is "),
-                    strlen(number + strlen("is ")) + 1);
-        }
-        fprintf(stderr, "tierkv: %s%s breaks rule \"%s\"", name_of(input), how,
-                row_text(rule, "name"));
-        rulebook_fault_write(stderr, &fault);
-        if (text != input->document) {
-            print_schema_advice(form, reach, &fault);
-        }
-        return CLI_REFUSED;
+        return violation_refuse(rule, input, "", &fault);
     }
     if (result != DOCUMENT_FITS) {
         return cli_no_memory();
@@ -118,96 +104,7 @@ static int text_check(const json_t *rule, const struct document_rule *form,
     return CLI_OK;
 }
 
-/* ---- Validating the fields as they will be after the import ---- */
-
-struct future {
-    const struct document_rule *form;
-    const struct reach *reach;
-    struct settings settings;
-    size_t n_own;
-};
-
-/* Adds the fields of the input to future->settings. With `takes_all`, every key under the rule's
- * prefix counts as a field. Returns an exit code. */
-static int add_input_fields(struct future *future, bool takes_all)
-{
-    const struct input *input = future->reach->input;
-    struct input_cursor cursor;
-    input_cursor_open_span(&cursor, input, &future->reach->span);
-    for (; cursor.row != NULL; input_cursor_next(&cursor)) {
-        const struct tierkv_row *row = cursor.row;
-        const size_t folder = document_rule_folder(future->form, row->key, row->key_len);
-        struct document_key key = rulebook_key(row);
-        key.flags = input->has_shapes ? DOCUMENT_HINT_WIDE : key.flags;
-        if (folder >= row->key_len ||
-            !(takes_all || document_rule_is_setting(future->form, &key))) {
-            continue;
-        }
-        if (!row_to_setting(row, folder, &future->settings)) {
-            return input_cursor_close(&cursor, cli_no_memory());
-        }
-        if (input->has_shapes) {
-            future->settings.list[future->n_own].shape = input->origins[cursor.index].shape;
-        } else {
-            field_types_apply(future->form, row, &future->settings.list[future->n_own]);
-        }
-        future->n_own++;
-    }
-    return input_cursor_close(&cursor, CLI_OK);
-}
-
-static bool stays(const struct cli *cli, struct input_cursor *cursor,
-                  const struct tierkv_row *stored)
-{
-    const struct input *input = cursor->input;
-    return !(cli->delete &&input->prefix != NULL &&
-             text_begins(stored->key, stored->key_len, input->prefix) &&
-             !input_skips(input, stored)) &&
-           !input_cursor_finds(cursor, stored);
-}
-
-/* Adds the stored fields that the import leaves in place to future->settings. Returns CLI_REFUSED,
- * without printing an error, if the user may not read all of the rule's prefix. */
-static int stored_add(struct cli *cli, struct future *future)
-{
-    const struct document_rule *form = future->form;
-    const struct tierkv_row *row = NULL;
-    struct rows rows;
-    struct input_cursor cursor;
-    int code;
-    input_cursor_open_span(&cursor, future->reach->input, &future->reach->span);
-    rows_open(&rows, cli, form->prefix, strlen(form->prefix), 0);
-    rows.silent = rows.takes_lost = true;
-    while ((code = rows_next_if_allowed(&rows, &row)) == CLI_OK && row != NULL) {
-        if (!stays(cli, &cursor, row)) {
-            continue;
-        }
-        if (row->value == NULL) {
-            fputs("tierkv: a rule needs a value that is lost: write or delete ", stderr);
-            cli_write_line(stderr, row->key, row->key_len, SIZE_MAX);
-            fputc('\n', stderr);
-            code = CLI_UNAVAILABLE;
-            break;
-        }
-        const struct document_key key = rulebook_key(row);
-        if (!document_rule_is_setting(form, &key)) {
-            continue;
-        }
-        if (!row_to_setting(row, document_rule_folder(form, row->key, row->key_len),
-                            &future->settings)) {
-            code = cli_no_memory();
-            break;
-        }
-        field_types_apply(form, row, &future->settings.list[future->settings.n - 1]);
-    }
-    if (code != CLI_OK && rows.status == TIERKV_REFUSED) {
-        code = CLI_REFUSED;
-    } else if (code != CLI_OK && rows.status != 0) {
-        code = cli_report(cli, rows.status);
-    }
-    rows_close(&rows);
-    return input_cursor_close(&cursor, code);
-}
+/* ---- Having the fields checked as they will be after the import ---- */
 
 static int unchecked_refuse(const struct cli *cli, const json_t *rule, const char *cause)
 {
@@ -215,45 +112,63 @@ static int unchecked_refuse(const struct cli *cli, const json_t *rule, const cha
         return CLI_OK;
     }
     fprintf(stderr,
-            "tierkv: nothing was written: the whole schema of rule \"%s\" cannot be checked: %s\n"
+            "tierkv: nothing was written: under rule \"%s\", %s\n"
             "tierkv: with --force, the rule checks only each field alone\n",
             row_text(rule, "name"), cause);
     return CLI_REFUSED;
 }
 
-/* Validates the file that `tierkv render` would write after the import. `takes_all` means that the
- * imported file has the rule's suffix, so all its keys count as fields. */
-static int check_rendered_file(struct cli *cli, const json_t *rule,
-                               const struct document_rule *form, const struct reach *reach,
-                               bool takes_all)
+/* A message may name a YAML document by its line and by its number. The lines of a file that the server
+ * has assembled do not match the user's file. */
+static void line_remove(char *message)
 {
-    struct future future = {.form = form, .reach = reach};
-    struct settings_format_error error;
-    char *text = NULL;
-    size_t n;
-    int code = add_input_fields(&future, takes_all);
-    if (code != CLI_OK || future.n_own == 0) {
-        goto done;
+    char *line = strstr(message, " (in the document");
+    const char *number = line != NULL ? strstr(line, "is document ") : NULL;
+    if (number != NULL) {
+        memmove(line + strlen(" (in "), number + strlen("is "), strlen(number + strlen("is ")) + 1);
     }
-    code = stored_add(cli, &future);
-    settings_sort(&future.settings);
-    if (code == CLI_REFUSED) {
-        code = unchecked_refuse(cli, rule, "that needs the right to read all of its prefix");
-        goto done;
+}
+
+/* Has the server validate the file that `tierkv render` would write after the import. Under a rule
+ * with a suffix, the imported file has that suffix, so all its keys count as fields. */
+static int check_rendered_file(struct cli *cli, const json_t *rule,
+                               const struct document_rule *form, const struct reach *reach)
+{
+    const struct input *input = reach->input;
+    struct server_check_schema check = {.form = form,
+                                        .rule = row_text(rule, "name"),
+                                        .replaced = cli->delete ? input->prefix : NULL,
+                                        .takes_all = *form->suffix != '\0'};
+    struct input_cursor cursor;
+    for (input_cursor_open_span(&cursor, input, &reach->span); cursor.row != NULL;
+         input_cursor_next(&cursor)) {
+        const struct tierkv_row *row = cursor.row;
+        const uint64_t flags =
+            input->has_shapes ? shape_to_flags(input->origins[cursor.index].shape, 1) : row->flags;
+        server_check_schema_add(&check, &(struct tierkv_operation){.key = row->key,
+                                                                   .key_len = row->key_len,
+                                                                   .value = row->value,
+                                                                   .value_len = row->value_len,
+                                                                   .flags = flags,
+                                                                   .lease = row->lease});
     }
-    if (code != CLI_OK) {
-        goto done;
+    const int status = server_check_schema_finish(cli, &check);
+    if (input_cursor_close(&cursor, CLI_OK) != CLI_OK) {
+        return CLI_FAILED;
     }
-    if (!overlay_format_write(overlay_format_named(document_syntax_name(form->syntax)),
-                              &future.settings, &text, &n, &error)) {
-        code = unchecked_refuse(cli, rule, error.message);
-        goto done;
+    if (status != 0) {
+        return cli_report(cli, status);
     }
-    code = text_check(rule, form, reach, text, n,
-                      future.settings.n > future.n_own ? ", with the stored keys that stay," : "");
-done:
-    free(text);
-    settings_free(&future.settings);
+    if (check.verdict == SERVER_CHECK_FITS) {
+        return CLI_OK;
+    }
+    if (!check.fault.has_pointer) {
+        return unchecked_refuse(cli, rule, check.fault.message);
+    }
+    line_remove(check.fault.message);
+    const int code = violation_refuse(
+        rule, input, check.has_stored ? ", with the stored keys that stay," : "", &check.fault);
+    print_schema_advice(form, reach, &check.fault);
     return code;
 }
 
@@ -280,12 +195,10 @@ static int check_as_root(const json_t *rule, const struct document_rule *form,
         key.flags = shape_to_flags(input->origins[i].shape, 1);
         if (document_rule_names(&moved, &key) &&
             document_rule_check(&moved, &key, &fault) == DOCUMENT_BROKEN) {
-            fprintf(stderr, "tierkv: %s breaks rule \"%s\"", name_of(input),
-                    row_text(rule, "name"));
-            rulebook_fault_write(stderr, &fault);
+            const int code = violation_refuse(rule, input, "", &fault);
             print_schema_advice(form, reach, &fault);
             fputs("tierkv: if the schema is not about this file, add --force\n", stderr);
-            return CLI_REFUSED;
+            return code;
         }
     }
     return CLI_OK;
@@ -302,14 +215,15 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct document
         key != NULL && is_for_files && rulebook_matches(rule, key, strlen(key));
     if (!is_its_file && is_for_files && key != NULL && names_any(form, reach)) {
         return unchecked_refuse(cli, rule,
-                                "the file's name lacks the rule's suffix. Rename the file, and "
+                                "the whole schema cannot be checked: the file's name lacks the "
+                                "rule's suffix. Rename the file, and "
                                 "convert it if it has another format");
     }
     if (!is_its_file && (form->schema == NULL || is_for_files)) {
         return CLI_OK;
     }
     if (!is_its_file) {
-        const int code = check_rendered_file(cli, rule, form, reach, false);
+        const int code = check_rendered_file(cli, rule, form, reach);
         if (code != CLI_OK || cli->force) {
             return code;
         }
@@ -318,8 +232,7 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct document
     const bool is_guarded =
         form->schema != NULL && document_rule_folder(form, key, strlen(key)) == input->prefix_len;
     const struct document_rule syntax = {.syntax = form->syntax};
-    const int code = text_check(rule, is_guarded ? &syntax : form, reach, input->document,
-                                input->document_len, "");
+    const int code = text_check(rule, is_guarded ? &syntax : form, input);
     if (code == CLI_REFUSED) {
         fprintf(stderr,
                 "tierkv: the rule is for %s files under '%s'. An import checks such a document "
@@ -335,7 +248,7 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct document
     if (code != CLI_OK || !is_guarded) {
         return code;
     }
-    return check_rendered_file(cli, rule, form, reach, true);
+    return check_rendered_file(cli, rule, form, reach);
 }
 
 /* Warns about YAML documents in the input that common parsers would reject. */

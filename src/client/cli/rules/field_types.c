@@ -71,8 +71,8 @@ void field_types_free(struct field_types *field_types)
     json_decref(field_types->answer);
 }
 
-void field_types_apply(const struct document_rule *form, const struct tierkv_row *row,
-                       struct setting *setting)
+static void field_types_apply(const struct document_rule *form, const struct tierkv_row *row,
+                              struct setting *setting)
 {
     const struct document_key key = rulebook_key(row);
     fields_type_apply(form, &key, setting);

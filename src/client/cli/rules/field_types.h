@@ -24,12 +24,9 @@ struct field_types {
  * no error if the node shows no rules. Call field_types_free() even after a failure. */
 int field_types_read(struct cli *cli, const char *prefix, struct field_types *field_types);
 void field_types_free(struct field_types *field_types);
-/* Sets the type and nesting that the schema of the rule `form` requires. `row` is a stored key, and
- * `setting` is the entry of the output file that was created from it. */
-void field_types_apply(const struct document_rule *form, const struct tierkv_row *row,
-                       struct setting *setting);
-/* Calls field_types_apply() for the rules of `field_types`. If an administrator's schema names the
- * key, the schemas of teams are skipped, since their types could break it. */
+/* Sets the type and nesting that the schemas require. `row` is a stored key, and `setting` is the entry
+ * of the output file that was created from it. If an administrator's schema names the key, the schemas
+ * of teams are skipped, since their types could break it. */
 void field_types_apply_all(const struct field_types *field_types, const struct tierkv_row *row,
                            struct setting *setting);
 

@@ -94,6 +94,20 @@ bool rulebook_matches(const json_t *rule, const void *key, size_t key_len)
            memcmp((const char *)key + key_len - suffix_len, suffix, suffix_len) == 0;
 }
 
+bool rulebook_has_quota(const json_t *rule)
+{
+    return row_number(rule, "bytes") != 0 || row_number(rule, "keys") != 0;
+}
+
+bool rulebook_has_quotas(const json_t *rules)
+{
+    size_t i = 0;
+    while (i < json_array_size(rules) && !rulebook_has_quota(json_array_get(rules, i))) {
+        i++;
+    }
+    return i < json_array_size(rules);
+}
+
 uint64_t rulebook_charge(size_t key_len, uint64_t value_len)
 {
     return key_len + value_len + INDEX_BYTES;

@@ -28,6 +28,10 @@ bool rulebook_hides(struct cli *cli, const void *key, size_t key_len);
 #define RULEBOOK_MASK "(secret)"
 
 bool rulebook_matches(const json_t *rule, const void *key, size_t key_len);
+/* Whether the rule limits bytes or keys. */
+bool rulebook_has_quota(const json_t *rule);
+/* Whether any rule of the array does. */
+bool rulebook_has_quotas(const json_t *rules);
 /* Returns how many bytes a key and its value use of a rule's quota. */
 uint64_t rulebook_charge(size_t key_len, uint64_t value_len);
 

@@ -8,6 +8,8 @@
  * One call is one *step*: it looks at keys in their order, and writes at most one revision. A
  * cursor leads to the next step, so no node remembers anything between two steps. A key that is
  * already as wanted is not written. So a new request finishes an interrupted undo.
+ *
+ * The checks of whole schemas and of quotas also serve any other set of changes: kv_undo_check().
  */
 #ifndef TIERKV_CORE_KV_UNDO_UNDO_H
 #define TIERKV_CORE_KV_UNDO_UNDO_H
@@ -35,6 +37,9 @@ enum undo_pass {
 struct undo_growth {
     uint64_t rule; /* The rule's version */
     uint64_t bytes, keys;
+    /* Only the cursor of given changes carries the following. */
+    uint64_t dip_bytes;               /* How far the sum of the puts alone is below its peak */
+    uint64_t lacks_bytes, lacks_keys; /* Not 0 if the leader would refuse a step in key order */
 };
 
 struct undo_cursor {
@@ -81,6 +86,27 @@ struct undo_search {
 enum undo_scope {
     UNDO_PREFIX, /* The keys with a prefix that the caller may read */
     UNDO_KEY,    /* The user has named the key, so it is written however busy it is, or refused */
+    UNDO_GIVEN,  /* The changes of struct undo_given */
+};
+
+/* The mod_revision of the version that a given put would write. */
+#define UNDO_GIVEN_REVISION UINT64_MAX
+
+/* Changes that a client wants to have checked. */
+struct undo_given {
+    /* Input. A delete has the mod_revision 0. For the quotas, a value is only a length. */
+    struct kv_rows changes;
+    bool is_for_quotas; /* Otherwise for the whole schemas */
+    bool has_more;      /* Further steps follow, with greater keys */
+    /* If not empty, only the schema of this rule is checked, and each put with a hint is a field. */
+    struct kv_bytes rule;
+    struct kv_bytes
+        replaced; /* Unless `at` is NULL, stored keys with this prefix count as deleted */
+    /* A document also fails for a violation that it has already, or if it cannot be checked. */
+    bool is_strict;
+
+    bool has_stored; /* Output: stored keys stay under the rule that was checked last */
+    size_t n_sized;  /* Private: the findings whose present size is known */
 };
 
 struct kv_undo {
@@ -95,6 +121,7 @@ struct kv_undo {
     struct undo_cursor cursor;
     struct kv_origin origin;
     size_t bytes_max; /* The largest write */
+    struct undo_given given;
 
     /* Output. */
     uint64_t until;
@@ -108,6 +135,11 @@ struct kv_undo {
     struct undo_cursor next;
     /* After a failure: the key or rule that has caused it, or empty. Valid until kv_call_answered(). */
     struct kv_bytes culprit;
+    /* With KV_TOO_LARGE: the usage that the steps would reach. */
+    struct {
+        uint64_t amount, limit;
+        const char *unit;
+    } excess;
 
     /* Private to the files of the undo. */
     struct kv_span span;
@@ -130,6 +162,15 @@ struct kv_undo {
  * - KV_REFUSED: the key of UNDO_KEY had a lease, a lock or a TTL, and has ended.
  */
 void kv_undo(struct kv_call *call, struct kv_undo *undo);
+
+/* Checks undo->given, and writes nothing. The only other input is the growths in undo->cursor.
+ *
+ * - For the schemas, each key needs GRANTS_RIGHT_READ or GRANTS_RIGHT_WRITE. A document that fails gives
+ *   REPLICA_BREAKS_RULE, and `is_unchecked` says that it could not be read.
+ * - For the quotas, each key needs GRANTS_RIGHT_READ. The result is undo->next, or KV_TOO_LARGE if
+ *   the steps would exceed a quota even with all deletes first.
+ */
+void kv_undo_check(struct kv_call *call, struct kv_undo *undo);
 
 /* ---- Internal to src/core/kv ---- */
 

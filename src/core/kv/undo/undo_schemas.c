@@ -8,6 +8,8 @@
  *
  * A document cannot be checked if it is too large, or if the caller may not read all of it. The
  * threads then refuse each change of a field.
+ *
+ * Given changes get only these three steps, since the dry run of a transaction checks their puts.
  */
 #include "base/clock.h"
 #include "base/number.h"
@@ -150,7 +152,7 @@ static struct rule_document *document_new(struct kv_call *call, const struct kv_
     }
     memcpy(document->rule, undo->schemas->rule, sizeof(document->rule));
     document->n_changed = n_changed;
-    if (undo->scope != UNDO_KEY || undo->forces) {
+    if (undo->scope == UNDO_PREFIX || undo->forces) {
         document->refusals = (struct rule_refusal **)&document->keys[rows->n];
     }
     char *room = (char *)document + head;
@@ -158,6 +160,7 @@ static struct rule_document *document_new(struct kv_call *call, const struct kv_
         const struct kv_row *row = &rows->rows[document->n];
         struct document_key *key = &document->keys[document->n];
         *key = key_of(row);
+        key->is_field = undo->given.rule.n > 0 && row->mod_revision == UNDO_GIVEN_REVISION;
         key->key = room;
         room = mempcpy(room, row->key.at, row->key.n);
         key->value = room;
@@ -209,9 +212,16 @@ static enum kv_step puts_send(struct kv_call *call)
                            replica_command_new(COMMAND_TXN, ops, rows.n));
 }
 
+static bool is_replaced(const struct undo_given *given, struct kv_bytes key)
+{
+    return given->replaced.at != NULL && key.n >= given->replaced.n &&
+           memcmp(key.at, given->replaced.at, given->replaced.n) == 0;
+}
+
 /* Appends the stored rows as they will be after the undo. Returns false if out of memory. */
 static bool future_add(struct kv_call *call, const struct kv_rows *stored, struct kv_rows *rows)
 {
+    struct undo_given *given = &((struct kv_undo *)call->context)->given;
     const struct undo_findings *all = &schemas_of(call)->all;
     bool has_room = true;
 
@@ -224,9 +234,10 @@ static bool future_add(struct kv_call *call, const struct kv_rows *stored, struc
                           : k == all->n
                               ? -1
                               : kv_bytes_compare(stored->rows[i].key, all->entries[k].key);
-        if (order < 0) {
+        if (order < 0 && !is_replaced(given, stored->rows[i].key)) {
+            given->has_stored = true;
             has_room = kv_rows_add(&call->work, rows, stored->rows[i]);
-        } else if (all->entries[k].action == UNDO_PUT) {
+        } else if (order >= 0 && all->entries[k].action == UNDO_PUT) {
             has_room = kv_rows_add(&call->work, rows, all->entries[k].then);
         }
         i += order <= 0;
@@ -238,16 +249,26 @@ static bool future_add(struct kv_call *call, const struct kv_rows *stored, struc
 /* Sends the step's changes, and either the rows in call->fetch or the obstacle to reading them. */
 static enum kv_step document_send(struct kv_call *call, const char *obstacle)
 {
-    const struct undo_schemas *schemas = schemas_of(call);
+    struct kv_undo *undo = call->context;
+    const struct undo_schemas *schemas = undo->schemas;
     struct kv_rows rows = {0};
 
+    if (undo->scope == UNDO_GIVEN) {
+        undo->is_unchecked = obstacle != NULL;
+        undo->given.has_stored = false;
+        if (undo->is_unchecked && !undo->given.is_strict) {
+            return kv_go(call, rule_next, KV_STEP_YIELD);
+        }
+    }
     for (size_t i = 0; i < schemas->own.n; i++) {
         const struct undo_entry *entry = &schemas->own.entries[i];
         if (is_asked(schemas, entry) && !kv_rows_add(&call->work, &rows, *changed_row(entry))) {
             return kv_fail_memory(call);
         }
     }
-    const size_t n_changed = rows.n, n_now = obstacle == NULL ? call->fetch.rows.n : 0;
+    /* Without the present document, none of its violations passes. */
+    const size_t n_changed = rows.n,
+                 n_now = obstacle == NULL && !undo->given.is_strict ? call->fetch.rows.n : 0;
     for (size_t i = 0; i < n_now; i++) {
         if (!kv_rows_add(&call->work, &rows, call->fetch.rows.rows[i])) {
             return kv_fail_memory(call);
@@ -335,6 +356,10 @@ static enum kv_step document_read(struct kv_call *call)
     if (!kv_has(call, GRANTS_RIGHT_READ, span_scope(&schemas->span))) {
         return document_send(call, "that needs the right to read all of its prefix");
     }
+    if (undo->scope == UNDO_GIVEN) {
+        schemas->all = schemas->own;
+        return stored_ask(call);
+    }
     *shared = undo_search_overlap(schemas->span, &undo->span);
     if (undo->cursor.pass != UNDO_SHRINKING &&
         kv_bytes_compare(undo->cursor.from, shared->from) <= 0 &&
@@ -365,6 +390,12 @@ static bool may_change_field(const struct undo_findings *findings, const struct 
     return false;
 }
 
+static bool is_wanted(const struct undo_given *given, const struct rule *rule)
+{
+    return given->rule.n == 0 ||
+           kv_bytes_compare(given->rule, (struct kv_bytes){rule->name, strlen(rule->name)}) == 0;
+}
+
 static enum kv_step rule_next(struct kv_call *call)
 {
     const struct kv_undo *undo = call->context;
@@ -379,7 +410,7 @@ static enum kv_step rule_next(struct kv_call *call)
         const struct rule *rule = rules->items[schemas->next++];
         schemas->own =
             undo_search_slice(&undo->findings, (struct kv_bytes){rule->prefix, rule->prefix_len});
-        if (rule->schema == NULL || schemas->own.n == 0) {
+        if (rule->schema == NULL || schemas->own.n == 0 || !is_wanted(&undo->given, rule)) {
             continue;
         }
         if (!may_change_field(&schemas->own, rule)) {
@@ -405,5 +436,8 @@ enum kv_step undo_schemas_check(struct kv_call *call, kv_resume *then)
     }
     undo->schemas->then = then;
     undo->schemas->own = undo->findings;
+    if (undo->scope == UNDO_GIVEN) {
+        return rule_next(call);
+    }
     return puts_send(call);
 }

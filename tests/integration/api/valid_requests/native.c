@@ -59,6 +59,8 @@ const struct generator native_generators[] = {
     {10, "^(GET|HEAD) $watch", NULL, WAITS, "accept: text/event-stream\n~(last-event-id: @\n)"},
     {2, "^(GET|HEAD) /revision?$level(at=@|at=1s|at=10m|at=2020-01-01T00:00:00Z)"},
     {3, "POST /watch?~(wait=$wait)", "prefix=$prefix&prefix=$folder/~(&after=@)", WAITS},
+    {1, "POST /check/schemas?~(strict&replaces=$folder/)", "{'keys':[{'key':'$key'~(,'value':'1')}]}"},
+    {1, "POST /check/quotas?~(more)", "{'keys':[{'key':'$key'~(,'size':1)}]}"},
     {4, "POST /undo?(revert=@|key=$key&to=@|prefix=$folder/&(to=@|since=@~(&changed_by=ann))~(&in_steps))~(&dry_run~(&values))",
      .headers = "$author"},
     {15, "POST /txn~(?dry_run)", "{'if':[~(*($if))],'then':[$then~(*($then))],~('else':[*($then)])}", .headers = "$author"},

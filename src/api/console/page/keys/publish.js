@@ -1,6 +1,7 @@
 // Turns drafts into one transaction, which applies only if no key has changed since its draft began.
 import {hasStatus, request, write} from '../api.js';
 import {encode, field, fieldOf, sizeOf} from '../bytes.js';
+import {rules} from '../rules/known.js';
 
 /** @typedef {import('./drafts.js').Draft} Draft */
 /**
@@ -54,7 +55,21 @@ function explained(error, drafts) {
 }
 
 /**
- * Checks the drafts in a dry run against rights, limits, rules and conditions. The server reports only its first
+ * Asks whether the drafts together add a violation of a schema, such as a missing required field.
+ * @param {Draft[]} drafts @param {AbortSignal} signal @returns {Promise<Refusal | undefined>}
+ */
+async function wholeRefusal(drafts, signal) {
+  const guarded = (rules.all ?? []).filter(rule => rule.has_schema).map(rule => rule.prefix ?? '');
+  const keys = drafts.filter(({key}) => guarded.some(prefix => key.startsWith(prefix))).map(({key, value, baseFlags}) =>
+    ({...field('key', key), ...value !== null && {...field('value', value), flags: baseFlags}}));
+  if (!keys.length) return undefined;
+  const {fits, rule, pointer, message} = await request('POST', 'check/schemas', {body: {keys}, signal});
+  return fits ? undefined
+    : {rule, message: `together the fields break rule “${rule}”${pointer ? ` at ${pointer}` : ''}: ${message}`};
+}
+
+/**
+ * Checks the drafts against rights, limits, rules, conditions and whole schemas. The server reports only its first
  * refusal.
  * @param {Draft[]} drafts @param {number} conflictsMax @param {AbortSignal} signal
  * @returns {Promise<{refusal?: Refusal, conflicts: Draft[]}>}
@@ -62,7 +77,9 @@ function explained(error, drafts) {
 export async function rehearse(drafts, conflictsMax, signal) {
   let refusal;
   try {
-    if (!drafts.length || await dryRun(transaction(drafts), signal)) return {conflicts: []};
+    if (!drafts.length || await dryRun(transaction(drafts), signal)) {
+      return {refusal: await wholeRefusal(drafts, signal), conflicts: []};
+    }
   } catch (error) {
     if (!hasStatus(error, 400, 413, 422) && !(hasStatus(error, 429) && error.code === 'quota_exceeded')) throw error;
     refusal = explained(error, drafts);
