@@ -129,12 +129,6 @@ bool change_set_has_deletes(const struct change_set *change_set)
     return i < change_set->n;
 }
 
-int change_set_round(const struct change_set *change_set, size_t i)
-{
-    return change_set->changes->deletes_first &&
-           change_set->operations[i].change != TIERKV_CHANGE_DELETE;
-}
-
 size_t change_set_size(const struct change_set *change_set)
 {
     return change_set->source != NULL ? change_set->source->n : change_set->n;
@@ -152,31 +146,59 @@ int change_set_each(const struct change_set *change_set, enum change_set_purpose
     return visit(context, change_set);
 }
 
-struct writing {
-    const struct change_set *change_set;
-    int round;
-    size_t n;
-};
-
-static int part_write(void *context, const struct change_set *part)
+struct step change_set_step(const struct change_set *change_set, size_t first, size_t end,
+                            int round)
 {
-    struct writing *writing = context;
-    for (size_t i = 0; i < part->n; i++) {
-        if (change_set_round(part, i) != writing->round) {
+    static struct tierkv_operation operations[STEP_CHANGES_MAX];
+    static struct tierkv_condition conditions[STEP_CHANGES_MAX];
+    const struct changes *changes = change_set->changes;
+    struct step step = {.operations = operations,
+                        .conditions = conditions,
+                        .lets_keys_stay = changes->lets_keys_stay};
+
+    assert(first <= end && end <= change_set->n && end - first <= STEP_CHANGES_MAX);
+    for (size_t i = first; i < end; i++) {
+        const bool is_late =
+            changes->deletes_first && change_set->operations[i].change != TIERKV_CHANGE_DELETE;
+        if (is_late != (round > 0)) {
             continue;
         }
-        if (part == writing->change_set) {
-            writing->n++;
-            progress_show(writing->n, part->n, "key %zu of %zu", writing->n, part->n);
+        operations[step.n++] = change_set->operations[i];
+        if (change_set->conditions[i].number != CHANGE_SET_UNGUARDED) {
+            conditions[step.n_conditions++] = change_set->conditions[i];
         }
-        const uint64_t *present = &part->conditions[i].number;
-        const int code = changes_add(part->changes, &part->operations[i],
-                                     *present != CHANGE_SET_UNGUARDED ? present : NULL);
-        if (code != CLI_OK) {
+    }
+    /* A key that is written without a condition may have got a lease or TTL since it was read, so
+     * ask the server to keep the keys' leases and TTLs. */
+    step.options = (changes->transients.n_kept > 0 || step.n_conditions < step.n ? CALL_KEEPS : 0) |
+                   (changes->assumes_write ? CALL_ASSUMES_WRITE : 0);
+    step.is_plain_put = step.n == 1 && !changes->assumes_write &&
+                        operations->key_len + operations->value_len > CHANGES_BYTES_MAX;
+    return step;
+}
+
+/* Writes the changes of a part that belong to the round in `context`. */
+static int part_write(void *context, const struct change_set *part)
+{
+    const int *round = context;
+    struct changes *changes = part->changes;
+    for (size_t first = 0; first < part->n;) {
+        const size_t end = change_set_step_end(part, first);
+        struct step step = change_set_step(part, first, end, *round);
+        if (!part->is_part) {
+            progress_show(changes->total + step.n, part->n, "key %zu of %zu",
+                          changes->total + step.n, part->n);
+        }
+        const int status = changes_send(changes, &step);
+        if (status == 0) {
+            first = end;
+        } else if (!changes_step_halve(changes, status, step.n)) {
+            const int code = changes_fail(changes->cli, status, step.operations, step.n);
+            changes_tell_earlier(changes);
             return code;
         }
     }
-    return changes_finish(part->changes);
+    return CLI_OK;
 }
 
 static int steps_write(const struct change_set *change_set)
@@ -185,12 +207,11 @@ static int steps_write(const struct change_set *change_set)
     if (change_set->changes->cli->dry_run) {
         return code;
     }
-    struct writing writing = {.change_set = change_set};
     struct sigaction before;
     sigaction(SIGINT, NULL, &before);
     changes_interruption_announce();
-    for (; writing.round < 2 && code == CLI_OK; writing.round++) {
-        code = change_set_each(change_set, CHANGE_SET_WRITE, writing.round, part_write, &writing);
+    for (int round = 0; round < 2 && code == CLI_OK; round++) {
+        code = change_set_each(change_set, CHANGE_SET_WRITE, round, part_write, &round);
     }
     sigaction(SIGINT, &before, NULL);
     return code;
@@ -248,11 +269,10 @@ int change_set_write(const struct change_set *change_set)
         (change_set->in_steps && change_set->bytes > ATTEMPT_BYTES_MAX)) {
         return steps_write(change_set);
     }
-    struct step step = {.operations = change_set->operations,
-                        .conditions = change_set->conditions,
-                        .n = change_set->n,
-                        .n_conditions = change_set->n,
-                        .options = changes_options(changes) | (cli->dry_run ? CALL_DRY : 0)};
+    /* An earlier check may have set this. */
+    changes->deletes_first = false;
+    struct step step = change_set_step(change_set, 0, change_set->n, 0);
+    step.options |= cli->dry_run ? CALL_DRY : 0;
     const int status = changes_send(changes, &step);
     if (status == 0) {
         return CLI_OK;

@@ -36,12 +36,13 @@ struct change_set {
     /* If set, the changes are written in steps from there. `operations` has at most the first
      * ones. */
     const struct change_set_source *source;
+    bool is_part;    /* It has some changes of a source */
     size_t n_before; /* In a part: the number of changes in earlier parts */
 };
 
 #define CHANGE_SET_UNGUARDED UINT64_MAX
 
-/* Appends an operation. The keys must be added in ascending order. `present` is the revision that
+/* Appends an operation. The keys must ascend if the change set is searched or written. `present` is the revision that
  * the key must still have; 0 means that it must be absent. CHANGE_SET_UNGUARDED means no condition,
  * and is allowed only in a change set that has a source. */
 int change_set_add(struct change_set *change_set, struct tierkv_operation operation,
@@ -57,7 +58,7 @@ size_t change_set_step_end(const struct change_set *change_set, size_t first);
 /* Returns the number of changes, including those of a source. */
 size_t change_set_size(const struct change_set *change_set);
 /* Calls `visit` for the parts of the change set that have the changes of a round (see
- * change_set_round()), and returns its first failure. A change set without a source is its own only
+ * change_set_step()), and returns its first failure. A change set without a source is its own only
  * part. A source may rehearse or write a part itself, as `purpose` says, and then does not visit
  * it. */
 int change_set_each(const struct change_set *change_set, enum change_set_purpose purpose, int round,
@@ -67,10 +68,11 @@ bool change_set_has(const struct change_set *change_set, const void *key, size_t
 /* Returns the index at which the operations with this prefix begin, or with `goes_past`, end. */
 size_t change_set_seek(const struct change_set *change_set, const char *prefix, bool goes_past);
 bool change_set_has_deletes(const struct change_set *change_set);
-/* A change set that is split into several transactions is written in two passes over its
- * operations. Returns the pass (0 or 1) that writes operation `i`: 1 for a put if
- * changes->deletes_first is set, and otherwise 0. */
-int change_set_round(const struct change_set *change_set, size_t i);
+/* Returns the step with those operations from `first` to just before `end` that belong to a round. If
+ * changes->deletes_first is set, the puts belong to round 1. All other changes belong to round 0. The
+ * step is valid until the next call, which only the main thread may make. */
+struct step change_set_step(const struct change_set *change_set, size_t first, size_t end,
+                            int round);
 /* Writes the change set. If it takes several steps, all of them get a dry run before the first is
  * written. With --dry-run the server only checks the changes. */
 int change_set_write(const struct change_set *change_set);

@@ -1,5 +1,4 @@
-/* Collects puts and deletes, and sends them as transactions of bounded size. Each transaction is
- * called a step. */
+/* Sends the steps of a command that writes many keys, keeps count of them, and reports the result. */
 #include "client/cli/changes/changes.h"
 
 #include "base/number.h"
@@ -13,14 +12,6 @@
 #include <unistd.h>
 
 #define RATE_PAUSE_MS 1000
-
-void changes_close(struct changes *changes)
-{
-    for (size_t i = 0; i < changes->n; i++) {
-        free((void *)(uintptr_t)changes->operations[i].key);
-    }
-    changes->n = changes->n_conditions = changes->bytes = 0;
-}
 
 int changes_fail(const struct cli *cli, int status, const struct tierkv_operation *operations,
                  size_t n)
@@ -61,30 +52,6 @@ size_t changes_step_limit(const struct changes *changes, size_t n)
     return changes->step_max > 0 && changes->step_max < n ? changes->step_max : n;
 }
 
-unsigned changes_options(const struct changes *changes)
-{
-    return (changes->transients.n_kept > 0 ? CALL_KEEPS : 0) |
-           (changes->assumes_write ? CALL_ASSUMES_WRITE : 0);
-}
-
-/* Returns the step that begins with the change `first`, and with the condition `first_condition`. */
-static struct step step_of(const struct changes *changes, size_t first, size_t first_condition)
-{
-    struct step step = {.operations = &changes->operations[first],
-                        .conditions = &changes->conditions[first_condition],
-                        .n = changes_step_limit(changes, changes->n - first),
-                        /* Only a single large value can exceed CHANGES_BYTES_MAX. */
-                        .is_plain_put = changes->bytes > CHANGES_BYTES_MAX};
-    for (size_t i = 0; i < step.n && first_condition + step.n_conditions < changes->n_conditions;
-         i++) {
-        step.n_conditions += step.conditions[step.n_conditions].key == step.operations[i].key;
-    }
-    /* A key that is written without a condition may have got a lease or TTL since it was read, so
-     * ask the server to keep the keys' leases and TTLs. */
-    step.options = changes_options(changes) | (step.n_conditions < step.n ? CALL_KEEPS : 0);
-    return step;
-}
-
 bool changes_rate_wait(const struct changes *changes, int status, bool is_first)
 {
     const struct tierkv_client *client = changes->cli->client;
@@ -104,7 +71,6 @@ int changes_send(struct changes *changes, struct step *step)
 {
     int status;
     bool is_first = true;
-    step->lets_keys_stay = changes->lets_keys_stay;
     while ((status = step_send(changes->cli->client, step)) != 0 &&
            changes_rate_wait(changes, status, is_first)) {
         is_first = false;
@@ -142,63 +108,10 @@ void changes_tell_earlier(const struct changes *changes)
     }
 }
 
-int changes_finish(struct changes *changes)
-{
-    int code = CLI_OK;
-    for (size_t first = 0, first_condition = 0; first < changes->n && code == CLI_OK;) {
-        struct step step = step_of(changes, first, first_condition);
-        const int status = changes_send(changes, &step);
-        if (status == 0) {
-            first += step.n;
-            first_condition += step.n_conditions;
-        } else if (!changes_step_halve(changes, status, step.n)) {
-            code = changes_fail(changes->cli, status, step.operations, step.n);
-        }
-    }
-    changes_close(changes);
-    if (code != CLI_OK) {
-        changes_tell_earlier(changes);
-    }
-    return code;
-}
-
 bool changes_lack_room(size_t n, size_t bytes, const struct tierkv_operation *operation)
 {
     return n == CHANGES_MAX ||
            (n > 0 && bytes + operation->key_len + operation->value_len > CHANGES_BYTES_MAX);
-}
-
-int changes_add(struct changes *changes, const struct tierkv_operation *operation,
-                const uint64_t *present)
-{
-    size_t bytes = operation->key_len + operation->value_len;
-    if (changes_lack_room(changes->n, changes->bytes, operation)) {
-        const int code = changes_finish(changes);
-        if (code != CLI_OK) {
-            return code;
-        }
-    }
-    char *copy = malloc(bytes + 1);
-    if (copy == NULL) {
-        return cli_no_memory();
-    }
-    memcpy(copy, operation->key, operation->key_len);
-    if (operation->value_len > 0) {
-        memcpy(copy + operation->key_len, operation->value, operation->value_len);
-    }
-    struct tierkv_operation *own = &changes->operations[changes->n++];
-    *own = *operation;
-    own->key = copy;
-    own->value = copy + operation->key_len;
-    changes->bytes += bytes;
-    if (present != NULL) {
-        changes->conditions[changes->n_conditions++] =
-            (struct tierkv_condition){.key = copy,
-                                      .key_len = operation->key_len,
-                                      .field = TIERKV_FIELD_REVISION,
-                                      .number = *present};
-    }
-    return CLI_OK;
 }
 
 static void written_print(const struct changes *changes)

@@ -12,9 +12,6 @@
 
 struct changes {
     struct cli *cli;
-    struct tierkv_condition conditions[CHANGES_MAX];
-    struct tierkv_operation operations[CHANGES_MAX];
-    size_t n_conditions, n, bytes;
     size_t total;    /* Number of changes that were written so far */
     size_t n_stayed; /* Keys that were not changed, because of other writes, rules or rights */
     size_t n_puts, n_deletes; /* The changes that a dry run has printed */
@@ -36,24 +33,11 @@ struct changes {
 /* Returns whether a transaction that already has `n` changes and `bytes` bytes is too full to take
  * `operation`. */
 bool changes_lack_room(size_t n, size_t bytes, const struct tierkv_operation *operation);
-/* Returns the options that every step needs: CALL_KEEPS and CALL_ASSUMES_WRITE. */
-unsigned changes_options(const struct changes *changes);
 /* Returns whether the server has not applied a transaction of `n` changes, because its checks took
  * too long. `status` is that call's TIERKV_ code. If so, lowers changes->step_max to half of `n`. */
 bool changes_step_halve(struct changes *changes, int status, size_t n);
 /* Returns `n`, or changes->step_max if that is set and lower. */
 size_t changes_step_limit(const struct changes *changes, size_t n);
-/* Queues a put or a delete, and copies its key and value. If the current transaction is full, sends
- * it first.
- *
- * A put keeps the key's lease and expiry, unless it sets new ones or its ttl_ms is CALL_PERMANENT.
- * If `present` is not NULL, the key must still have the revision *present; 0 means that it must be
- * absent. Returns an exit code; failures are reported.
- */
-int changes_add(struct changes *changes, const struct tierkv_operation *operation,
-                const uint64_t *present);
-/* Sends the changes that are still queued. Returns an exit code. */
-int changes_finish(struct changes *changes);
 /* Sends a step, and adds its results to `changes`. Returns 0 or a TIERKV_ code. */
 int changes_send(struct changes *changes, struct step *step);
 /* Reports that a transaction with these operations failed with the TIERKV_ code `status`, and names
@@ -71,7 +55,5 @@ void changes_tell_earlier(const struct changes *changes);
 /* Prints how many keys were changed, or would be after a dry run, and how many were skipped because
  * they have a lease, a lock or a TTL. Returns an exit code, which is CLI_NO if some keys stay. */
 int changes_report(const struct changes *changes);
-/* Frees the changes that are still queued, without sending them. */
-void changes_close(struct changes *changes);
 
 #endif

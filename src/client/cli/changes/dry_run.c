@@ -49,32 +49,6 @@ bool dry_run_assume_write(struct changes *changes)
     return true;
 }
 
-/* Sends `n` operations of the change set, from the index `first`, as a dry run. Returns 0 or a
- * TIERKV_ code. */
-static int part_send(const struct dry_run *dry_run, size_t first, size_t n)
-{
-    static struct tierkv_condition conditions[CHANGES_MAX];
-    const struct change_set *change_set = dry_run->change_set;
-    const struct tierkv_operation *operations = &change_set->operations[first];
-    const unsigned options = CALL_DRY | changes_options(change_set->changes);
-    size_t n_conditions = 0;
-    for (size_t i = first; i < first + n; i++) {
-        if (change_set->conditions[i].number != CHANGE_SET_UNGUARDED) {
-            conditions[n_conditions++] = change_set->conditions[i];
-        }
-    }
-    struct step step = {.operations = operations,
-                        .conditions = conditions,
-                        .n = n,
-                        .n_conditions = n_conditions,
-                        .options = options,
-                        .is_plain_put =
-                            !change_set->changes->assumes_write &&
-                            operations->key_len + operations->value_len > CHANGES_BYTES_MAX,
-                        .lets_keys_stay = change_set->changes->lets_keys_stay};
-    return step_send(dry_run->cli->client, &step);
-}
-
 static void size_tell(const struct tierkv_operation *put)
 {
     fputs("tierkv: the value of ", stderr);
@@ -92,7 +66,9 @@ static int part_try(struct dry_run *dry_run, size_t first, size_t n)
     if (dry_run->n_refused >= REFUSED_MAX) {
         return CLI_OK;
     }
-    const int status = part_send(dry_run, first, n);
+    struct step step = change_set_step(dry_run->change_set, first, first + n, 0);
+    step.options |= CALL_DRY;
+    const int status = step_send(cli->client, &step);
     if (status == 0) {
         return CLI_OK;
     }
@@ -180,7 +156,7 @@ static int steps_try(void *context, const struct change_set *part)
     dry_run->change_set = part;
     for (size_t first = 0, end; first < part->n; first = end) {
         end = change_set_step_end(part, first);
-        if (part == dry_run->whole) {
+        if (!part->is_part) {
             progress_show(end, part->n, "server check: key %zu of %zu", end, part->n);
         }
         dry_run->is_one_step = end - first == change_set_size(dry_run->whole);

@@ -450,7 +450,6 @@ static int file_import(struct cli *cli, const char *path)
             code = differences_write(cli, path, &input, &outset, &changes);
         }
     }
-    changes_close(&changes);
     input_free(&input);
     if (code != CLI_OK) {
         return code;

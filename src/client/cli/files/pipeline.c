@@ -183,7 +183,7 @@ static int steps_each(const struct change_set *change_set, enum change_set_purpo
     schedule_reader_open(&reader, schedule);
     for (size_t n = 0, n_last = 1; code == CLI_OK && n_last > 0; n += n_last) {
         struct change_set step = {
-            .changes = change_set->changes, .copies_values = true, .n_before = n};
+            .changes = change_set->changes, .copies_values = true, .is_part = true, .n_before = n};
         code = schedule_step_read(&reader, round, &step);
         is_unreadable = code != CLI_OK;
         n_last = step.n;

@@ -2,6 +2,7 @@
  * and sent as conditional transactions. In a dry run, the server checks each transaction without
  * applying it. */
 #include "base/container.h"
+#include "client/cli/changes/change_set.h"
 #include "client/cli/migrate/lookup.h"
 #include "client/cli/migrate/origin.h"
 #include "client/cli/migrate/revisions.h"
@@ -17,10 +18,8 @@ struct cluster {
     /* Iterates over the cluster's keys while the import compares them with those of etcd or Consul.
      */
     struct rows rows;
-    struct tierkv_operation operations[CHANGES_MAX];
-    struct tierkv_condition conditions[CHANGES_MAX]; /* The revision that each key must have */
+    struct change_set batch; /* At most one step. Its keys may have any order */
     struct revisions_of_key of_keys[CHANGES_MAX];
-    size_t n, bytes;
     struct revisions revisions;
 };
 
@@ -109,7 +108,7 @@ static int operations_send(struct target *target, const struct tierkv_operation 
     struct cluster *cluster = container_of(target, struct cluster, target);
     if (target->keeps_revisions) {
         return revisions_write(&cluster->revisions, target, operations,
-                               &cluster->of_keys[operations - cluster->operations], n,
+                               &cluster->of_keys[operations - cluster->batch.operations], n,
                                ret_revision);
     }
     struct tierkv_client *client = target->cli->client;
@@ -119,7 +118,7 @@ static int operations_send(struct target *target, const struct tierkv_operation 
     bool alone =
         n == 1 && operations->change == TIERKV_CHANGE_PUT && operations->lease <= INT64_MAX;
     const struct tierkv_condition *conditions =
-        &cluster->conditions[operations - cluster->operations];
+        &cluster->batch.conditions[operations - cluster->batch.operations];
     for (;;) {
         int status;
         if (alone) {
@@ -199,57 +198,41 @@ static int cluster_flush(struct target *target)
 {
     struct cluster *cluster = container_of(target, struct cluster, target);
     int code = CLI_OK;
-    if (cluster->n > 0) {
-        code = operations_write(target, cluster->operations, cluster->n);
+    if (cluster->batch.n > 0) {
+        code = operations_write(target, cluster->batch.operations, cluster->batch.n);
     }
-    for (size_t i = 0; i < cluster->n; i++) {
-        free((void *)(uintptr_t)cluster->operations[i].key);
-    }
-    cluster->n = cluster->bytes = 0;
+    change_set_free(&cluster->batch);
+    cluster->batch = (struct change_set){.copies_values = true};
     return code;
 }
 
 /* ---- Buffering operations ---- */
 
 static int operation_add(struct target *target, const struct tierkv_row *row,
-                         const struct tierkv_operation *operation, uint64_t present)
+                         struct tierkv_operation operation, uint64_t present)
 {
-    struct cluster *cluster = container_of(target, struct cluster, target);
-    size_t bytes = row->key_len + operation->value_len;
-    if (cluster->n == CHANGES_MAX || cluster->bytes + bytes > CHANGES_BYTES_MAX) {
-        int code = cluster_flush(target);
+    struct cluster *cluster = (struct cluster *)target;
+    operation.key = row->key;
+    operation.key_len = row->key_len;
+    if (changes_lack_room(cluster->batch.n, cluster->batch.bytes, &operation)) {
+        const int code = cluster_flush(target);
         if (code != CLI_OK) {
             return code;
         }
     }
-    char *copy = malloc(bytes + 1);
-    if (copy == NULL) {
-        return cli_no_memory();
-    }
-    memcpy(copy, row->key, row->key_len);
-    if (operation->value_len > 0) {
-        memcpy(copy + row->key_len, row->value, operation->value_len);
-    }
-    cluster->conditions[cluster->n] =
-        (struct tierkv_condition){.key = copy, .key_len = row->key_len, .number = present};
-    cluster->of_keys[cluster->n] =
+    cluster->of_keys[cluster->batch.n] =
         (struct revisions_of_key){row->revision, row->created, row->version};
-    struct tierkv_operation *place = &cluster->operations[cluster->n++];
-    *place = *operation;
-    place->key = copy;
-    place->key_len = row->key_len;
-    place->value = copy + row->key_len;
-    cluster->bytes += bytes;
+    const int code = change_set_add(&cluster->batch, operation, present);
     /* A value that exceeds the size of a batch is sent in a request of its own. */
-    if (operation->value_len > CHANGES_BYTES_MAX) {
+    if (code == CLI_OK && operation.value_len > CHANGES_BYTES_MAX) {
         return cluster_flush(target);
     }
-    return CLI_OK;
+    return code;
 }
 
 static int cluster_delete(struct target *target, const struct tierkv_row *row, uint64_t present)
 {
-    return operation_add(target, row, &(struct tierkv_operation){.change = TIERKV_CHANGE_DELETE},
+    return operation_add(target, row, (struct tierkv_operation){.change = TIERKV_CHANGE_DELETE},
                          present);
 }
 
@@ -263,10 +246,11 @@ static int cluster_put(struct target *target, const struct tierkv_row *row, uint
             stderr);
         return CLI_REFUSED;
     }
-    const struct tierkv_operation put = {.value_len = row->value_len,
+    const struct tierkv_operation put = {.value = row->value_len > 0 ? row->value : "",
+                                         .value_len = row->value_len,
                                          .flags = row->flags,
                                          .lease = target->cli->dry_run ? 0 : row->lease};
-    return operation_add(target, row, &put, present);
+    return operation_add(target, row, put, present);
 }
 
 /* ---- Starting and ending the import ---- */
@@ -292,9 +276,7 @@ static void cluster_close(struct target *target)
 {
     struct cluster *cluster = container_of(target, struct cluster, target);
     revisions_close(&cluster->revisions, target);
-    for (size_t i = 0; i < cluster->n; i++) {
-        free((void *)(uintptr_t)cluster->operations[i].key);
-    }
+    change_set_free(&cluster->batch);
     rows_close(&cluster->rows);
     free(cluster);
 }
@@ -320,6 +302,7 @@ int target_cluster_open(struct target **ret_target)
         return cli_no_memory();
     }
     cluster->target.type = &type;
+    cluster->batch.copies_values = true;
     *ret_target = &cluster->target;
     return CLI_OK;
 }
