@@ -105,7 +105,9 @@ static bool text_keep(struct tree *tree, const struct text *text, struct tree_no
     return node->text != NULL;
 }
 
-static bool unchecked_string_read(struct reader *reader, struct tree_node *node)
+/* Not inlined, to keep the path for checked text short. */
+__attribute__((noinline)) static bool unchecked_string_read(struct reader *reader,
+                                                            struct tree_node *node)
 {
     struct text text = {0};
     const bool ok = characters_read(&reader->cursor, &text) && text_keep(reader->tree, &text, node);
@@ -202,8 +204,10 @@ static bool members_read(struct reader *reader, const struct tree_node *parent, 
 }
 
 /* Parses an array into a single node that holds its JSON text. Each item is turned into text at
- * once, because a node takes far more memory. */
-static bool packed_read(struct reader *reader, struct tree_node *node, size_t depth)
+ * once, because a node takes far more memory. Not inlined, to keep its buffer out of the stack frames of
+ * the recursion. */
+__attribute__((noinline)) static bool packed_read(struct reader *reader, struct tree_node *node,
+                                                  size_t depth)
 {
     struct text text = {0};
 
@@ -231,21 +235,24 @@ static bool collection_read(struct reader *reader, struct tree_node *node, size_
     return members_read(reader, node, depth, NULL) && tree_close(tree, first, node);
 }
 
-/* Parses a member's name with its colon. */
+/* Parses a member's name with its colon. The string arrives as the member's value, and moves to its
+ * name. */
 static bool name_read(struct reader *reader, struct tree_node *member)
 {
-    struct tree_node name = {0};
-
     if (*reader->cursor.at != '"') {
         return expected(&reader->cursor, "a name in double quotes");
     }
-    if (!string_read(reader, &name)) {
+    if (!string_read(reader, member)) {
         return false;
     }
-    member->name = name.text;
-    member->name_len = name.n;
-    member->has_bare_name = name.is_bare;
-    member->name_quoting = name.quoting;
+    member->name = member->text;
+    member->name_len = member->n;
+    if (!reader->is_checked) {
+        member->has_bare_name = member->is_bare;
+        member->name_quoting = member->quoting;
+        member->is_bare = false;
+        member->quoting = QUOTING_DEFAULT;
+    }
     return token_take(reader, ':') || expected(&reader->cursor, "a colon after the name");
 }
 

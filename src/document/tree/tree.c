@@ -2,11 +2,9 @@
  * tree.h. */
 #include "document/tree/tree.h"
 
-#include "base/array.h"
 #include "base/number.h"
 #include "base/plain_text.h"
 #include "document/flat/syntax.h"
-#include "document/tree/time_limit.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -116,9 +114,8 @@ bool tree_fail_syntax(struct tree *tree, const struct settings_format_error *err
     return false;
 }
 
-bool tree_count(struct tree *tree, uint64_t weight, size_t line)
+bool tree_limits_check(struct tree *tree, size_t line)
 {
-    tree->weight += weight;
     if (tree->purpose != TREE_CHECK) {
         const uint64_t bytes_max = EXPANSION_BYTES + EXPANSION_FACTOR * (uint64_t)tree->text_bytes;
         return tree->weight <= bytes_max ||
@@ -141,22 +138,9 @@ bool tree_depth_check(struct tree *tree, size_t n_levels, const struct tree_node
                                           "the document has more than %zu levels", n_max);
 }
 
-bool tree_push(struct tree *tree, const struct tree_node *node)
+bool tree_add_imported(struct tree *tree, const struct tree_node *parent,
+                       const struct tree_node *member, const struct tree_point *before)
 {
-    if (tree->n_open == tree->open_capacity &&
-        !array_reserve(&tree->open, &tree->open_capacity, tree->n_open + 1)) {
-        return tree_fail_memory(tree);
-    }
-    tree->open[tree->n_open++] = *node;
-    return true;
-}
-
-bool tree_add(struct tree *tree, const struct tree_node *parent, const struct tree_node *member,
-              const struct tree_point *before)
-{
-    if (tree->purpose != TREE_IMPORT) {
-        return tree_push(tree, member);
-    }
     /* Check the limit on names while parsing, so that the rest of an oversized file takes no memory.
      * A member of an object counts unless its own members have. An array is one value. */
     if (parent->kind != TREE_OBJECT) {
@@ -234,11 +218,12 @@ static bool members_keep(struct tree *tree, struct tree_node *members, size_t *n
         }
     }
     members_sort(members, *n, sorted);
-    struct tree_node *winner = sorted[0];
-    for (size_t i = 1; i < *n; i++) {
+    struct tree_node *winner = NULL;
+    for (size_t i = 0; i < *n; i++) {
         struct tree_node *member = sorted[i];
-        if (tree_name_order(winner, member) != 0) {
+        if (winner == NULL || tree_name_order(winner, member) != 0) {
             winner = member;
+            kept[n_kept++] = *member;
         } else if (!member->is_inherited) {
             return duplicate_fail(tree, winner, member);
         } else if (member > winner) {
@@ -249,10 +234,9 @@ static bool members_keep(struct tree *tree, struct tree_node *members, size_t *n
             winner = member;
         }
     }
-    for (size_t i = 0; i < *n; i++) {
-        const struct tree_node *member = tree->purpose == TREE_CHECK ? sorted[i] : &members[i];
-        if (member->name != NULL) {
-            kept[n_kept++] = *member;
+    for (size_t i = 0, k = 0; tree->purpose != TREE_CHECK && k < n_kept; i++) {
+        if (members[i].name != NULL) {
+            kept[k++] = members[i];
         }
     }
     *n = n_kept;
@@ -278,11 +262,13 @@ bool tree_close(struct tree *tree, size_t first, struct tree_node *parent)
     parent->n = (uint32_t)n;
     parent->weight = tree_own_weight(tree, 0);
     parent->height = 1;
-    for (size_t i = 0; i < n; i++) {
-        parent->weight += members[i].weight;
-        parent->lacks_tag |= members[i].lacks_tag;
-        if (members[i].height >= parent->height) {
-            parent->height = (uint8_t)(members[i].height + 1);
+    for (const struct tree_node *member = members; member < members + n; member++) {
+        parent->weight += member->weight;
+        if (member->lacks_tag) {
+            parent->lacks_tag = true;
+        }
+        if (member->height >= parent->height) {
+            parent->height = (uint8_t)(member->height + 1);
         }
     }
     return true;

@@ -23,7 +23,9 @@
 #ifndef TIERKV_DOCUMENT_TREE_TREE_H
 #define TIERKV_DOCUMENT_TREE_TREE_H
 
+#include "base/array.h"
 #include "document/tree/fault.h"
+#include "document/tree/time_limit.h"
 
 #include <stdint.h>
 
@@ -185,15 +187,46 @@ static inline struct tree_point tree_point(const struct tree *tree)
     return (struct tree_point){tree->blocks, tree->block_left, tree->n_names};
 }
 
-/* Adds to the tree's weight. Fails above its limit, or if the thread's time limit is over. */
-bool tree_count(struct tree *tree, uint64_t weight, size_t line);
+/* Fails if the tree's weight is above its limit, or if the time limit of a check is over. */
+bool tree_limits_check(struct tree *tree, size_t line);
+
+/* Adds to the tree's weight, and fails like tree_limits_check(). No purpose has a lower limit than
+ * TREE_NODES_MAX. */
+static inline bool tree_count(struct tree *tree, uint64_t weight, size_t line)
+{
+    tree->weight += weight;
+    return (tree->weight <= TREE_NODES_MAX && !time_limit_is_over()) ||
+           tree_limits_check(tree, line);
+}
+
 /* Fails at `place` if so many nested arrays and objects are too many. */
 bool tree_depth_check(struct tree *tree, size_t n_levels, const struct tree_node *place);
-bool tree_push(struct tree *tree, const struct tree_node *node);
-/* Pushes a member of `parent` that was parsed since `before`, and checks the limit on names. Frees
- * the member instead if the parent is packed, or if the tree only counts. */
-bool tree_add(struct tree *tree, const struct tree_node *parent, const struct tree_node *member,
-              const struct tree_point *before);
+
+static inline bool tree_push(struct tree *tree, const struct tree_node *node)
+{
+    if (tree->n_open == tree->open_capacity &&
+        !array_reserve(&tree->open, &tree->open_capacity, tree->n_open + 1)) {
+        return tree_fail_memory(tree);
+    }
+    tree->open[tree->n_open++] = *node;
+    return true;
+}
+
+/* Private to tree_add(). */
+bool tree_add_imported(struct tree *tree, const struct tree_node *parent,
+                       const struct tree_node *member, const struct tree_point *before);
+
+/* Pushes a member of `parent` that was parsed since `before`. TREE_IMPORT also checks the limit on
+ * names, and frees the member instead if the parent is packed, or if the tree only counts. */
+static inline bool tree_add(struct tree *tree, const struct tree_node *parent,
+                            const struct tree_node *member, const struct tree_point *before)
+{
+    if (tree->purpose == TREE_IMPORT) {
+        return tree_add_imported(tree, parent, member, before);
+    }
+    return tree_push(tree, member);
+}
+
 /* Pops the values from index `first` on from the stack, and makes them the members of `parent`.
  * Fails on a duplicate name; the fault then has the line and column of the duplicate's node. */
 bool tree_close(struct tree *tree, size_t first, struct tree_node *parent);
