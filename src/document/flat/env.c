@@ -371,18 +371,12 @@ static bool assignment_write(const struct settings *settings, const struct setti
 bool syntax_write_env(const struct settings *settings, struct text *out,
                       struct settings_format_error *error)
 {
-    struct syntax_turn *turns = calloc(settings->n + 1, sizeof(*turns));
+    struct syntax_turn *turns = syntax_turns_new(settings, SYNTAX_BY_PLACE);
     bool ok = true;
 
     if (turns == NULL) {
         return syntax_fail_memory(error);
     }
-    /* Write the settings in their original order. Unlike in other formats, settings with no
-     * recorded position (place 0) come first, because others may refer to them. */
-    for (size_t i = 0; i < settings->n; i++) {
-        turns[i] = (struct syntax_turn){&settings->list[i], 1, 0, settings->list[i].place};
-    }
-    syntax_turns_sort(turns, settings->n);
     for (size_t i = 0; ok && i < settings->n; i++) {
         ok = assignment_write(settings, turns[i].first, out, error);
     }

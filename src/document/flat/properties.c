@@ -3,7 +3,6 @@
 #include "document/flat/unicode.h"
 
 #include <ctype.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -174,22 +173,19 @@ bool syntax_read_properties(struct syntax_cursor *cursor, struct settings *setti
     struct text name = {0}, value = {0};
     const struct syntax_cursor start = *cursor;
     const bool splits = has_condition(start);
-    char folder[32] = "";
     size_t document = 1, n_before = 0;
     bool ok = true;
 
     do {
         if (splits && settings->n > n_before && is_separator(cursor->at)) {
             n_before = settings->n;
-            snprintf(folder, sizeof(folder), "---%zu/", ++document);
+            document++;
         }
         blanks_skip(cursor);
         if (*cursor->at != '\0' && strchr("#!\n", *cursor->at) == NULL) {
             const size_t line = cursor->line;
             name.n = value.n = 0;
-            if (document > 1) {
-                text_add_string(&name, folder);
-            }
+            syntax_document_folder_add(&name, document);
             ok = name_check(cursor) && property_read(cursor, &name, &value) &&
                  syntax_add(settings, &name, &value, line, cursor->error);
         }
@@ -234,7 +230,10 @@ size_t syntax_document_folder_len(const struct setting *setting)
     return syntax_document_of(setting) != 0 ? strcspn(setting->name, "/") + 1 : 0;
 }
 
-bool syntax_properties_split(const struct settings *settings)
+/* Returns whether the settings are written as several documents with a line "#---" between them. They
+ * are if settings->is_for_spring is set, or if any setting is one with which Spring activates a
+ * document, such as spring.config.activate.on-profile. */
+static bool has_documents(const struct settings *settings)
 {
     if (settings->is_for_spring) {
         return true;
@@ -254,18 +253,12 @@ bool syntax_properties_split(const struct settings *settings)
 bool syntax_write_properties(const struct settings *settings, struct text *out,
                              struct settings_format_error *error)
 {
-    struct syntax_turn *turns = calloc(settings->n + 1, sizeof(*turns));
-    const bool splits = syntax_properties_split(settings);
+    struct syntax_turn *turns = syntax_turns_new(settings, SYNTAX_BY_DOCUMENT);
+    const bool splits = has_documents(settings);
 
     if (turns == NULL) {
         return syntax_fail_memory(error);
     }
-    for (size_t i = 0; i < settings->n; i++) {
-        const struct setting *setting = &settings->list[i];
-        turns[i] =
-            (struct syntax_turn){setting, 1, syntax_document_of(setting), syntax_rank(setting)};
-    }
-    syntax_turns_sort(turns, settings->n);
     for (size_t i = 0; i < settings->n; i++) {
         const struct setting *setting = turns[i].first;
         const size_t skip = splits ? syntax_document_folder_len(setting) : 0;

@@ -149,6 +149,16 @@ size_t syntax_document(const char *name, size_t n)
     return number > 1 ? number : 0;
 }
 
+void syntax_document_folder_add(struct text *name, size_t number)
+{
+    char folder[32];
+
+    if (number > 1) {
+        snprintf(folder, sizeof(folder), "---%zu/", number);
+        text_add_string(name, folder);
+    }
+}
+
 static int by_turn(const void *left, const void *right)
 {
     const struct syntax_turn *a = left, *b = right;
@@ -165,6 +175,26 @@ static int by_turn(const void *left, const void *right)
 void syntax_turns_sort(struct syntax_turn *turns, size_t n)
 {
     qsort(turns, n, sizeof(*turns), by_turn);
+}
+
+struct syntax_turn *syntax_turns_new(const struct settings *settings, enum syntax_order order)
+{
+    struct syntax_turn *turns = calloc(settings->n + 1, sizeof(*turns));
+
+    if (turns == NULL) {
+        return NULL;
+    }
+    for (size_t i = 0; i < settings->n; i++) {
+        const struct setting *one = &settings->list[i];
+        turns[i] = (struct syntax_turn){
+            .first = one,
+            .n = 1,
+            .document = order == SYNTAX_BY_DOCUMENT ? syntax_document_of(one) : 0,
+            .rank = order == SYNTAX_BY_PLACE ? one->place : syntax_rank(one),
+        };
+    }
+    syntax_turns_sort(turns, settings->n);
+    return turns;
 }
 
 size_t syntax_line_at(const char *text, size_t offset)

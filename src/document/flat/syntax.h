@@ -99,6 +99,8 @@ bool syntax_add(struct settings *settings, const struct text *name, const struct
  * documents, the keys of the second lie in the folder ---2, those of the third in ---3, and so on.
  */
 size_t syntax_document(const char *name, size_t n);
+/* Appends the folder of the document with this number, with its slash. The first has none. */
+void syntax_document_folder_add(struct text *name, size_t number);
 
 /* One entry in the list that a writer sorts to get its order of output. It stands for `n`
  * consecutive settings from `first` on: a single setting, or all that are nested under one name. */
@@ -111,6 +113,18 @@ struct syntax_turn {
 /* Sorts the entries by the number of their document, then by `rank` (the position in the original
  * file), then by name. */
 void syntax_turns_sort(struct syntax_turn *turns, size_t n);
+
+/* The orders of a flat list. Each follows the positions in the original file. */
+enum syntax_order {
+    SYNTAX_BY_RANK,     /* Settings with no recorded position come last */
+    SYNTAX_BY_DOCUMENT, /* Likewise, within each document */
+    SYNTAX_BY_PLACE,    /* They come first, because variables may refer to them */
+};
+
+/* Returns one entry for each setting, in this order. The caller frees them. Returns NULL if out of
+ * memory. */
+struct syntax_turn *syntax_turns_new(const struct settings *settings, enum syntax_order order);
+
 /* Returns the setting's sort key for output: its position in the original file. Settings with no
  * recorded position come last. */
 static inline uint32_t syntax_rank(const struct setting *setting)
@@ -142,9 +156,5 @@ size_t syntax_document_folder_len(const struct setting *setting);
  * spring.config.activate.*, or the older spring.profiles. If `is_nested` is set, a slash counts as
  * a dot. */
 bool syntax_is_condition(const char *name, size_t n, bool is_nested);
-/* Returns whether syntax_write_properties() writes these settings as several documents with a line
- * "#---" between them. It does so if settings->is_for_spring is set, or if any setting is one with
- * which the Spring framework activates a document, such as spring.config.activate.on-profile. */
-bool syntax_properties_split(const struct settings *settings);
 
 #endif

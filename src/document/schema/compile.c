@@ -45,12 +45,7 @@ static void *take_zeros(struct compiler *compiler, size_t bytes)
  * can report where an error is. Returns NULL if out of memory. */
 static const struct walk_spot *spot_keep(struct compiler *compiler, struct walk_spot spot)
 {
-    struct walk_spot *kept = tree_take(compiler->walk.tree, sizeof(*kept));
-
-    if (kept != NULL) {
-        *kept = spot;
-    }
-    return kept;
+    return tree_copy(compiler->walk.tree, &spot, sizeof(spot));
 }
 
 static int node_order(const void *left, const void *right)
@@ -177,16 +172,12 @@ static bool patterns_compile(struct compiler *compiler, struct schema_clause *cl
 
 static bool enum_compile(struct compiler *compiler, struct schema_clause *clause)
 {
-    const size_t bytes = clause->value->n * sizeof(*clause->sorted);
     const struct tree_node **sorted = walk_sort(&compiler->walk, clause->value);
 
     if (sorted == NULL) {
         return false;
     }
-    clause->sorted = tree_take(compiler->walk.tree, bytes);
-    if (clause->sorted != NULL) {
-        memcpy(clause->sorted, sorted, bytes);
-    }
+    clause->sorted = tree_copy(compiler->walk.tree, sorted, clause->value->n * sizeof(*sorted));
     free(sorted);
     return clause->sorted != NULL;
 }
@@ -274,10 +265,9 @@ static struct schema *schema_new(struct compiler *compiler, struct walk_spot spo
             continue;
         }
         if (!clause_compile(compiler, schema, &clause) ||
-            (*last = tree_take(compiler->walk.tree, sizeof(clause))) == NULL) {
+            (*last = tree_copy(compiler->walk.tree, &clause, sizeof(clause))) == NULL) {
             return NULL;
         }
-        **last = clause;
         last = &(*last)->next;
     }
     return schema;

@@ -35,6 +35,17 @@ const struct tree_node *keyword_find(const struct tree_node *schema, enum keywor
     return tree_find(schema, keywords[keyword].name, keywords[keyword].name_len);
 }
 
+enum keyword keyword_named(const char *name, size_t n)
+{
+    enum keyword keyword = 0;
+
+    while (keyword < KEYWORD_UNKNOWN &&
+           (keywords[keyword].name_len != n || memcmp(keywords[keyword].name, name, n) != 0)) {
+        keyword++;
+    }
+    return keyword;
+}
+
 static unsigned type_named(const struct tree_node *name)
 {
     for (size_t i = 0; i < sizeof(keyword_type_names) / sizeof(*keyword_type_names); i++) {
@@ -156,12 +167,9 @@ bool keywords_check(struct walk *walk, const struct walk_spot *schema)
     }
     for (size_t i = 0; schema->node->kind == TREE_OBJECT && i < schema->node->n; i++) {
         const struct walk_spot member = walk_spot_member(schema, i);
-        const struct keyword_row *row = keywords, *end = keywords + KEYWORD_UNKNOWN;
-        while (row < end && (row->name_len != member.node->name_len ||
-                             memcmp(row->name, member.node->name, row->name_len) != 0)) {
-            row++;
-        }
-        if (!walk_spend(walk, 1) || (row < end && !keyword_check(walk, row, &member))) {
+        const enum keyword keyword = keyword_named(member.node->name, member.node->name_len);
+        if (!walk_spend(walk, 1) ||
+            (keyword != KEYWORD_UNKNOWN && !keyword_check(walk, &keywords[keyword], &member))) {
             return false;
         }
     }

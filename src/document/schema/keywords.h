@@ -107,6 +107,8 @@ extern const char *const keyword_type_names[7];
 
 /* The keyword's value in a schema, or NULL. */
 const struct tree_node *keyword_find(const struct tree_node *schema, enum keyword keyword);
+/* Returns the keyword with this name, or KEYWORD_UNKNOWN. */
+enum keyword keyword_named(const char *name, size_t n);
 /* Converts the value of the keyword `type` to a set of KIND bits. Returns 0 if the value is
  * invalid. */
 unsigned keyword_types(const struct tree_node *value);

@@ -7,21 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-static enum keyword keyword_named(const char *name)
-{
-    enum keyword keyword = 0;
-
-    while (keyword < KEYWORD_UNKNOWN && strcmp(name, keywords[keyword].name) != 0) {
-        keyword++;
-    }
-    return keyword;
-}
-
 /* Returns whether a member is an unknown keyword that may contain schemas. A $ref may lead into
  * such a keyword, for example into OpenAPI's `components`. */
 static bool may_hold_schemas(const char *name, const json_t *value)
 {
-    return keyword_named(name) == KEYWORD_UNKNOWN && strcmp(name, "default") != 0 &&
+    return keyword_named(name, strlen(name)) == KEYWORD_UNKNOWN && strcmp(name, "default") != 0 &&
            (json_is_object(value) || json_is_array(value));
 }
 
@@ -51,7 +41,7 @@ bool document_source_visit(json_t *schema, bool (*visit)(void *context, json_t *
          at = json_object_iter_next(schema, at)) {
         const char *name = json_object_iter_key(at);
         json_t *value = json_object_iter_value(at);
-        const enum keyword keyword = keyword_named(name);
+        const enum keyword keyword = keyword_named(name, strlen(name));
         const enum keyword_takes takes =
             keyword < KEYWORD_UNKNOWN ? keywords[keyword].takes : KEYWORD_TAKES_ANYTHING;
         if (takes == KEYWORD_TAKES_SCHEMA_MAP || takes == KEYWORD_TAKES_DEPENDENCIES) {
@@ -90,7 +80,7 @@ static bool annotations_drop(void *context, json_t *schema)
 
     for (void *at = json_object_iter(schema), *next; at != NULL; at = next) {
         const char *name = json_object_iter_key(at);
-        const enum keyword keyword = keyword_named(name);
+        const enum keyword keyword = keyword_named(name, strlen(name));
         const bool is_annotation = keyword == KEYWORD_UNKNOWN ||
                                    (keyword >= KEYWORD_COMMENT && keyword <= KEYWORD_EXAMPLES &&
                                     !(keyword == KEYWORD_FORMAT && dropping->keeps_format));

@@ -111,15 +111,14 @@ static const char *why_ineffective(const struct document_schema *whole,
 static bool find_warning(struct walk *walk, const struct document_schema *whole,
                          const struct walk_spot *member, bool wants_mistake)
 {
-    const struct tree_node *schema = member->parent->node;
+    const enum keyword keyword = keyword_named(member->node->name, member->node->name_len);
 
-    for (enum keyword keyword = 0; keyword < KEYWORD_UNKNOWN; keyword++) {
-        if (keyword_find(schema, keyword) == member->node) {
-            const char *cause = why_ineffective(whole, schema, keyword, tree_is_flat(walk->tree));
-            return cause != NULL && wants_mistake == (keyword < KEYWORD_FORMAT) &&
-                   !walk_fail(walk, member, "the keyword %s checks nothing: %s",
-                              keywords[keyword].name, cause);
-        }
+    if (keyword != KEYWORD_UNKNOWN) {
+        const char *cause =
+            why_ineffective(whole, member->parent->node, keyword, tree_is_flat(walk->tree));
+        return cause != NULL && wants_mistake == (keyword < KEYWORD_FORMAT) &&
+               !walk_fail(walk, member, "the keyword %s checks nothing: %s", keywords[keyword].name,
+                          cause);
     }
     if (text_begins(member->node->name, member->node->name_len, "x-")) {
         return false;

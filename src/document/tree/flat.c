@@ -19,7 +19,7 @@ static bool document_push(struct tree *tree, const struct settings *settings, si
 
     for (; *i < settings->n && syntax_document_of(&settings->list[*i]) == document; ++*i) {
         const struct setting *setting = &settings->list[*i];
-        const size_t skip = document != 0 ? strcspn(setting->name, "/") + 1 : 0;
+        const size_t skip = syntax_document_folder_len(setting);
         const struct tree_node node = {
             .kind = TREE_STRING,
             .also = scalar_flat_kind(setting->value, setting->value_len),

@@ -205,11 +205,7 @@ static bool document_add(struct tree *tree, const struct tree_node *root, size_t
                              "the name %s is reserved for a further document", member->name);
         }
     }
-    if (number > 1) {
-        char folder[32];
-        snprintf(folder, sizeof(folder), "---%zu/", number);
-        text_add_string(&path, folder);
-    }
+    syntax_document_folder_add(&path, number);
     const bool ok = flatten(tree, root, (struct path){.text = &path}, settings);
     free(path.bytes);
     return ok;

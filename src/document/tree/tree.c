@@ -65,7 +65,7 @@ void *tree_take(struct tree *tree, size_t bytes)
     return tree->blocks->bytes + tree->block_left;
 }
 
-const char *tree_copy(struct tree *tree, const char *bytes, size_t n)
+void *tree_copy(struct tree *tree, const void *bytes, size_t n)
 {
     char *copy = tree_take(tree, n + 1);
 

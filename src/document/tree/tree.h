@@ -164,7 +164,7 @@ void tree_free(struct tree *tree);
 /* Allocates memory that tree_free() releases. */
 void *tree_take(struct tree *tree, size_t bytes);
 /* Like tree_take(), for a copy of the bytes with a NUL after them. */
-const char *tree_copy(struct tree *tree, const char *bytes, size_t n);
+void *tree_copy(struct tree *tree, const void *bytes, size_t n);
 
 /* The tree_fail functions report an error, and always return false. Only `fault` gets `column`. */
 bool tree_fail(struct tree *tree, size_t line, size_t column, const char *format, ...)

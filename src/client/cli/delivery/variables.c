@@ -230,16 +230,14 @@ static void assign_position(struct settings *variables, const struct setting *fo
  * expand a variable that is already set, and that variable may come from a later layer. */
 static int references_order(struct settings *variables)
 {
-    struct syntax_turn *turns = calloc(variables->n + 1, sizeof(*turns));
+    struct syntax_turn *turns = syntax_turns_new(variables, SYNTAX_BY_PLACE);
     uint32_t last = 0;
     if (turns == NULL) {
         return cli_no_memory();
     }
     for (size_t i = 0; i < variables->n; i++) {
-        turns[i] = (struct syntax_turn){&variables->list[i], 1, 0, variables->list[i].place};
         variables->list[i].place = 0;
     }
-    syntax_turns_sort(turns, variables->n);
     for (size_t i = 0; i < variables->n; i++) {
         assign_position(variables, turns[i].first, &last, 0);
     }

@@ -4,7 +4,6 @@
 #include "base/array.h"
 #include "document/flat/syntax.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 void documents_free(struct documents *documents)
@@ -92,16 +91,12 @@ bool documents_split(const struct settings *layer, struct documents *documents)
 bool document_store(const struct document *document, struct settings *joined)
 {
     struct text name = {0};
-    char folder[32] = "";
     bool ok = true;
 
-    if (document->number > 1) {
-        snprintf(folder, sizeof(folder), "---%zu/", document->number);
-    }
     for (size_t i = 0; ok && i < document->settings.n; i++) {
         struct setting outer = document->settings.list[i];
         name.n = 0;
-        text_add_string(&name, folder);
+        syntax_document_folder_add(&name, document->number);
         text_add(&name, outer.name, outer.name_len);
         outer.name = name.bytes;
         outer.name_len = name.n;

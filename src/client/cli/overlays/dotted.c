@@ -124,16 +124,12 @@ bool dotted_make(const struct settings *settings, struct settings *dotted,
                  struct settings_format_error *ret_error)
 {
     struct dotter dotter = {.dotted = dotted, .error = ret_error};
-    struct syntax_turn *turns = calloc(settings->n + 1, sizeof(*turns));
+    struct syntax_turn *turns = syntax_turns_new(settings, SYNTAX_BY_RANK);
     bool ok = true;
 
     if (turns == NULL) {
         return syntax_fail_memory(ret_error);
     }
-    for (size_t i = 0; i < settings->n; i++) {
-        turns[i] = (struct syntax_turn){&settings->list[i], 1, 0, syntax_rank(&settings->list[i])};
-    }
-    syntax_turns_sort(turns, settings->n);
     for (size_t i = 0; ok && i < settings->n; i++) {
         dotter.source = (size_t)(turns[i].first - settings->list);
         ok = setting_add(&dotter, turns[i].first);

@@ -390,32 +390,24 @@ static bool layer_conditions_check(const struct settings *lower, const struct se
     return ok;
 }
 
-/* Whether the later layer `upper` spells a property of the earlier layer `lower` differently, and
+/* Fails if the later layer `upper` spells a property of the earlier layer `lower` differently, and
  * so does not replace that property. */
-static bool respelling_find(const struct settings *lower, const struct settings *upper,
+static bool spellings_check(const struct settings *lower, const struct settings *upper,
                             struct settings_format_error *error)
 {
-    struct settings below = {0}, above = {0};
-    const bool ok = spring_spellings_collect(lower, OVERLAY_NESTED, &below) &&
-                    spring_spellings_collect(upper, OVERLAY_NESTED, &above);
-    bool is_found = false;
+    struct settings respelt = {0};
+    bool ok = spring_respellings_add(lower, upper, &respelt) || syntax_fail_memory(error);
 
-    for (size_t i = 0; ok && !is_found && i < below.n; i++) {
-        const struct setting *one = &below.list[i];
-        const struct setting *rival = settings_find(&above, one->name, one->name_len);
-        is_found = rival != NULL && settings_find(upper, one->value, one->value_len) == NULL;
-        if (is_found) {
-            (void)syntax_fail(
-                error, 0,
-                "the overlay's \"%.150s\" does not replace \"%.150s\". If they are one "
-                "setting, spell them alike, and import with --delete. Otherwise set both in the "
-                "overlay",
-                rival->value, one->value);
-        }
+    if (ok && respelt.n > 0) {
+        ok = syntax_fail(
+            error, 0,
+            "the overlay's \"%.150s\" does not replace \"%.150s\". If they are one "
+            "setting, spell them alike, and import with --delete. Otherwise set both in the "
+            "overlay",
+            upper->list[respelt.list->line].name, respelt.list->value);
     }
-    settings_free(&below);
-    settings_free(&above);
-    return is_found;
+    settings_free(&respelt);
+    return ok;
 }
 
 /* Fails if merging the layers key by key loses one of Spring's imports, included profiles or
@@ -439,7 +431,7 @@ static bool number_merge_check(const struct settings *layers, size_t n, const st
                 !layer_conditions_check(&layers[lower], &layers[upper], error)) {
                 return false;
             }
-            if (is_yaml && respelling_find(&layers[lower], &layers[upper], error)) {
+            if (is_yaml && !spellings_check(&layers[lower], &layers[upper], error)) {
                 return false;
             }
         }

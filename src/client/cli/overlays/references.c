@@ -153,7 +153,7 @@ static bool variable_expand(struct expander *expander, struct setting *variable)
 bool references_expand(struct settings *variables, size_t value_bytes_max,
                        struct settings_format_error *ret_error)
 {
-    struct syntax_turn *turns = calloc(variables->n + 1, sizeof(*turns));
+    struct syntax_turn *turns = syntax_turns_new(variables, SYNTAX_BY_PLACE);
     struct expander expander = {.variables = variables,
                                 .is_set = calloc(variables->n + 1, sizeof(bool)),
                                 .value_bytes_max = value_bytes_max,
@@ -164,10 +164,6 @@ bool references_expand(struct settings *variables, size_t value_bytes_max,
         ok = syntax_fail_memory(ret_error);
         goto done;
     }
-    for (size_t i = 0; i < variables->n; i++) {
-        turns[i] = (struct syntax_turn){&variables->list[i], 1, 0, variables->list[i].place};
-    }
-    syntax_turns_sort(turns, variables->n);
     for (size_t i = 0; ok && i < variables->n; i++) {
         const size_t index = (size_t)(turns[i].first - variables->list);
         struct setting *variable = &variables->list[index];

@@ -159,8 +159,7 @@ static bool clashes_add(const struct settings *own, const struct settings *other
     return true;
 }
 
-/* Adds to `contested` each property of `lower` that `upper` sets in another spelling. */
-static bool respellings_add(const struct settings *lower, const struct settings *upper,
+bool spring_respellings_add(const struct settings *lower, const struct settings *upper,
                             struct settings *contested)
 {
     struct settings below = {0}, above = {0};
@@ -168,9 +167,10 @@ static bool respellings_add(const struct settings *lower, const struct settings 
               spring_spellings_collect(upper, OVERLAY_NESTED, &above);
 
     for (size_t i = 0; ok && i < below.n; i++) {
-        const struct setting *one = &below.list[i];
-        if (settings_find(&above, one->name, one->name_len) != NULL &&
-            settings_find(upper, one->value, one->value_len) == NULL) {
+        struct setting *one = &below.list[i];
+        const struct setting *rival = settings_find(&above, one->name, one->name_len);
+        if (rival != NULL && settings_find(upper, one->value, one->value_len) == NULL) {
+            one->line = rival->line;
             ok = settings_copy(contested, one) != NULL;
         }
     }
@@ -185,7 +185,7 @@ bool spring_contested_collect(const struct settings *layers, size_t n, struct se
         for (const struct settings *lower = layers; lower < upper && upper->n > 0; lower++) {
             if (!clashes_add(upper, lower, true, contested) ||
                 !clashes_add(lower, upper, false, contested) ||
-                !respellings_add(lower, upper, contested)) {
+                !spring_respellings_add(lower, upper, contested)) {
                 return false;
             }
         }

@@ -41,6 +41,12 @@ size_t spring_name_normalize(const struct setting *setting, char *ret_name);
  * one of them, and a plain value in the other. Spring keeps both, but one document cannot. */
 bool spring_has_clash(const struct settings *lower, const struct settings *upper);
 
+/* Adds to `contested` the entry of such an index for each property of `lower` that `upper` sets only
+ * in another spelling. Its `line` is the index of that setting in `upper`. Returns false if out of
+ * memory. */
+bool spring_respellings_add(const struct settings *lower, const struct settings *upper,
+                            struct settings *contested);
+
 /* Fills the empty list `contested` with the normalized names, sorted, that Spring reads differently
  * from the `n` layers than from their merge into one YAML document. Those are the names that clash,
  * and those that two layers spell differently. Returns false if out of memory. Free `contested`
