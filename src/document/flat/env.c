@@ -371,15 +371,15 @@ static bool assignment_write(const struct settings *settings, const struct setti
 bool syntax_write_env(const struct settings *settings, struct text *out,
                       struct settings_format_error *error)
 {
-    struct syntax_turn *turns = syntax_turns_new(settings, SYNTAX_BY_PLACE);
+    struct syntax_run *runs = syntax_runs_new(settings, SYNTAX_BY_PLACE);
     bool ok = true;
 
-    if (turns == NULL) {
+    if (runs == NULL) {
         return syntax_fail_memory(error);
     }
     for (size_t i = 0; ok && i < settings->n; i++) {
-        ok = assignment_write(settings, turns[i].first, out, error);
+        ok = assignment_write(settings, runs[i].first, out, error);
     }
-    free(turns);
+    free(runs);
     return ok;
 }

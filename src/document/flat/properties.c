@@ -253,16 +253,16 @@ static bool has_documents(const struct settings *settings)
 bool syntax_write_properties(const struct settings *settings, struct text *out,
                              struct settings_format_error *error)
 {
-    struct syntax_turn *turns = syntax_turns_new(settings, SYNTAX_BY_DOCUMENT);
+    struct syntax_run *runs = syntax_runs_new(settings, SYNTAX_BY_DOCUMENT);
     const bool splits = has_documents(settings);
 
-    if (turns == NULL) {
+    if (runs == NULL) {
         return syntax_fail_memory(error);
     }
     for (size_t i = 0; i < settings->n; i++) {
-        const struct setting *setting = turns[i].first;
+        const struct setting *setting = runs[i].first;
         const size_t skip = splits ? syntax_document_folder_len(setting) : 0;
-        if (splits && i > 0 && turns[i].document != turns[i - 1].document) {
+        if (splits && i > 0 && runs[i].document != runs[i - 1].document) {
             text_add_string(out, "#---\n");
         }
         part_write(out, setting->name + skip, setting->name_len - skip, "\\ =:#!");
@@ -270,6 +270,6 @@ bool syntax_write_properties(const struct settings *settings, struct text *out,
         part_write(out, setting->value, setting->value_len, "\\");
         text_add(out, "\n", 1);
     }
-    free(turns);
+    free(runs);
     return true;
 }

@@ -159,9 +159,9 @@ void syntax_document_folder_add(struct text *name, size_t number)
     }
 }
 
-static int by_turn(const void *left, const void *right)
+static int by_run(const void *left, const void *right)
 {
-    const struct syntax_turn *a = left, *b = right;
+    const struct syntax_run *a = left, *b = right;
 
     if (a->document != b->document) {
         return a->document < b->document ? -1 : 1;
@@ -172,29 +172,29 @@ static int by_turn(const void *left, const void *right)
     return (a->first > b->first) - (a->first < b->first);
 }
 
-void syntax_turns_sort(struct syntax_turn *turns, size_t n)
+void syntax_runs_sort(struct syntax_run *runs, size_t n)
 {
-    qsort(turns, n, sizeof(*turns), by_turn);
+    qsort(runs, n, sizeof(*runs), by_run);
 }
 
-struct syntax_turn *syntax_turns_new(const struct settings *settings, enum syntax_order order)
+struct syntax_run *syntax_runs_new(const struct settings *settings, enum syntax_order order)
 {
-    struct syntax_turn *turns = calloc(settings->n + 1, sizeof(*turns));
+    struct syntax_run *runs = calloc(settings->n + 1, sizeof(*runs));
 
-    if (turns == NULL) {
+    if (runs == NULL) {
         return NULL;
     }
     for (size_t i = 0; i < settings->n; i++) {
         const struct setting *one = &settings->list[i];
-        turns[i] = (struct syntax_turn){
+        runs[i] = (struct syntax_run){
             .first = one,
             .n = 1,
             .document = order == SYNTAX_BY_DOCUMENT ? syntax_document_of(one) : 0,
             .rank = order == SYNTAX_BY_PLACE ? one->place : syntax_rank(one),
         };
     }
-    syntax_turns_sort(turns, settings->n);
-    return turns;
+    syntax_runs_sort(runs, settings->n);
+    return runs;
 }
 
 size_t syntax_line_at(const char *text, size_t offset)

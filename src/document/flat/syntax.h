@@ -102,9 +102,9 @@ size_t syntax_document(const char *name, size_t n);
 /* Appends the folder of the document with this number, with its slash. The first has none. */
 void syntax_document_folder_add(struct text *name, size_t number);
 
-/* One entry in the list that a writer sorts to get its order of output. It stands for `n`
+/* A *run* is one entry in the list that a writer sorts to get its order of output. It stands for `n`
  * consecutive settings from `first` on: a single setting, or all that are nested under one name. */
-struct syntax_turn {
+struct syntax_run {
     const struct setting *first;
     size_t n, document;
     uint32_t rank;
@@ -112,7 +112,7 @@ struct syntax_turn {
 
 /* Sorts the entries by the number of their document, then by `rank` (the position in the original
  * file), then by name. */
-void syntax_turns_sort(struct syntax_turn *turns, size_t n);
+void syntax_runs_sort(struct syntax_run *runs, size_t n);
 
 /* The orders of a flat list. Each follows the positions in the original file. */
 enum syntax_order {
@@ -123,7 +123,7 @@ enum syntax_order {
 
 /* Returns one entry for each setting, in this order. The caller frees them. Returns NULL if out of
  * memory. */
-struct syntax_turn *syntax_turns_new(const struct settings *settings, enum syntax_order order);
+struct syntax_run *syntax_runs_new(const struct settings *settings, enum syntax_order order);
 
 /* Returns the setting's sort key for output: its position in the original file. Settings with no
  * recorded position come last. */

@@ -72,23 +72,23 @@ static int by_name(const void *left, const void *right)
     return tree_name_order(left, right);
 }
 
-static void *reservation_take(struct walk *walk, struct tree *room, size_t n, size_t size)
+static void *arena_take(struct walk *walk, struct tree *arena, size_t n, size_t size)
 {
     void *taken = NULL;
 
     if (walk_spend(walk, 1 + n / 4)) {
-        taken = tree_take(room, n * size);
+        taken = tree_take(arena, n * size);
     }
-    if (room->is_out_of_memory) {
+    if (arena->is_out_of_memory) {
         walk_stop_memory(walk);
     }
     return taken;
 }
 
-static bool object_fill(struct walk *walk, struct tree *room, const struct piece *pieces,
+static bool object_fill(struct walk *walk, struct tree *arena, const struct piece *pieces,
                         struct tree_node *object)
 {
-    struct tree_node *members = reservation_take(walk, room, object->n, sizeof(*members));
+    struct tree_node *members = arena_take(walk, arena, object->n, sizeof(*members));
 
     if (members == NULL) {
         return false;
@@ -106,11 +106,11 @@ static bool object_fill(struct walk *walk, struct tree *room, const struct piece
 
 /* Groups the pieces by head and kind, and makes each group one member of `parent`. On entry
  * parent->n is the number of pieces; afterwards it is the number of members. */
-static bool heads_join(struct walk *walk, struct tree *room, struct piece *pieces,
+static bool heads_join(struct walk *walk, struct tree *arena, struct piece *pieces,
                        struct tree_node *parent, size_t depth)
 {
     const size_t n = parent->n;
-    struct tree_node *members = reservation_take(walk, room, n, sizeof(*members));
+    struct tree_node *members = arena_take(walk, arena, n, sizeof(*members));
     bool ok = members != NULL && (depth < TREE_DEPTH_MAX || walk_stop(walk, TREE_TOO_DEEP));
 
     qsort(pieces, n, sizeof(*pieces), by_head);
@@ -133,9 +133,9 @@ static bool heads_join(struct walk *walk, struct tree *room, struct piece *piece
             head_take(&pieces[k], index_length(&pieces[k].rest));
         }
         if (kind == TREE_ARRAY) {
-            ok = heads_join(walk, room, pieces + i, member, depth + 1);
+            ok = heads_join(walk, arena, pieces + i, member, depth + 1);
         } else if (kind == TREE_OBJECT) {
-            ok = object_fill(walk, room, pieces + i, member);
+            ok = object_fill(walk, arena, pieces + i, member);
         }
     }
     return ok;
@@ -193,10 +193,10 @@ static size_t head_length(struct walk *walk, const struct schema *schema,
                : all;
 }
 
-bool nesting_group(struct walk *walk, const struct schema *schema, struct tree *room,
+bool nesting_group(struct walk *walk, const struct schema *schema, struct tree *arena,
                    struct tree_node *object)
 {
-    struct piece *pieces = reservation_take(walk, room, object->n, sizeof(*pieces));
+    struct piece *pieces = arena_take(walk, arena, object->n, sizeof(*pieces));
 
     for (size_t i = 0; pieces != NULL && i < object->n; i++) {
         pieces[i].rest = object->members[i];
@@ -205,19 +205,19 @@ bool nesting_group(struct walk *walk, const struct schema *schema, struct tree *
             return false;
         }
     }
-    return pieces != NULL && heads_join(walk, room, pieces, object, 0);
+    return pieces != NULL && heads_join(walk, arena, pieces, object, 0);
 }
 
 /* Splits a text at its commas into the string elements of `list`, and trims spaces around each
  * element. */
-static bool list_split(struct walk *walk, struct tree *room, const char *at, const char *end,
+static bool list_split(struct walk *walk, struct tree *arena, const char *at, const char *end,
                        struct tree_node *list)
 {
     list->n = at < end;
     for (const char *c = at; c < end; c++) {
         list->n += *c == ',';
     }
-    struct tree_node *items = reservation_take(walk, room, list->n, sizeof(*items));
+    struct tree_node *items = arena_take(walk, arena, list->n, sizeof(*items));
 
     for (size_t i = 0; items != NULL && i < list->n; i++) {
         const char *comma = memchr(at, ',', (size_t)(end - at)),
@@ -236,7 +236,7 @@ static bool list_split(struct walk *walk, struct tree *room, const char *at, con
     return items != NULL;
 }
 
-bool nesting_split(struct walk *walk, const struct schema *schema, struct tree *room,
+bool nesting_split(struct walk *walk, const struct schema *schema, struct tree *arena,
                    struct tree_node *string)
 {
     const struct schema_clause *type = schema_clause_find(schema, KEYWORD_TYPE);
@@ -255,10 +255,10 @@ bool nesting_split(struct walk *walk, const struct schema *schema, struct tree *
     string->also = 0;
     string->kind = n == 0 && (type->types & KEYWORD_KIND(NULL)) != 0 ? TREE_NULL : TREE_ARRAY;
     /* Try JSON first, because `tierkv import` stores a list as a JSON array. */
-    if (n > 0 && *text == '[' && tree_read_json(room, text, n)) {
-        string->members = room->open[0].members;
-        string->n = room->open[0].n;
+    if (n > 0 && *text == '[' && tree_read_json(arena, text, n)) {
+        string->members = arena->open[0].members;
+        string->n = arena->open[0].n;
         return true;
     }
-    return list_split(walk, room, text, text + n, string);
+    return list_split(walk, arena, text, text + n, string);
 }

@@ -6,18 +6,18 @@
 
 #include "document/schema/schema.h"
 
-/* Both functions below change the node in place. They allocate from `room`, an empty tree that the
+/* Both functions below change the node in place. They allocate from `arena`, an empty tree that the
  * caller frees. `walk` is the state of the running validation, and counts its work. They return
  * false if no conversion applies, or if the validation has stopped at a limit. */
 
 /* Groups members such as db.host and db.port into an object db, and urls[0] and urls[1] into an
  * array urls, where the schema expects that. The caller must not rely on the order of the resulting
  * members. */
-bool nesting_group(struct walk *walk, const struct schema *schema, struct tree *room,
+bool nesting_group(struct walk *walk, const struct schema *schema, struct tree *arena,
                    struct tree_node *object);
 /* Converts a string to a list, or an empty string to null, if the schema's `type` allows that but
  * not the string itself. */
-bool nesting_split(struct walk *walk, const struct schema *schema, struct tree *room,
+bool nesting_split(struct walk *walk, const struct schema *schema, struct tree *arena,
                    struct tree_node *string);
 
 #endif

@@ -730,10 +730,10 @@ __attribute__((noinline)) static bool grouped_fits(struct walk *walk, const stru
                                                    const struct schema_clause *clause,
                                                    const struct walk_spot *spot)
 {
-    struct tree room = {.fault = walk->tree->fault};
+    struct tree arena = {.fault = walk->tree->fault};
     struct tree_node object = *spot->node;
     const bool is_dotted = walk->is_dotted;
-    bool result = nesting_group(walk, schema, &room, &object);
+    bool result = nesting_group(walk, schema, &arena, &object);
 
     walk->is_dotted = true;
     for (; result && clause != NULL && schema_clause_is_about_members(clause);
@@ -741,7 +741,7 @@ __attribute__((noinline)) static bool grouped_fits(struct walk *walk, const stru
         result = clause_fits(walk, schema, clause, &(struct walk_spot){&object, spot->parent});
     }
     walk->is_dotted = is_dotted;
-    tree_free(&room);
+    tree_free(&arena);
     return result;
 }
 
@@ -751,15 +751,15 @@ __attribute__((noinline)) static bool grouped_fits(struct walk *walk, const stru
 __attribute__((noinline)) static bool check_as_list(struct walk *walk, const struct schema *schema,
                                                     const struct walk_spot *spot, bool *ret_fits)
 {
-    struct tree room = {.fault = &(struct document_fault){0}};
+    struct tree arena = {.fault = &(struct document_fault){0}};
     struct tree_node value = *spot->node;
-    const bool is_split = nesting_split(walk, schema, &room, &value);
+    const bool is_split = nesting_split(walk, schema, &arena, &value);
 
     if (is_split) {
         walk->guesses++;
         *ret_fits = fits(walk, schema, &(struct walk_spot){&value, spot->parent});
     }
-    tree_free(&room);
+    tree_free(&arena);
     return is_split;
 }
 

@@ -347,7 +347,7 @@ static bool array_write(const struct writer *writer, const struct setting *setti
     return node != NULL;
 }
 
-bool nested_has_room_for_quoting(const struct setting *setting)
+bool nested_has_bits_for_quoting(const struct setting *setting)
 {
     uint32_t next_bit = SETTING_NAME;
 
@@ -370,7 +370,7 @@ bool nested_has_room_for_quoting(const struct setting *setting)
 /* Whether the shape has `bit`, and it stands for a quoting and not for a part of the name. */
 static bool has_quoting(const struct setting *setting, uint32_t bit)
 {
-    return (setting->shape & bit) != 0 && nested_has_room_for_quoting(setting);
+    return (setting->shape & bit) != 0 && nested_has_bits_for_quoting(setting);
 }
 
 static enum quoting value_quoting(const struct setting *setting)
@@ -493,74 +493,74 @@ static size_t name_end(const struct setting *setting, size_t folder_len, size_t 
 }
 
 /* Lets a folder replace an empty value ({}, [] or null) of the same name in the output order. The
- * folder is the last of the `n` entries in `turns`, the list of the children of its parent. Its
+ * folder is the last of the `n` entries in `runs`, the list of the children of its parent. Its
  * name ends at offset `end`. Returns whether there was such a value. The caller then drops the last
  * entry. */
-static bool replace_empty_value(const struct writer *writer, struct syntax_turn *turns, size_t n,
+static bool replace_empty_value(const struct writer *writer, struct syntax_run *runs, size_t n,
                                 size_t end)
 {
-    struct syntax_turn folder = turns[n - 1];
+    struct syntax_run folder = runs[n - 1];
     const struct setting *value = settings_find(writer->settings, folder.first->name, end);
 
     if (value == NULL || !nested_is_vacant(value)) {
         return false;
     }
     for (size_t i = n - 1; i-- > 0;) {
-        if (turns[i].first == value) {
-            folder.rank = turns[i].rank < folder.rank ? turns[i].rank : folder.rank;
-            turns[i] = folder;
+        if (runs[i].first == value) {
+            folder.rank = runs[i].rank < folder.rank ? runs[i].rank : folder.rank;
+            runs[i] = folder;
             return true;
         }
     }
     return false;
 }
 
-/* Fills `turns` with one entry (a "turn") for each direct child of the folder, in output order. A
+/* Fills `runs` with one entry (a "run") for each direct child of the folder, in output order. A
  * child is one setting, or a subfolder with all its settings. Returns the number of entries. */
-static size_t list_children(const struct writer *writer, const struct syntax_turn *folder,
-                            size_t folder_len, size_t level, struct syntax_turn *turns)
+static size_t list_children(const struct writer *writer, const struct syntax_run *folder,
+                            size_t folder_len, size_t level, struct syntax_run *runs)
 {
     size_t n = 0;
 
     for (const struct setting *at = folder->first, *last = at + folder->n; at < last;) {
         const size_t end = name_end(at, folder_len, level);
         const bool is_folder = end < at->name_len;
-        struct syntax_turn *turn = &turns[n++];
-        *turn = (struct syntax_turn){.first = at, .rank = UINT32_MAX};
+        struct syntax_run *run = &runs[n++];
+        *run = (struct syntax_run){.first = at, .rank = UINT32_MAX};
         if (writer->is_yaml && is_folder && folder_len == 0) {
-            turn->document = syntax_document(at->name, end);
+            run->document = syntax_document(at->name, end);
         }
         do {
-            turn->rank = syntax_rank(at) < turn->rank ? syntax_rank(at) : turn->rank;
-            turn->n++;
+            run->rank = syntax_rank(at) < run->rank ? syntax_rank(at) : run->rank;
+            run->n++;
             at++;
         } while (is_folder && at < last && at->name_len > end &&
-                 memcmp(at->name, turn->first->name, end + 1) == 0);
-        if (is_folder && replace_empty_value(writer, turns, n, end)) {
+                 memcmp(at->name, run->first->name, end + 1) == 0);
+        if (is_folder && replace_empty_value(writer, runs, n, end)) {
             n--;
         }
     }
-    syntax_turns_sort(turns, n);
+    syntax_runs_sort(runs, n);
     return n;
 }
 
-static bool folder_write(const struct writer *writer, const struct syntax_turn *folder,
+static bool folder_write(const struct writer *writer, const struct syntax_run *folder,
                          size_t folder_len, size_t level);
 
-static bool has_bare_names(const struct syntax_turn *turn)
+static bool has_bare_names(const struct syntax_run *run)
 {
-    for (size_t i = 0; i < turn->n; i++) {
-        if ((turn->first[i].shape & SETTING_BARE_NAMES) != 0) {
+    for (size_t i = 0; i < run->n; i++) {
+        if ((run->first[i].shape & SETTING_BARE_NAMES) != 0) {
             return true;
         }
     }
     return false;
 }
 
-static enum quoting name_quoting(const struct syntax_turn *turn, const char *name, size_t n)
+static enum quoting name_quoting(const struct syntax_run *run, const char *name, size_t n)
 {
-    for (size_t i = 0; i < turn->n && bare_text_has_name_placeholder(name, n); i++) {
-        if (has_quoting(&turn->first[i], SETTING_SINGLE_NAMES)) {
+    for (size_t i = 0; i < run->n && bare_text_has_name_placeholder(name, n); i++) {
+        if (has_quoting(&run->first[i], SETTING_SINGLE_NAMES)) {
             return QUOTING_SINGLE;
         }
     }
@@ -568,27 +568,27 @@ static enum quoting name_quoting(const struct syntax_turn *turn, const char *nam
 }
 
 /* Writes one child of a folder: a name with its value, a subfolder, or a further YAML document. */
-static bool write_child(const struct writer *writer, const struct syntax_turn *turn,
+static bool write_child(const struct writer *writer, const struct syntax_run *run,
                         size_t folder_len, size_t level)
 {
-    const struct setting *first = turn->first;
+    const struct setting *first = run->first;
     const size_t end = name_end(first, folder_len, level), n = end - folder_len;
     const char *name = first->name + folder_len;
     const struct setting *value = settings_find(writer->settings, first->name, end);
     bool is_bare = value != NULL && decode_name_bits(value, folder_len);
 
-    if (turn->document != 0) {
+    if (run->document != 0) {
         line_begin(writer, level);
         text_add_string(writer->out, "---");
-        return folder_write(writer, turn, end + 1, level);
+        return folder_write(writer, run, end + 1, level);
     }
-    for (size_t i = 0; i < turn->n && !is_bare; i++) {
+    for (size_t i = 0; i < run->n && !is_bare; i++) {
         is_bare = decode_name_bits(&first[i], folder_len);
     }
     name_write(writer, name, n, level,
                (is_bare && format_hint_is_typed(name, n)) ||
-                   (bare_text_is_active_name(name, n) && has_bare_names(turn)),
-               name_quoting(turn, name, n));
+                   (bare_text_is_active_name(name, n) && has_bare_names(run)),
+               name_quoting(run, name, n));
     if (end == first->name_len) {
         value_write(writer, first, level);
         return true;
@@ -598,32 +598,32 @@ static bool write_child(const struct writer *writer, const struct syntax_turn *t
             writer->error, value,
             "it has both a value and keys below it; the format properties can hold that");
     }
-    return folder_write(writer, turn, end + 1, level + 1);
+    return folder_write(writer, run, end + 1, level + 1);
 }
 
 /* Writes a folder as one object. A folder is a range of settings whose names share their first
  * `folder_len` bytes. */
-static bool folder_write(const struct writer *writer, const struct syntax_turn *folder,
+static bool folder_write(const struct writer *writer, const struct syntax_run *folder,
                          size_t folder_len, size_t level)
 {
-    struct syntax_turn *turns = calloc(folder->n, sizeof(*turns));
+    struct syntax_run *runs = calloc(folder->n, sizeof(*runs));
     bool ok = true;
 
-    if (turns == NULL) {
+    if (runs == NULL) {
         return syntax_fail_memory(writer->error);
     }
-    const size_t n = list_children(writer, folder, folder_len, level, turns);
+    const size_t n = list_children(writer, folder, folder_len, level, runs);
     for (size_t i = 0; ok && i < n; i++) {
         if (!writer->is_yaml) {
             text_add_string(writer->out, i > 0 ? "," : level > 1 ? " {" : "{");
         }
-        ok = write_child(writer, &turns[i], folder_len, level);
+        ok = write_child(writer, &runs[i], folder_len, level);
     }
     if (!writer->is_yaml) {
         line_begin(writer, level - 1);
         text_add_string(writer->out, "}");
     }
-    free(turns);
+    free(runs);
     return ok;
 }
 
@@ -657,8 +657,7 @@ static bool file_write(const struct settings *settings, bool is_yaml, struct tex
     if (!slashes_mark(settings, &marked)) {
         ok = syntax_fail_memory(error);
     } else if (marked.n > 0) {
-        ok =
-            folder_write(&writer, &(struct syntax_turn){.first = marked.list, .n = marked.n}, 0, 1);
+        ok = folder_write(&writer, &(struct syntax_run){.first = marked.list, .n = marked.n}, 0, 1);
     }
 
     text_add_string(out, marked.n == 0 ? "{}\n" : "\n");

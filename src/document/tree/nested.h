@@ -35,7 +35,7 @@ bool nested_opens_level(const struct setting *setting, size_t offset);
  * one. An export joins these names into one. */
 bool nested_loses_level(const struct setting *setting);
 /* Returns whether the bits that describe the setting's name stay below SETTING_SINGLE_NAMES. */
-bool nested_has_room_for_quoting(const struct setting *setting);
+bool nested_has_bits_for_quoting(const struct setting *setting);
 /* Sets the value's type for JSON and YAML output: a string if `is_string`, and otherwise unquoted.
  */
 void document_type_set(struct setting *setting, bool is_string);

@@ -89,7 +89,7 @@ static uint32_t value_quoting(const struct tree_node *value)
 }
 
 /* Returns the reason why an export would change the setting's meaning, or else NULL. The setting's flags record the slashes and types of the nested names that lead to it.
- * `has_all_bits` is false if they had no room for the outer names. `names` is as in struct path. */
+ * `has_all_bits` is false if they had no bits left for the outer names. `names` is as in struct path. */
 static const char *loss_find(const struct setting *setting, const struct tree_node *value,
                              bool has_all_bits, uint32_t names)
 {
@@ -101,7 +101,7 @@ static const char *loss_find(const struct setting *setting, const struct tree_no
                "file as one value: tierkv put KEY < FILE";
     }
     if (((names & SETTING_SINGLE_NAMES) != 0 || value_quoting(value) != 0) &&
-        !nested_has_room_for_quoting(setting)) {
+        !nested_has_bits_for_quoting(setting)) {
         return "is nested too deeply to keep the quotes of a placeholder; store the file as one "
                "value: tierkv put KEY < FILE";
     }

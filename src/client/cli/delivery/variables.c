@@ -230,18 +230,18 @@ static void assign_position(struct settings *variables, const struct setting *fo
  * expand a variable that is already set, and that variable may come from a later layer. */
 static int references_order(struct settings *variables)
 {
-    struct syntax_turn *turns = syntax_turns_new(variables, SYNTAX_BY_PLACE);
+    struct syntax_run *runs = syntax_runs_new(variables, SYNTAX_BY_PLACE);
     uint32_t last = 0;
-    if (turns == NULL) {
+    if (runs == NULL) {
         return cli_no_memory();
     }
     for (size_t i = 0; i < variables->n; i++) {
         variables->list[i].place = 0;
     }
     for (size_t i = 0; i < variables->n; i++) {
-        assign_position(variables, turns[i].first, &last, 0);
+        assign_position(variables, runs[i].first, &last, 0);
     }
-    free(turns);
+    free(runs);
     return CLI_OK;
 }
 

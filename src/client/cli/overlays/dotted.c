@@ -124,17 +124,17 @@ bool dotted_make(const struct settings *settings, struct settings *dotted,
                  struct settings_format_error *ret_error)
 {
     struct dotter dotter = {.dotted = dotted, .error = ret_error};
-    struct syntax_turn *turns = syntax_turns_new(settings, SYNTAX_BY_RANK);
+    struct syntax_run *runs = syntax_runs_new(settings, SYNTAX_BY_RANK);
     bool ok = true;
 
-    if (turns == NULL) {
+    if (runs == NULL) {
         return syntax_fail_memory(ret_error);
     }
     for (size_t i = 0; ok && i < settings->n; i++) {
-        dotter.source = (size_t)(turns[i].first - settings->list);
-        ok = setting_add(&dotter, turns[i].first);
+        dotter.source = (size_t)(runs[i].first - settings->list);
+        ok = setting_add(&dotter, runs[i].first);
     }
-    free(turns);
+    free(runs);
     free(dotter.name.bytes);
     if (!ok) {
         return false;

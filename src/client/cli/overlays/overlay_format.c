@@ -169,14 +169,14 @@ bool overlay_format_is_json(const char *text, size_t n, bool *ret_is_nested,
 {
     struct body_range value;
     struct body_error error;
-    char *room = malloc(n + 1);
+    char *buffer = malloc(n + 1);
 
-    if (room == NULL) {
+    if (buffer == NULL) {
         return syntax_fail_memory(ret_error);
     }
     const bool is_json =
-        body_document_read((struct body_range){text, text + n}, room, &value, &error);
-    free(room);
+        body_document_read((struct body_range){text, text + n}, buffer, &value, &error);
+    free(buffer);
     *ret_is_nested = is_json && (*value.at == '{' || *value.at == '[');
     return is_json || syntax_fail(ret_error, 0, "%s", error.message);
 }

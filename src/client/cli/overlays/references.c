@@ -153,19 +153,19 @@ static bool variable_expand(struct expander *expander, struct setting *variable)
 bool references_expand(struct settings *variables, size_t value_bytes_max,
                        struct settings_format_error *ret_error)
 {
-    struct syntax_turn *turns = syntax_turns_new(variables, SYNTAX_BY_PLACE);
+    struct syntax_run *runs = syntax_runs_new(variables, SYNTAX_BY_PLACE);
     struct expander expander = {.variables = variables,
                                 .is_set = calloc(variables->n + 1, sizeof(bool)),
                                 .value_bytes_max = value_bytes_max,
                                 .error = ret_error};
     bool ok = true;
 
-    if (turns == NULL || expander.is_set == NULL) {
+    if (runs == NULL || expander.is_set == NULL) {
         ok = syntax_fail_memory(ret_error);
         goto done;
     }
     for (size_t i = 0; ok && i < variables->n; i++) {
-        const size_t index = (size_t)(turns[i].first - variables->list);
+        const size_t index = (size_t)(runs[i].first - variables->list);
         struct setting *variable = &variables->list[index];
         if (settings_format_has_references(variable)) {
             ok = variable_expand(&expander, variable);
@@ -176,6 +176,6 @@ bool references_expand(struct settings *variables, size_t value_bytes_max,
 done:
     free(expander.out.bytes);
     free(expander.is_set);
-    free(turns);
+    free(runs);
     return ok;
 }

@@ -18,7 +18,7 @@ bool spring_is_condition(const struct setting *setting, bool is_nested)
 }
 
 /* Writes the first `n` bytes of a name in lower case, without dashes and underscores, and with one
- * dot between its levels. `out` needs room for n + 1 bytes. Returns the new length. */
+ * dot between its levels. `out` must hold n + 1 bytes. Returns the new length. */
 static size_t name_normalize(const char *name, size_t n, char *out)
 {
     size_t length = 0;

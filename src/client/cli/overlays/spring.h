@@ -34,7 +34,7 @@ bool spring_spellings_collect(const struct settings *settings, enum overlay_kind
                               struct settings *spellings);
 
 /* Writes the name of the setting's entry in such an index, with a dot between its levels. `ret_name`
- * needs room for name_len + 1 bytes. Returns the length. */
+ * must hold name_len + 1 bytes. Returns the length. */
 size_t spring_name_normalize(const struct setting *setting, char *ret_name);
 
 /* Whether merging `upper` into `lower` as YAML would lose a property, because a name is a map in
