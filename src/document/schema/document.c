@@ -1,5 +1,5 @@
-/* The entry points for checking a value against a format and a JSON Schema. See document.h. Each format
- * has its own parser, and all parsers build the same kind of tree. */
+/* The entry points for checking a value against a format and a JSON Schema. See document.h. The
+ * parsers are those of document/tree. */
 #include "document/schema/document.h"
 
 #include "document/schema/schema.h"

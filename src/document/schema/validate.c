@@ -17,14 +17,14 @@
  */
 #include "document/schema/nesting.h"
 #include "document/schema/shorthand.h"
+#include "document/schema/violation.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
-#define SHOWN_BYTES_MAX 100
-/* Expands to the two arguments of "%.*s", and limits the text to SHOWN_BYTES_MAX bytes. */
-#define SHOWN(text, n) (int)((n) < SHOWN_BYTES_MAX ? (n) : SHOWN_BYTES_MAX), (text)
+/* Expands to the two arguments of "%.*s", and limits the text to VIOLATION_SHOWN_BYTES_MAX bytes. */
+#define SHOWN(text, n)                                                                             \
+    (int)((n) < VIOLATION_SHOWN_BYTES_MAX ? (n) : VIOLATION_SHOWN_BYTES_MAX), (text)
 
 /* The amount that a placeholder adds to walk->guesses, by which oneOf prefers the branch with the
  * fewest guesses. It exceeds the number of values in any document, so one placeholder outweighs all
@@ -81,114 +81,6 @@ static bool is_partial(const struct walk *walk, const struct walk_spot *spot)
     return spot == NULL;
 }
 
-/* Returns a hint to append to the error message about a string, or "". The hint names a cause that
- * is easy to overlook, such as a trailing newline. */
-static const char *remark_on(const struct walk *walk, const struct tree_node *node)
-{
-    if (walk->n_trials > 0 || node->kind != TREE_STRING || node->n == 0) {
-        return "";
-    }
-    if (isspace((unsigned char)node->text[node->n - 1])) {
-        return "; the value ends with white space, such as a newline";
-    }
-    return walk->tree->syntax == DOCUMENT_JSON || memmem(node->text, node->n, "${", 2) == NULL ? ""
-           : node->is_text ? "; its ${...} is plain text here, as in single quotes"
-                           : "; the value has a reference ${...}, which the check cannot expand";
-}
-
-/* Reports that the value has none of the allowed `types`, and returns false. Not inlined, to keep
- * its buffer out of the stack frames of the recursion. */
-__attribute__((noinline)) static bool type_fail(struct walk *walk, unsigned types,
-                                                const struct walk_spot *spot)
-{
-    char names[96] = "";
-
-    for (size_t i = 0, n = 0; walk->n_trials == 0 && types >> i != 0; i++) {
-        if ((types >> i & 1) != 0) {
-            n += (size_t)snprintf(names + n, sizeof(names) - n, "%s%s", n > 0 ? " or " : "",
-                                  keyword_type_names[i]);
-        }
-    }
-    walk_fail(walk, spot, "must have the type %s, not %s%s", names,
-              keyword_type_names[spot->node->kind], remark_on(walk, spot->node));
-    walk->miss.kind = WALK_MISS_TYPE;
-    walk->miss.types = types;
-    return false;
-}
-
-/* Returns the values that a `const` or `enum` clause allows, and their number in *ret_n. */
-static const struct tree_node *constants_of(const struct schema_clause *clause, size_t *ret_n)
-{
-    *ret_n = clause->keyword == KEYWORD_ENUM ? clause->value->n : 1;
-    return clause->keyword == KEYWORD_ENUM ? clause->value->members : clause->value;
-}
-
-/* If the node is an array or object, and no value of the `const` or `enum` clause has that type,
- * returns the set of the types that these values have. Otherwise returns 0. */
-static unsigned other_types(struct walk *walk, const struct schema_clause *clause,
-                            const struct tree_node *node)
-{
-    size_t n;
-    const struct tree_node *values = constants_of(clause, &n);
-    unsigned types = 0;
-
-    if (node->kind < TREE_ARRAY || !walk_spend(walk, n / WALK_STEP_BYTES)) {
-        return 0;
-    }
-    for (size_t i = 0; i < n; i++) {
-        types |= 1U << values[i].kind;
-    }
-    return (types >> node->kind & 1) == 0 ? types : 0;
-}
-
-/* Returns the text that stands for a value in an error message. Returns NULL for a string or a
- * number, which is shown with its own text. */
-static const char *fixed_text_of(const struct tree_node *value)
-{
-    switch (value->kind) {
-    case TREE_NULL:
-        return "null";
-    case TREE_BOOLEAN:
-        return tree_is_true(value) ? "true" : "false";
-    case TREE_ARRAY:
-        return "[...]";
-    case TREE_OBJECT:
-        return "{...}";
-    default:
-        return NULL;
-    }
-}
-
-/* Reports a violation of `const` or `enum`, and returns false. The message lists as many allowed
- * values as fit in SHOWN_BYTES_MAX. Not inlined, to keep its buffer out of the stack frames of the
- * recursion. */
-__attribute__((noinline)) static bool constant_fail(struct walk *walk,
-                                                    const struct schema_clause *clause,
-                                                    const struct walk_spot *spot,
-                                                    const char *message)
-{
-    char list[SHOWN_BYTES_MAX + sizeof(", ...")] = "";
-    size_t n_values;
-    const struct tree_node *values = constants_of(clause, &n_values);
-
-    for (size_t i = 0, n = 0; walk->n_trials == 0 && i < n_values; i++) {
-        const struct tree_node *value = &values[i];
-        const char *quote = value->kind == TREE_STRING ? "\"" : "", *comma = i > 0 ? "," : ":";
-        const char *word = fixed_text_of(value);
-        const size_t len = word != NULL ? strlen(word) : value->n;
-        if (n + len + strlen(", \"\"") > SHOWN_BYTES_MAX) {
-            snprintf(list + n, sizeof(list) - n, "%s ...", comma);
-            break;
-        }
-        n += (size_t)snprintf(list + n, sizeof(list) - n, "%s %s%.*s%s", comma, quote, (int)len,
-                              word != NULL ? word : value->text, quote);
-    }
-    walk_fail(walk, spot, "%s%s%s", message, list, remark_on(walk, spot->node));
-    walk->miss.types = other_types(walk, clause, spot->node);
-    walk->miss.kind = walk->miss.types != 0 ? WALK_MISS_TYPE : WALK_MISS_CONSTANT;
-    return false;
-}
-
 static bool type_fits(struct walk *walk, unsigned types, const struct walk_spot *spot)
 {
     const struct tree_node *node = spot->node;
@@ -203,7 +95,7 @@ static bool type_fits(struct walk *walk, unsigned types, const struct walk_spot 
             return true;
         }
     }
-    return type_fail(walk, types, spot);
+    return violation_of_type(walk, types, spot);
 }
 
 static bool enum_fits(struct walk *walk, const struct schema_clause *clause,
@@ -218,7 +110,7 @@ static bool enum_fits(struct walk *walk, const struct schema_clause *clause,
         low = order > 0 ? middle + 1 : low;
         high = order < 0 ? middle : high;
     }
-    return constant_fail(walk, clause, spot, "must be one of the values of enum");
+    return violation_of_constant(walk, clause, spot, "must be one of the values of enum");
 }
 
 static bool number_fits(struct walk *walk, const struct schema_clause *clause,
@@ -537,7 +429,7 @@ static bool choice_fail(struct walk *walk, const struct schema_clause *clause,
     char *message = walk->tree->fault->message;
 
     if (closest == NULL) {
-        type_fail(walk, miss.types, spot);
+        violation_of_type(walk, miss.types, spot);
     } else if (walk->n_trials == 0) {
         (void)fits(walk, closest, spot);
     }
@@ -614,7 +506,7 @@ static bool clause_fits(struct walk *walk, const struct schema *schema,
         return type_fits(walk, clause->types, spot);
     case KEYWORD_CONST:
         return walk_order(walk, spot->node, clause->value) == 0 ||
-               constant_fail(walk, clause, spot, "must equal the value of const");
+               violation_of_constant(walk, clause, spot, "must equal the value of const");
     case KEYWORD_ENUM:
         return enum_fits(walk, clause, spot);
     case KEYWORD_MINIMUM ... KEYWORD_MULTIPLE_OF:
@@ -630,7 +522,8 @@ static bool clause_fits(struct walk *walk, const struct schema *schema,
     case KEYWORD_PATTERN:
         return pattern_matches(clause->patterns[0], walk, spot->node->text, spot->node->n) ||
                walk_fail(walk, spot, "must match the pattern %.*s%s",
-                         SHOWN(clause->value->text, clause->value->n), remark_on(walk, spot->node));
+                         SHOWN(clause->value->text, clause->value->n),
+                         violation_remark(walk, spot->node));
     case KEYWORD_ITEMS:
     case KEYWORD_ADDITIONAL_ITEMS:
         return items_fit(walk, schema, clause, spot);
@@ -771,7 +664,7 @@ static bool needs_whole(struct walk *walk, const struct schema_clause *clause,
     const enum keyword keyword = clause->keyword;
 
     if (keyword == KEYWORD_CONST || keyword == KEYWORD_ENUM) {
-        return other_types(walk, clause, part) == 0;
+        return violation_other_types(walk, clause, part) == 0;
     }
     return keyword == KEYWORD_MIN_ITEMS || keyword == KEYWORD_CONTAINS ||
            keyword == KEYWORD_MIN_PROPERTIES || keyword == KEYWORD_NOT || keyword == KEYWORD_IF;
