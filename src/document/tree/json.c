@@ -310,21 +310,22 @@ static bool grammar_check(const struct reader *reader)
     const size_t n = (size_t)(reader->end - reader->begin);
     char message[BODY_FAULT_MESSAGE_BYTES];
     enum body_fault fault;
-    size_t offset = 0;
-
-    while (offset < n && strchr(" \t\r\n", reader->begin[offset]) != NULL) {
-        offset++;
-    }
-    if (offset == n) {
-        return fail_at(reader, 0, "the document is empty");
-    }
+    size_t offset;
     char *buffer = tree_take(reader->tree, n);
+
     if (buffer == NULL) {
         return false;
     }
     if (body_value_check((struct body_range){reader->begin, reader->end}, buffer, &offset,
                          &fault)) {
         return true;
+    }
+    size_t n_blanks = 0;
+    while (n_blanks < n && strchr(" \t\r\n", reader->begin[n_blanks]) != NULL) {
+        n_blanks++;
+    }
+    if (n_blanks == n) {
+        return fail_at(reader, 0, "the document is empty");
     }
     if (fault == BODY_FAULT_DEPTH && offset < n) {
         return tree_fail(reader->tree, 0, 0, TREE_TOO_DEEP);
