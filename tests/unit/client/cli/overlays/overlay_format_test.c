@@ -201,6 +201,7 @@ TEST(a_merge_is_shallow_and_yields_to_own_and_earlier_names)
     reads("yaml", "a: &a {x: 1, y: {p: 1}}\nb: {y: {q: 2}, <<: [*a, {x: 3, z: 3}]}",
           "a/x=1|a/y/p=1|b/x=1|b/y/q=2|b/z=3|");
     reads("yaml", "a: [{<<: {x: 1}, x: 2}]\n'<<': 1", "<<=1|a=[{\"x\":2}]|");
+    reads("yaml", "a: [{<<: {z: 1, x: 1}, w: 3, z: 2}]", "a=[{\"z\":2,\"x\":1,\"w\":3}]|");
     reads("yaml", "a: &x 1\nb: &x 2\nc: *x", "a=1|b=2|c=2|");
     refuses("yaml", "<<: 1", 1, "takes a mapping");
     refuses("yaml", "<<: {}\n<<: {}", 2, "duplicate merge key");
@@ -234,6 +235,24 @@ TEST(expansion_and_depth_are_limited)
     memset(file, '[', sizeof(file));
     refuses_bytes("json", file, sizeof(file), 1, "levels");
     refuses_bytes("yaml", file, sizeof(file), 1, "levels");
+}
+
+TEST(a_long_name_counts_for_each_key_below_it)
+{
+    struct text file = {0};
+    char member[32];
+
+    text_add_string(&file, "{\"");
+    for (int i = 0; i < 100000; i++) {
+        text_add_string(&file, "n");
+    }
+    text_add_string(&file, "\": {\"a\": 1");
+    for (int i = 0; i < 1000; i++) {
+        text_add(&file, member, (size_t)sprintf(member, ",\"%d\": 1", i));
+    }
+    text_add_string(&file, "}}");
+    refuses_bytes("json", file.bytes, file.n, 1, "expand beyond");
+    free(file.bytes);
 }
 
 TEST(json_may_have_as_many_names_as_other_files)
@@ -287,6 +306,7 @@ TEST(the_count_of_names_lets_the_largest_file_pass)
     assert_false(names_fit("properties", "b=\xe9\rc\r", "a\n", n, ""));
     assert_true(names_fit("json", "{\"b\":{\"c\":[{\"d\":1},2]},", "\"a\":1,", n, "}"));
     assert_true(names_fit("yaml", "b:\n  c: [{d: 1}, 2]\n---\n", "a:\n", n, ""));
+    assert_false(names_fit("yaml", "b: &b {c: 1}\n<<: *b\n", "a:\n", n, ""));
 }
 
 TEST(writers_quote_what_other_readers_would_change)
