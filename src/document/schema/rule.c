@@ -364,7 +364,7 @@ static enum claim classify_key(const struct document_rule *rule, const struct do
     struct tree_node path;
     const bool is_for_files = *rule->suffix != '\0', has_hint = document_key_has_hint(key);
 
-    if (key->is_field && has_hint && rule->schema != NULL && path_find(rule, key, &path)) {
+    if (key->is_field && has_hint && rule->schema != NULL && rule_field_path(rule, key, &path)) {
         return CLAIM_HINT;
     }
     if (rule->schema == NULL || (is_for_files && has_suffix(rule, key)) ||
