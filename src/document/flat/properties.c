@@ -219,17 +219,6 @@ static void part_write(struct text *out, const char *bytes, size_t n, const char
     }
 }
 
-size_t syntax_document_of(const struct setting *setting)
-{
-    const size_t n = strcspn(setting->name, "/");
-    return n + 1 < setting->name_len ? syntax_document(setting->name, n) : 0;
-}
-
-size_t syntax_document_folder_len(const struct setting *setting)
-{
-    return syntax_document_of(setting) != 0 ? strcspn(setting->name, "/") + 1 : 0;
-}
-
 /* Returns whether the settings are written as several documents with a line "#---" between them. They
  * are if settings->is_for_spring is set, or if any setting is one with which Spring activates a
  * document, such as spring.config.activate.on-profile. */

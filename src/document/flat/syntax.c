@@ -149,6 +149,17 @@ size_t syntax_document(const char *name, size_t n)
     return number > 1 ? number : 0;
 }
 
+size_t syntax_document_of(const struct setting *setting)
+{
+    const size_t n = strcspn(setting->name, "/");
+    return n + 1 < setting->name_len ? syntax_document(setting->name, n) : 0;
+}
+
+size_t syntax_document_folder_len(const struct setting *setting)
+{
+    return syntax_document_of(setting) != 0 ? strcspn(setting->name, "/") + 1 : 0;
+}
+
 void syntax_document_folder_add(struct text *name, size_t number)
 {
     char folder[32];
