@@ -3,8 +3,8 @@
 
 #include "api/consul/answer.h"
 #include "base/duration.h"
+#include "document/json/text.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -73,25 +73,12 @@ h2o_iovec_t query_value(h2o_req_t *req, const char *name)
     return query_next(req, name, &(size_t){0});
 }
 
-static bool digits_read(const char *text, uint64_t *ret_number)
-{
-    uint64_t number;
-
-    errno = 0;
-    number = strtoull(text, NULL, 10);
-    if (*text == '\0' || text[strspn(text, "0123456789")] != '\0' || errno != 0) {
-        return false;
-    }
-    *ret_number = number;
-    return true;
-}
-
 bool query_number(h2o_req_t *req, struct loop *loop, const char *name, uint64_t *ret_number)
 {
     h2o_iovec_t value = query_value(req, name);
     char text[160];
 
-    if (value.base == NULL || digits_read(value.base, ret_number)) {
+    if (value.base == NULL || json_number_read(value.base, value.len, ret_number)) {
         return true;
     }
     snprintf(text, sizeof(text), "Invalid %s: parsing \"%.64s\": invalid syntax", name, value.base);
@@ -121,7 +108,7 @@ static bool index_read(h2o_req_t *req, struct loop *loop, uint64_t *ret_index)
     h2o_iovec_t value = query_value(req, "index");
 
     if (value.len == 0 || h2o_memis(value.base, value.len, H2O_STRLIT("-1")) ||
-        digits_read(value.base, ret_index)) {
+        json_number_read(value.base, value.len, ret_index)) {
         return true;
     }
     answer_text(req, loop, 400, "Invalid index");

@@ -11,6 +11,7 @@
 
 #include "api/native/call.h"
 #include "api/native/keys.h"
+#include "document/json/text.h"
 #include "document/json/writer.h"
 #include "front/http/fields.h"
 #include "front/http/respond.h"
@@ -24,20 +25,6 @@
 #define KEYS_MAX 1000
 
 /* ---- Lease ids ---- */
-
-uint64_t lease_id_read(const char *text, size_t n)
-{
-    uint64_t id = 0;
-
-    for (size_t i = 0; i < n; i++) {
-        uint64_t digit = (uint64_t)(text[i] - '0');
-        if (digit > 9 || id > (UINT64_MAX - digit) / 10) {
-            return 0;
-        }
-        id = 10 * id + digit;
-    }
-    return id;
-}
 
 void lease_id_print(uint64_t id, char ret_text[LEASE_ID_BYTES])
 {
@@ -134,8 +121,8 @@ void lease_grant_endpoint(const struct write_request *write)
 static struct runner *runner_for(h2o_req_t *req, struct loop *loop, h2o_iovec_t path,
                                  uint64_t *ret_id)
 {
-    *ret_id = lease_id_read(path.base, path.len);
-    if (*ret_id == 0) {
+    /* Values from 2^63 on stand for etcd's negative ids. */
+    if (!json_number_read(path.base, path.len, ret_id) || *ret_id == 0) {
         respond_error(req, loop, 400, "invalid_lease", "a lease has a number from 1 to 2^63-1",
                       RESPOND_OUTCOME_NOT_APPLIED);
         return NULL;

@@ -20,9 +20,6 @@ void lease_look_endpoint(h2o_req_t *req, struct loop *loop, const char *path, si
 #define LEASE_TTL_MS_MAX (366 * UINT64_C(86400000))
 #define LEASE_ID_BYTES   24 /* Buffer size for a lease id in decimal, with the NUL */
 
-/* Parses a decimal lease id. Returns 0 if the text is not a valid id. Values from 2^63 on stand for
- * etcd's negative ids. */
-uint64_t lease_id_read(const char *text, size_t n);
 void lease_id_print(uint64_t id, char ret_text[LEASE_ID_BYTES]);
 /* Writes a duration as a JSON field in seconds, without trailing zeros after the decimal point. */
 void lease_seconds_write(struct text *text, const char *name, uint64_t ms);

@@ -8,10 +8,10 @@
 #include "base/number.h"
 #include "base/utf8.h"
 #include "document/json/body_value.h"
+#include "document/json/text.h"
 
 #include <assert.h>
 #include <stdarg.h>
-#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -117,20 +117,6 @@ static bool member_assign(const struct body_reader *reader, const struct body_fi
 
 /* ---- Converting a member ---- */
 
-static bool digits_read(const struct body_member *member, uint64_t *ret_number)
-{
-    uint64_t number = 0;
-
-    for (size_t i = 0; i < member->value_len; i++) {
-        const unsigned digit = (unsigned char)member->value[i] - (unsigned)'0';
-        if (digit > 9 || ckd_mul(&number, number, 10) || ckd_add(&number, number, digit)) {
-            return false;
-        }
-    }
-    *ret_number = number;
-    return member->value_len > 0;
-}
-
 static bool duration_read(const struct body_member *member, uint64_t *ret_ms)
 {
     char text[32];
@@ -213,9 +199,9 @@ static bool value_read(struct body_reader *reader, enum body_type type,
         ret_value->flag = body_member_is_true(member);
         return member->kind == BODY_BOOLEAN;
     case BODY_AS_INTEGER:
-        return !is_text && digits_read(member, &ret_value->number);
+        return !is_text && json_number_read(member->value, member->value_len, &ret_value->number);
     case BODY_AS_DIGITS:
-        return digits_read(member, &ret_value->number);
+        return json_number_read(member->value, member->value_len, &ret_value->number);
     case BODY_AS_DURATION:
         return duration_read(member, &ret_value->number);
     case BODY_AS_STRING:

@@ -5,6 +5,7 @@
 #include "base/simd/utf8_block.h"
 #include "document/json/blocks.h"
 
+#include <stdckdint.h>
 #include <string.h>
 
 static_assert(JSON_PART_BYTES >= JSON_ESCAPE_BYTES * BYTE_BLOCK + JSON_BLOCK_BEYOND,
@@ -149,4 +150,21 @@ char *json_number_write(char *out, uint64_t number)
         *out = (char)('0' + number);
     }
     return end;
+}
+
+bool json_number_read(const char *text, size_t n, uint64_t *ret_number)
+{
+    uint64_t number = 0;
+
+    if (n == 0) {
+        return false;
+    }
+    for (size_t i = 0; i < n; i++) {
+        const unsigned digit = (unsigned char)text[i] - (unsigned)'0';
+        if (digit > 9 || ckd_mul(&number, number, 10) || ckd_add(&number, number, digit)) {
+            return false;
+        }
+    }
+    *ret_number = number;
+    return true;
 }

@@ -34,5 +34,8 @@ size_t json_text_fill(char *out, size_t room, const char **bytes, size_t *n);
 
 /* Writes a decimal number of at most JSON_NUMBER_BYTES. Returns its end. */
 char *json_number_write(char *out, uint64_t number);
+/* Reads a decimal number. Returns false if the text is empty, has anything but digits, or exceeds
+ * UINT64_MAX. */
+bool json_number_read(const char *text, size_t n, uint64_t *ret_number);
 
 #endif

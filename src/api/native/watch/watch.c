@@ -21,6 +21,7 @@
 #include "api/native/watch/watch_text.h"
 #include "api/native/watch/watchers.h"
 #include "base/clock.h"
+#include "document/json/text.h"
 #include "front/http/gzip.h"
 #include "front/http/parameters.h"
 #include "front/http/respond.h"
@@ -75,22 +76,13 @@ static void query_refuse(h2o_req_t *req, struct loop *loop, const char *message)
 static bool last_id_read(const h2o_req_t *req, uint64_t *ret_after, uint64_t *given)
 {
     ssize_t i = h2o_find_header_by_str(&req->headers, H2O_STRLIT("last-event-id"), -1);
-    char text[24], *end;
 
     if (i == -1 || req->headers.entries[i].value.len == 0) {
         return true;
     }
-    if (req->headers.entries[i].value.len >= sizeof(text)) {
-        return false;
-    }
-    memcpy(text, req->headers.entries[i].value.base, req->headers.entries[i].value.len);
-    text[req->headers.entries[i].value.len] = '\0';
-    if (text[strspn(text, "0123456789")] != '\0') {
-        return false;
-    }
-    *ret_after = strtoull(text, &end, 10);
     *given |= GIVEN_AFTER;
-    return true;
+    return json_number_read(req->headers.entries[i].value.base, req->headers.entries[i].value.len,
+                            ret_after);
 }
 
 /* Returns the request's parameters: its query, and then the form in the body of a POST. Allocates
