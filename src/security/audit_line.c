@@ -2,10 +2,10 @@
  * Raft log it records. */
 #include "security/audit_line.h"
 
-#include "base/base64.h"
 #include "base/plain_text.h"
 #include "base/utf8.h"
 #include "base/when.h"
+#include "security/bytes_json.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -21,19 +21,7 @@ static int text_add(json_t *line, const struct audit_text *text)
     if (strcmp(text->name, AUDIT_MEMBERS) == 0) {
         return json_object_update_new(line, json_loadb(text->bytes, text->n, JSON_ALLOW_NUL, NULL));
     }
-    json_t *string = json_stringn(text->bytes, text->n);
-    if (string != NULL) {
-        return json_object_set_new(line, text->name, string);
-    }
-    char name[32];
-    char *encoded = base64_string(text->bytes, text->n);
-    if (encoded == NULL) {
-        return -1;
-    }
-    snprintf(name, sizeof(name), "%s_base64", text->name);
-    const int result = json_object_set_new(line, name, json_string(encoded));
-    free(encoded);
-    return result;
+    return bytes_json_set(line, text->name, text->bytes, text->n);
 }
 
 static int number_add(json_t *line, const char *name, uint64_t number)

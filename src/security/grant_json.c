@@ -1,8 +1,8 @@
 /* Renders rights, grants and changes of users and roles as JSON. */
 #include "security/grant_json.h"
 
-#include "base/base64.h"
 #include "runtime/expiry_time.h"
+#include "security/bytes_json.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -25,19 +25,6 @@ json_t *grant_json_rights(unsigned rights)
     return list;
 }
 
-static int bytes_write(json_t *object, const char *member, const unsigned char *bytes, size_t n)
-{
-    json_t *text = json_stringn((const char *)bytes, n);
-    if (text != NULL) {
-        return json_object_set_new(object, member, text);
-    }
-    char name[32];
-    char encoded[BASE64_BYTES(GRANTS_BOUND_BYTES_MAX)];
-    snprintf(name, sizeof(name), "%s_base64", member);
-    return json_object_set_new(object, name,
-                               json_stringn(encoded, base64_encode(encoded, bytes, n)));
-}
-
 static enum grant_extent extent_of(const struct grant *grant)
 {
     if (grant_is_prefix(grant)) {
@@ -57,9 +44,9 @@ static json_t *grant_write(const struct grant *grant)
         member = form->space == grant->space && form->extent == extent ? form->member : member;
     }
     json_t *object = json_object();
-    if (bytes_write(object, member, grant->from, grant->from_len) != 0 ||
+    if (bytes_json_set(object, member, grant->from, grant->from_len) != 0 ||
         (extent == GRANT_RANGE && grant->to_len > 0 &&
-         bytes_write(object, "to", grant->to, grant->to_len) != 0) ||
+         bytes_json_set(object, "to", grant->to, grant->to_len) != 0) ||
         json_object_set_new(object, "allow", grant_json_rights(grant->rights)) != 0) {
         json_decref(object);
         return NULL;

@@ -2,12 +2,11 @@
  * writes per second. */
 #include "api/ops/top.h"
 
-#include "base/base64.h"
 #include "base/clock.h"
-#include "base/utf8.h"
 #include "core/monitor/top.h"
 #include "core/watch/ranges.h"
 #include "front/loop/caller.h"
+#include "security/bytes_json.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -30,24 +29,19 @@ static bool is_readable(struct loop *loop, const struct caller *caller, const st
 
 static json_t *row_json(enum top_load load, const struct top_row *row, double seconds)
 {
-    char base64[BASE64_BYTES(TIERS_LONG_KEY_BYTES_MAX)];
-    const bool is_text = utf8_prefix(row->name, row->name_len) == row->name_len;
-    json_t *name;
+    json_t *object = json_object();
 
-    if (is_text) {
-        name = json_stringn(row->name, row->name_len);
-    } else {
-        name = json_stringn(base64, base64_encode(base64, row->name, row->name_len));
+    bytes_json_set(object, "key", row->name, row->name_len);
+    json_object_set_new(object, load == TOP_WRITES ? "writes" : "reads",
+                        json_real((double)row->count / seconds));
+    if (load == TOP_READS) {
+        json_object_update_new(
+            object,
+            json_pack("{sf sf sf}", "hot", (double)row->count_by_tier[TIERS_TIER_HOT] / seconds,
+                      "warm", (double)row->count_by_tier[TIERS_TIER_WARM] / seconds, "cold",
+                      (double)row->count_by_tier[TIERS_TIER_COLD] / seconds));
     }
-    const char *field = is_text ? "key" : "key_base64";
-    const double rate = (double)row->count / seconds;
-    if (load != TOP_READS) {
-        return json_pack("{so sf}", field, name, load == TOP_WRITES ? "writes" : "reads", rate);
-    }
-    return json_pack("{so sf sf sf sf}", field, name, "reads", rate, "hot",
-                     (double)row->count_by_tier[TIERS_TIER_HOT] / seconds, "warm",
-                     (double)row->count_by_tier[TIERS_TIER_WARM] / seconds, "cold",
-                     (double)row->count_by_tier[TIERS_TIER_COLD] / seconds);
+    return object;
 }
 
 static void unreadable_drop(const struct report *report, struct top_list *list)
