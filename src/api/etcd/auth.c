@@ -241,9 +241,9 @@ static bool is_range(const struct etcd_permission *permission)
 }
 
 /* Converts an etcd permission into a grant. For a single key, the end of the range is built in
- * `room`, to which the grant then points. */
+ * `buffer`, to which the grant then points. */
 static struct grant grant_of(const struct etcd_permission *permission,
-                             unsigned char room[static GRANTS_BOUND_BYTES_MAX])
+                             unsigned char buffer[static GRANTS_BOUND_BYTES_MAX])
 {
     static const unsigned rights[] = {[ETCD_READ] = GRANTS_RIGHT_READ | GRANTS_RIGHT_WATCH,
                                       [ETCD_WRITE] = GRANTS_RIGHT_WRITE | GRANTS_RIGHT_LOCK,
@@ -257,9 +257,9 @@ static struct grant grant_of(const struct etcd_permission *permission,
                           .to_len = is_zero_byte(end) ? 0 : end.n};
 
     if (end.n == 0) {
-        memcpy(room, key.n > 0 ? key.at : "", key.n);
-        room[key.n] = '\0';
-        grant.to = room;
+        memcpy(buffer, key.n > 0 ? key.at : "", key.n);
+        buffer[key.n] = '\0';
+        grant.to = buffer;
         grant.to_len = key.n + 1;
     }
     return grant;

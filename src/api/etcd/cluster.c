@@ -92,7 +92,7 @@ void cluster_members(const struct kv_call *call, struct cluster_members *ret_mem
     const struct member_change *change = call->context;
 
     replica_status(call->replica, &ret_members->status);
-    ret_members->members = ret_members->room;
+    ret_members->members = ret_members->buffer;
     ret_members->n = 0;
     for (size_t i = 0; i < ret_members->status.n_members; i++) {
         const struct replica_member *from = &ret_members->status.members[i];
@@ -100,7 +100,7 @@ void cluster_members(const struct kv_call *call, struct cluster_members *ret_mem
         if (is_changed && change->type == REPLICA_REMOVE) {
             continue;
         }
-        struct cluster_member *to = &ret_members->room[ret_members->n++];
+        struct cluster_member *to = &ret_members->buffer[ret_members->n++];
         const bool has_rpc = from->etcd_address[0] != '\0';
         to->id = from->raft_id;
         to->name = from->name;

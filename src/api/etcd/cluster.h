@@ -43,7 +43,7 @@ struct cluster_member {
 struct cluster_members {
     const struct cluster_member *members;
     size_t n;
-    struct cluster_member room[REPLICA_MEMBERS_MAX];
+    struct cluster_member buffer[REPLICA_MEMBERS_MAX];
     struct replica_status status;
 };
 

@@ -132,7 +132,7 @@ static void done(struct runner *runner)
     struct run *run = container_of(runner, struct run, runner);
     const struct etcd_method *method = run->method;
     struct kv_call *call = &runner->call;
-    union etcd_response room;
+    union etcd_response buffer;
     size_t head_bytes = 0;
 
     if (call->error != KV_OK) {
@@ -151,7 +151,8 @@ static void done(struct runner *runner)
     const struct etcd_header header = etcd_header_of(runner->loop, call->revision);
     (void)text_room(run->out, HEADER_BYTES + call->txn.answer_bytes);
     if (method->json_repeats) {
-        json_write_result(run->out, &header, method->response, etcd_result_of(method, call, &room));
+        json_write_result(run->out, &header, method->response,
+                          etcd_result_of(method, call, &buffer));
         text_add(run->out, "\n", 1);
     } else if (method->json_lacks_header) {
         text_add(run->out, "{}", 2);
@@ -161,7 +162,7 @@ static void done(struct runner *runner)
         if (call->page.blob != NULL && call->page.n > 0) {
             json_array_end(run->out);
         }
-        json_write(run->out, method->response, etcd_result_of(method, call, &room));
+        json_write(run->out, method->response, etcd_result_of(method, call, &buffer));
         json_object_end(run->out);
     }
     if (method->json_repeats && run->body_at < runner->request->req->entity.len) {

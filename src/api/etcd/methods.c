@@ -24,11 +24,11 @@ static void range_begin(struct kv_call *call, const struct etcd_asked *asked)
 
 /* Returns the fields of a Range response. Rows that were encoded during the read are not included:
  * they are in call->page.blob. */
-static const void *range_result(struct kv_call *call, union etcd_response *room)
+static const void *range_result(struct kv_call *call, union etcd_response *buffer)
 {
-    room->result = (struct kv_result){
+    buffer->result = (struct kv_result){
         .kvs = call->page.rows, .more = call->page.more, .count = call->page.count};
-    return room;
+    return buffer;
 }
 
 static void txn_begin(struct kv_call *call, const struct etcd_asked *asked)
@@ -36,9 +36,9 @@ static void txn_begin(struct kv_call *call, const struct etcd_asked *asked)
     etcd_call_txn(call, &asked->request.txn);
 }
 
-static const void *txn_result(struct kv_call *call, union etcd_response *room)
+static const void *txn_result(struct kv_call *call, union etcd_response *buffer)
 {
-    (void)room;
+    (void)buffer;
     return &call->result;
 }
 
@@ -60,9 +60,9 @@ static void op_begin(struct kv_call *call, const struct etcd_asked *asked)
     etcd_call_txn(call, &(struct kv_branch){.success = {.ops = op, .n = 1}});
 }
 
-static const void *op_result(struct kv_call *call, union etcd_response *room)
+static const void *op_result(struct kv_call *call, union etcd_response *buffer)
 {
-    (void)room;
+    (void)buffer;
     return &call->result.answers[0];
 }
 
@@ -89,10 +89,10 @@ static void renew_begin(struct kv_call *call, const struct etcd_asked *asked)
     kv_lease_renew(call, (uint64_t)asked->request.numbers.id);
 }
 
-static const void *lease_result(struct kv_call *call, union etcd_response *room)
+static const void *lease_result(struct kv_call *call, union etcd_response *buffer)
 {
-    room->lease = etcd_lease_of(call, false);
-    return room;
+    buffer->lease = etcd_lease_of(call, false);
+    return buffer;
 }
 
 static void look_begin(struct kv_call *call, const struct etcd_asked *asked)
@@ -100,10 +100,10 @@ static void look_begin(struct kv_call *call, const struct etcd_asked *asked)
     etcd_call_lease_time_to_live(call, asked->request.numbers.id, asked->request.numbers.flag);
 }
 
-static const void *look_result(struct kv_call *call, union etcd_response *room)
+static const void *look_result(struct kv_call *call, union etcd_response *buffer)
 {
-    room->lease = etcd_lease_of(call, true);
-    return room;
+    buffer->lease = etcd_lease_of(call, true);
+    return buffer;
 }
 
 static void leases_begin(struct kv_call *call, const struct etcd_asked *asked)
@@ -112,9 +112,9 @@ static void leases_begin(struct kv_call *call, const struct etcd_asked *asked)
     kv_lease_list(call, true);
 }
 
-static const void *leases_result(struct kv_call *call, union etcd_response *room)
+static const void *leases_result(struct kv_call *call, union etcd_response *buffer)
 {
-    (void)room;
+    (void)buffer;
     return call;
 }
 
@@ -154,10 +154,10 @@ static void change_begin(struct kv_call *call, const struct etcd_asked *asked)
     cluster_change(call, (enum replica_operation_type)asked->verb, asked->request.numbers.id);
 }
 
-static const void *members_result(struct kv_call *call, union etcd_response *room)
+static const void *members_result(struct kv_call *call, union etcd_response *buffer)
 {
-    cluster_members(call, &room->members);
-    return room;
+    cluster_members(call, &buffer->members);
+    return buffer;
 }
 
 static void state_tell(struct loop *loop, const struct etcd_message *type,

@@ -56,7 +56,7 @@ struct etcd_method {
     /* For a method that runs as a call of the core: `begin` prepares the call, and `result` returns
      * the struct of its response. If `result` is NULL, that struct is call->context. */
     void (*begin)(struct kv_call *call, const struct etcd_asked *asked);
-    const void *(*result)(struct kv_call *call, union etcd_response *room);
+    const void *(*result)(struct kv_call *call, union etcd_response *buffer);
     /* For a method that responds at once: fills in *ret_answer, which the caller has zeroed. */
     void (*answer)(struct loop *loop, const union etcd_request *request,
                    struct etcd_answer *ret_answer);
@@ -73,12 +73,12 @@ struct etcd_method {
 
 /* Returns the struct from which the response to a successful call is encoded. */
 static inline const void *etcd_result_of(const struct etcd_method *method, struct kv_call *call,
-                                         union etcd_response *room)
+                                         union etcd_response *buffer)
 {
     if (method->result == NULL) {
         return call->context;
     }
-    return method->result(call, room);
+    return method->result(call, buffer);
 }
 
 /* All methods. The table is searched in order, so the most frequent ones come first. */

@@ -112,8 +112,8 @@ static void fields_write(struct rpc *rpc, struct text *out)
 {
     struct kv_call *call = &rpc->runner.call;
     const struct etcd_method *method = method_of(rpc->call);
-    union etcd_response room;
-    const void *result = etcd_result_of(method, call, &room);
+    union etcd_response buffer;
+    const void *result = etcd_result_of(method, call, &buffer);
     struct text text = {0};
 
     if (call->txn.answer_bytes < BUFFERS_LARGE_BYTES) {

@@ -131,14 +131,14 @@ static void answer_measure(struct answer *answer, h2o_mem_pool_t *pool)
 static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *req, h2o_iovec_t *buffer)
 {
     struct answer *answer = container_of(generator, struct answer, generator);
-    size_t room = buffer->len < answer->left ? buffer->len : answer->left, done = 0;
+    size_t capacity = buffer->len < answer->left ? buffer->len : answer->left, done = 0;
 
     (void)req;
-    while (done < room) {
+    while (done < capacity) {
         if (answer->stream.left == 0) {
             part_open(answer, answer->part + 1);
         }
-        size_t n = json_stream_read(&answer->stream, buffer->base + done, room - done);
+        size_t n = json_stream_read(&answer->stream, buffer->base + done, capacity - done);
         done += n;
         answer->left -= n;
     }

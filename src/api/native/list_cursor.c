@@ -66,14 +66,14 @@ static bool cursor_read(const unsigned char *bytes, size_t n, struct list_cursor
     return true;
 }
 
-bool list_cursor_read(const struct parameter_text *text, unsigned char *room,
+bool list_cursor_read(const struct parameter_text *text, unsigned char *buffer,
                       struct list_cursor *ret_cursor)
 {
     struct list_cursor cursor;
     size_t n;
 
-    const bool good = base64_decode_strict(text->bytes, text->n, room, text->n, &n) &&
-                      cursor_read(room, n, &cursor);
+    const bool good = base64_decode_strict(text->bytes, text->n, buffer, text->n, &n) &&
+                      cursor_read(buffer, n, &cursor);
     if (good) {
         *ret_cursor = cursor;
     }

@@ -27,9 +27,9 @@ struct list_cursor {
 /* Encodes the cursor as text, and returns the length. The text needs no escaping in a query or in
  * JSON. */
 size_t list_cursor_write(const struct list_cursor *cursor, char ret_text[LIST_CURSOR_TEXT_BYTES]);
-/* Decodes a cursor. `room` is a buffer of text->n bytes, into which ret_cursor->from will point.
+/* Decodes a cursor. `buffer` has text->n bytes, into which ret_cursor->from will point.
  * Returns false if the text is not a valid cursor. */
-bool list_cursor_read(const struct parameter_text *text, unsigned char *room,
+bool list_cursor_read(const struct parameter_text *text, unsigned char *buffer,
                       struct list_cursor *ret_cursor);
 
 #endif

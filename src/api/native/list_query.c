@@ -42,17 +42,17 @@ bool list_query_read(const struct parameter_list *parameters, h2o_req_t *req, st
     return true;
 }
 
-bool list_query_scan(const struct list_query *query, char *room, struct kv_scan *scan)
+bool list_query_scan(const struct list_query *query, char *buffer, struct kv_scan *scan)
 {
     const struct parameter_text *next = &query->next;
 
     scan->prefix = (struct kv_bytes){query->prefix.bytes, query->prefix.n};
-    scan->from = (struct kv_bytes){room, 0};
+    scan->from = (struct kv_bytes){buffer, 0};
     scan->limit = query->limit > 0 ? query->limit : LIST_SCAN_LIMIT_DEFAULT;
     return next->n == 0 ||
-           (base64_decode_strict(next->bytes, next->n, room, next->n, &scan->from.n) &&
+           (base64_decode_strict(next->bytes, next->n, buffer, next->n, &scan->from.n) &&
             scan->from.n <= TIERS_LONG_KEY_BYTES_MAX && scan->from.n >= scan->prefix.n &&
-            memcmp(room, scan->prefix.at, scan->prefix.n) == 0);
+            memcmp(buffer, scan->prefix.at, scan->prefix.n) == 0);
 }
 
 void list_next_write(struct text *text, const struct kv_scan *scan)

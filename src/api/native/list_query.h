@@ -40,10 +40,10 @@ struct list_query {
 bool list_query_read(const struct parameter_list *parameters, h2o_req_t *req, struct loop *loop,
                      struct list_query *query, uint64_t *ret_given);
 
-/* Sets the scan's `prefix`, `from` and `limit` from the query. `room` is a buffer of query->next.n
+/* Sets the scan's `prefix`, `from` and `limit` from the query. `buffer` has query->next.n
  * bytes for the decoded cursor. Returns false if the cursor is invalid; the caller then reports
  * LIST_NEXT_WRONG. */
-bool list_query_scan(const struct list_query *query, char *room, struct kv_scan *scan);
+bool list_query_scan(const struct list_query *query, char *buffer, struct kv_scan *scan);
 /* Writes the cursor for the following page as the JSON field "next", unless the scan has reached
  * its end. */
 void list_next_write(struct text *text, const struct kv_scan *scan);

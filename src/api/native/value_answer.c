@@ -112,8 +112,8 @@ size_t value_answer_bytes(const struct uri_query *query, const struct tiers_reco
 
 /* Charges a response of this size to the memory budget. If it does not fit, releases the record and
  * returns false. The request then waits for memory and reads the key again, or is refused. */
-static bool room_find(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
-                      const struct tiers_record *record, size_t bytes)
+static bool answer_charge(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
+                          const struct tiers_record *record, size_t bytes)
 {
     if (asked->reservation != NULL) {
         buffers_count(loop, asked->head ? 0 : bytes);
@@ -134,7 +134,7 @@ static bool room_find(h2o_req_t *req, struct loop *loop, const struct value_aske
 static void send_raw(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
                      const struct tiers_record *record)
 {
-    if (room_find(req, loop, asked, record, record->value_len)) {
+    if (answer_charge(req, loop, asked, record, record->value_len)) {
         record_keep(req, record);
         answer_begin(req, loop, record, H2O_STRLIT("application/octet-stream"));
         respond_body(req, tiers_record_value(record), record->value_len, asked->head);
@@ -246,7 +246,7 @@ static void on_turn_end(h2o_timeout_entry_t *entry)
         send_not_text(req, large->loop, &large->asked, record);
         return;
     }
-    if (!room_find(req, large->loop, &large->asked, record, large->stream.left)) {
+    if (!answer_charge(req, large->loop, &large->asked, record, large->stream.left)) {
         return;
     }
     large->record = record;
@@ -287,7 +287,7 @@ static void send_row(h2o_req_t *req, struct loop *loop, const struct value_asked
 {
     const struct kv_row row = row_of_record(record);
 
-    if (!room_find(req, loop, asked, record, value_answer_bytes(&asked->query, record))) {
+    if (!answer_charge(req, loop, asked, record, value_answer_bytes(&asked->query, record))) {
         return;
     }
     struct text *text = h2o_mem_alloc_shared(&req->pool, sizeof(*text), text_release);
@@ -377,7 +377,7 @@ static void send_description(h2o_req_t *req, struct loop *loop, const struct val
     size_t key_bytes, bytes = SIZE_MAX;
 
     assert(asked->head);
-    (void)room_find(req, loop, asked, record, 0);
+    (void)answer_charge(req, loop, asked, record, 0);
     if (asked->query.meta) {
         answer_begin(req, loop, record, H2O_STRLIT("application/json"));
     } else if (asked->query.raw || !json_text_measure(asked->key, asked->key_len, &key_bytes)) {

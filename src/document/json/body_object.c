@@ -576,12 +576,12 @@ static bool read_whole(struct reader *reader, struct body_range *ret_value)
     return true;
 }
 
-bool body_value_read(struct body_range text, char *room, struct body_range *ret_value,
+bool body_value_read(struct body_range text, char *buffer, struct body_range *ret_value,
                      struct body_error *ret_error)
 {
     text.at += utf8_mark_bytes(text.at, body_range_bytes(text));
     const size_t n = body_range_bytes(text);
-    struct reader reader = {.begin = text.at, .at = text.at, .end = text.end, .out = room};
+    struct reader reader = {.begin = text.at, .at = text.at, .end = text.end, .out = buffer};
 
     skip_space(&reader);
     if (reader.at == reader.end || utf8_prefix(text.at, n) < n) {
@@ -590,10 +590,10 @@ bool body_value_read(struct body_range text, char *room, struct body_range *ret_
     return read_whole(&reader, ret_value) || fault_tell(&reader, 0, ret_error);
 }
 
-bool body_value_check(struct body_range text, char *room, size_t *ret_at,
+bool body_value_check(struct body_range text, char *buffer, size_t *ret_at,
                       enum body_fault *ret_fault)
 {
-    struct reader reader = {.begin = text.at, .at = text.at, .end = text.end, .out = room};
+    struct reader reader = {.begin = text.at, .at = text.at, .end = text.end, .out = buffer};
     struct body_range value;
 
     skip_space(&reader);

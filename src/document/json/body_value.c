@@ -58,12 +58,12 @@ static void blank_out_extensions(char *at, char *end)
 
 /* Tries the text as strict JSON first. If that fails, validates a copy in which comments and
  * trailing commas are blanked out. Offsets are the same in both texts. */
-bool body_document_read(struct body_range text, char *room, struct body_range *ret_value,
+bool body_document_read(struct body_range text, char *buffer, struct body_range *ret_value,
                         struct body_error *ret_error)
 {
     struct body_error error;
 
-    if (body_value_read(text, room, ret_value, &error)) {
+    if (body_value_read(text, buffer, ret_value, &error)) {
         return true;
     }
     const size_t n = body_range_bytes(text);
@@ -75,7 +75,7 @@ bool body_document_read(struct body_range text, char *room, struct body_range *r
         struct body_range value;
         blank_out_extensions(memcpy(strict, text.at, n), strict + n);
         const bool is_json =
-            body_value_read((struct body_range){strict, strict + n}, room, &value, &error);
+            body_value_read((struct body_range){strict, strict + n}, buffer, &value, &error);
         if (is_json) {
             *ret_value =
                 (struct body_range){text.at + (value.at - strict), text.at + (value.end - strict)};

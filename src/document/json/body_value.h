@@ -16,17 +16,17 @@ static inline size_t body_range_bytes(struct body_range range)
 }
 
 /* Checks that the text is one JSON value of at most 256 levels. *ret_value is then the value's
- * range, without a byte-order mark or surrounding white space. `room` is a scratch buffer as large
+ * range, without a byte-order mark or surrounding white space. `buffer` is scratch memory, as large
  * as the text. */
-bool body_value_read(struct body_range text, char *room, struct body_range *ret_value,
+bool body_value_read(struct body_range text, char *buffer, struct body_range *ret_value,
                      struct body_error *ret_error);
 /* Like body_value_read(), but checks only the grammar, and builds no message. The text must be
  * UTF-8 without a byte-order mark. On failure, gives the error's kind and byte offset. */
-bool body_value_check(struct body_range text, char *room, size_t *ret_at,
+bool body_value_check(struct body_range text, char *buffer, size_t *ret_at,
                       enum body_fault *ret_fault);
 /* Like body_value_read(), but for a stored value, which may have comments and trailing commas.
  * Invalid JSON gives the error 409 not_json. */
-bool body_document_read(struct body_range text, char *room, struct body_range *ret_value,
+bool body_document_read(struct body_range text, char *buffer, struct body_range *ret_value,
                         struct body_error *ret_error);
 /* Reports 409 not_json because a name that the request refers to occurs twice in one object of the
  * stored value. Always returns false. */

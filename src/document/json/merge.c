@@ -201,7 +201,7 @@ static struct layout layout_of(const struct body_item *member, const struct layo
 
 struct splice {
     struct edits edits;
-    char *room; /* A scratch buffer for decoding one name of the document */
+    char *buffer; /* A scratch buffer for decoding one name of the document */
     struct text result;
     size_t bytes_max;
     bool is_too_large;
@@ -290,8 +290,8 @@ static void emit_new(struct splice *splice, const struct edit *edit, const struc
 static const struct edit *match_edit(struct splice *splice, const struct edit *parent,
                                      struct body_range name)
 {
-    struct edit *edit =
-        *edit_place(&splice->edits, parent, splice->room, body_string_decode(name, splice->room));
+    struct edit *edit = *edit_place(&splice->edits, parent, splice->buffer,
+                                    body_string_decode(name, splice->buffer));
 
     if (edit == NULL) {
         return NULL;
@@ -353,7 +353,7 @@ static bool emit_document(struct splice *splice, struct body_range document,
     const struct edit *patch = splice->edits.all;
     struct body_range root;
 
-    if (!body_document_read(document, splice->room, &root, ret_error)) {
+    if (!body_document_read(document, splice->buffer, &root, ret_error)) {
         return false;
     }
     emit(splice, (struct body_range){document.at, root.at});
@@ -378,9 +378,10 @@ static bool emit_document(struct splice *splice, struct body_range document,
 bool json_merge(struct body_range document, struct body_range patch, size_t bytes_max,
                 struct text *ret_result, struct body_error *ret_error)
 {
-    struct splice splice = {.room = malloc(body_range_bytes(document) + 1), .bytes_max = bytes_max};
+    struct splice splice = {.buffer = malloc(body_range_bytes(document) + 1),
+                            .bytes_max = bytes_max};
 
-    if (splice.room == NULL) {
+    if (splice.buffer == NULL) {
         return merge_lacks_memory(ret_error);
     }
     const bool is_done =
@@ -391,6 +392,6 @@ bool json_merge(struct body_range document, struct body_range patch, size_t byte
         free(splice.result.bytes);
     }
     edits_free(&splice.edits);
-    free(splice.room);
+    free(splice.buffer);
     return is_done;
 }

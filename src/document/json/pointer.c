@@ -11,7 +11,7 @@
 
 struct descent {
     const char *pointer_end;
-    char *room; /* A scratch buffer for decoding one name */
+    char *buffer; /* A scratch buffer for decoding one name */
     struct body_range found, twice;
 };
 
@@ -25,9 +25,9 @@ bool json_pointer_is_valid(struct body_range pointer)
     return pointer.at == pointer.end || *pointer.at == '/';
 }
 
-static bool token_names(struct body_range token, struct body_range name, char *room)
+static bool token_names(struct body_range token, struct body_range name, char *buffer)
 {
-    const size_t n = body_string_decode(name, room);
+    const size_t n = body_string_decode(name, buffer);
     size_t i = 0;
 
     for (const char *at = token.at; at < token.end; at++, i++) {
@@ -36,7 +36,7 @@ static bool token_names(struct body_range token, struct body_range name, char *r
             at++;
             meant = *at == '0' ? "~" : "/";
         }
-        if (i == n || room[i] != *meant) {
+        if (i == n || buffer[i] != *meant) {
             return false;
         }
     }
@@ -81,7 +81,7 @@ static const char *descend(struct descent *descent, const char *value, const cha
     bool was_met = false;
 
     for (size_t i = 0; body_item_next(at, is_object, &item); i++) {
-        const bool fits = is_object ? token_names(token, item.name, descent->room) : i == index;
+        const bool fits = is_object ? token_names(token, item.name, descent->buffer) : i == index;
         if (fits && !was_met && next != NULL && has_items(item.value)) {
             at = descend(descent, item.value, next);
         } else {
@@ -101,19 +101,19 @@ bool json_pointer_find(struct body_range document, struct body_range pointer,
                        struct body_range *ret_part, struct body_error *ret_error)
 {
     struct descent descent = {.pointer_end = pointer.end,
-                              .room = malloc(body_range_bytes(document) + 1)};
+                              .buffer = malloc(body_range_bytes(document) + 1)};
     struct body_range root;
 
-    if (descent.room == NULL) {
+    if (descent.buffer == NULL) {
         return body_refuse(ret_error, 503, "out_of_memory", "out of memory");
     }
-    const bool is_json = body_document_read(document, descent.room, &root, ret_error);
+    const bool is_json = body_document_read(document, descent.buffer, &root, ret_error);
     if (is_json && pointer.at == pointer.end) {
         descent.found = root;
     } else if (is_json && has_items(root.at)) {
         (void)descend(&descent, root.at, pointer.at);
     }
-    free(descent.room);
+    free(descent.buffer);
     if (!is_json) {
         return false;
     }

@@ -27,17 +27,17 @@ void json_stream_open(struct json_stream *stream, const char *head, size_t head_
     stream->ready_left = head_len;
 }
 
-/* Encodes as many of the value's remaining bytes as are certain to fit in `room`. Returns the
+/* Encodes as many of the value's remaining bytes as are certain to fit in `capacity`. Returns the
  * number of bytes written. */
-static size_t write_value(struct json_stream *stream, char *out, size_t room)
+static size_t write_value(struct json_stream *stream, char *out, size_t capacity)
 {
     const char *value = stream->value;
     size_t n;
 
     if (!stream->is_base64) {
-        return json_text_fill(out, room, &stream->value, &stream->value_left);
+        return json_text_fill(out, capacity, &stream->value, &stream->value_left);
     }
-    n = room / 4 * 3;
+    n = capacity / 4 * 3;
     n = n < stream->value_left ? n : stream->value_left;
     stream->value += n;
     stream->value_left -= n;
@@ -57,18 +57,19 @@ static void part_prepare(struct json_stream *stream)
     stream->ready = stream->part;
 }
 
-size_t json_stream_read(struct json_stream *stream, char *out, size_t room)
+size_t json_stream_read(struct json_stream *stream, char *out, size_t capacity)
 {
     size_t done = 0, n;
 
-    while (done < room && stream->left > 0) {
-        if (stream->ready_left == 0 && stream->value_left > 0 && room - done >= JSON_PART_BYTES) {
-            n = write_value(stream, out + done, room - done);
+    while (done < capacity && stream->left > 0) {
+        if (stream->ready_left == 0 && stream->value_left > 0 &&
+            capacity - done >= JSON_PART_BYTES) {
+            n = write_value(stream, out + done, capacity - done);
         } else {
             if (stream->ready_left == 0) {
                 part_prepare(stream);
             }
-            n = stream->ready_left < room - done ? stream->ready_left : room - done;
+            n = stream->ready_left < capacity - done ? stream->ready_left : capacity - done;
             memcpy(out + done, stream->ready, n);
             stream->ready += n;
             stream->ready_left -= n;

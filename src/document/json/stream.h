@@ -24,9 +24,9 @@ struct json_stream {
 void json_stream_open(struct json_stream *stream, const char *head, size_t head_len,
                       const char *value, size_t value_len, const char *tail);
 
-/* Writes the next `room` bytes to `out`, or fewer at the end. Returns the number written. The call
- * is fastest if `room` is at least stream->left + JSON_PART_BYTES, because then nothing is copied
- * twice. */
-size_t json_stream_read(struct json_stream *stream, char *out, size_t room);
+/* Writes the next `capacity` bytes to `out`, or fewer at the end. Returns the number written. The
+ * call is fastest if `capacity` is at least stream->left + JSON_PART_BYTES, because then nothing is
+ * copied twice. */
+size_t json_stream_read(struct json_stream *stream, char *out, size_t capacity);
 
 #endif

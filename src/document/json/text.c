@@ -101,11 +101,11 @@ bool json_text_measure(const char *bytes, size_t n, size_t *ret_size)
     return check.continuations == 0;
 }
 
-size_t json_text_fill(char *out, size_t room, const char **bytes, size_t *n)
+size_t json_text_fill(char *out, size_t capacity, const char **bytes, size_t *n)
 {
     unsigned char last[BYTE_BLOCK + JSON_BLOCK_BEYOND] = {0};
     char *end = out;
-    const char *limit = out + (room - JSON_PART_BYTES);
+    const char *limit = out + (capacity - JSON_PART_BYTES);
 
     if (*n > JSON_BLOCK_BEYOND) {
         size_t blocks = (*n - JSON_BLOCK_BEYOND) / BYTE_BLOCK;

@@ -27,10 +27,10 @@ bool json_text_measure(const char *bytes, size_t n, size_t *ret_size);
  * json_text_measure(), plus JSON_SLACK_BYTES that may be overwritten. A string may be written in
  * several calls, split at any byte. */
 char *json_text_write(char *out, const char *bytes, size_t n);
-/* Escapes as much of the input as is certain to fit in `room`, which must be at least
+/* Escapes as much of the input as is certain to fit in `capacity`, which must be at least
  * JSON_PART_BYTES. Advances *bytes and reduces *n by the input consumed. Returns the number of
  * bytes written. */
-size_t json_text_fill(char *out, size_t room, const char **bytes, size_t *n);
+size_t json_text_fill(char *out, size_t capacity, const char **bytes, size_t *n);
 
 /* Writes a decimal number of at most JSON_NUMBER_BYTES. Returns its end. */
 char *json_number_write(char *out, uint64_t number);

@@ -14,13 +14,13 @@ static bool ends_value(char c)
     return c == '"' || c == '}' || c == ']' || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z');
 }
 
-/* Writes a comma if needed, and the member's name followed by `suffix`. Reserves `room` bytes for
- * the value, and returns their address, or NULL if out of memory. */
+/* Writes a comma if needed, and the member's name followed by `suffix`. Reserves `bytes_max` bytes
+ * for the value, and returns their address, or NULL if out of memory. */
 static inline char *value_begin(struct text *text, const char *name, const char *suffix,
-                                size_t room)
+                                size_t bytes_max)
 {
     const size_t name_len = name != NULL ? strlen(name) : 0, suffix_len = strlen(suffix);
-    char *out = text_room(text, sizeof(",\"\":") + name_len + suffix_len + room);
+    char *out = text_room(text, sizeof(",\"\":") + name_len + suffix_len + bytes_max);
 
     if (out != NULL && text->n > 0 && ends_value(out[-1])) {
         *out++ = ',';
@@ -87,12 +87,12 @@ void json_put_stringn(struct text *text, const char *name, const char *string, s
 {
     json_put_raw(text, name, "\"", 1);
     while (n > 0) {
-        const size_t room = n + JSON_PART_BYTES;
-        char *out = text_room(text, room);
+        const size_t bytes_max = n + JSON_PART_BYTES;
+        char *out = text_room(text, bytes_max);
         if (out == NULL) {
             return;
         }
-        text->n += json_text_fill(out, room, &string, &n);
+        text->n += json_text_fill(out, bytes_max, &string, &n);
     }
     text_add(text, "\"", 1);
 }
@@ -125,13 +125,13 @@ void json_put_base64(struct text *text, const char *name, const void *bytes, siz
  * apply. */
 static bool ascii_put(struct text *text, const char *name, const unsigned char *bytes, size_t n)
 {
-    const size_t room = 2 + 2 * (n + JSON_BLOCK_BEYOND);
+    const size_t bytes_max = 2 + 2 * (n + JSON_BLOCK_BEYOND);
 
-    if (n < 8 || text->capacity - text->n < room ||
+    if (n < 8 || text->capacity - text->n < bytes_max ||
         (byte_block_word(bytes) & BYTE_BLOCK_EACH(0x80)) != 0) {
         return false;
     }
-    char *out = value_begin(text, name, "", room);
+    char *out = value_begin(text, name, "", bytes_max);
     if (out == NULL) {
         return false;
     }

@@ -15,8 +15,8 @@ const char *catalog_client_address(h2o_req_t *req)
         struct sockaddr any;
         struct sockaddr_in four;
         struct sockaddr_in6 six;
-        struct sockaddr_storage room;
-    } peer = {.room = {0}};
+        struct sockaddr_storage storage;
+    } peer = {.storage = {0}};
     char *text = h2o_mem_alloc_pool(&req->pool, INET6_ADDRSTRLEN);
     req->conn->callbacks->get_peername(req->conn, &peer.any);
     if (peer.any.sa_family == AF_INET) {
