@@ -11,10 +11,8 @@
 #define DAMAGE_FOUND(code) (damage_site_note(__FILE__, __LINE__), (code))
 
 struct damage_site {
-    char
-        text[64]; /* The end of a message, such as " (found at warm/block/block.c:120)", or empty */
-    char place
-        [48]; /* The place alone, such as "warm/block/block.c:120", for a field of a log line */
+    char text[64];  /* The end of a message, such as " (found at warm/table.c:120)", or empty */
+    char place[48]; /* The place alone, such as "warm/table.c:120", for a field of a log line */
 };
 
 /* Stores this thread's note; call it through DAMAGE_FOUND. `file` must be a literal. Leaves errno

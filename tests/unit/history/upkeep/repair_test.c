@@ -341,8 +341,8 @@ TEST_WITH(the_log_names_the_check_that_has_found_each_damage, all_open, all_clos
     fclose(lines);
 
     assert_int_equal(n_damaged, 2);
-    assert_non_null(strstr(text, " found_at=history/journal/block.c:"));
-    assert_non_null(strstr(text, " found_at=history/upkeep/scrub.c:"));
+    assert_non_null(strstr(text, " found_at=journal/block.c:"));
+    assert_non_null(strstr(text, " found_at=upkeep/scrub.c:"));
 }
 
 TEST_WITH(a_replaced_value_that_was_lost_costs_that_version_only, all_open, all_close)

@@ -894,7 +894,7 @@ TEST_WITH(a_failed_reindex_names_its_check, story_set_up, story_tear_down)
 
     damage_put(0, 2 * (size_t)PAGE_BYTES); /* Both meta pages */
     assert_int_equal(reindex(f, &result), TIERS_CORRUPT);
-    assert_non_null(strstr(f->text, "Restore a backup (found at warm/lmdb/raw_reader.c:"));
+    assert_non_null(strstr(f->text, "Restore a backup (found at lmdb/raw_reader.c:"));
 }
 
 TEST_WITH(a_flipped_bit_before_the_rows_of_a_leaf_costs_none, story_set_up, story_tear_down)

@@ -63,7 +63,7 @@ TEST_WITH(a_refused_opening_names_the_check, set_up, fixture_tear_down)
     struct fixture *f = *test_state;
     assert_int_equal(engine_open(&f->options, false, &f->tiers, f->text, sizeof(f->text)),
                      TIERS_CORRUPT);
-    assert_names_one_check(f->text, " (found at warm/block/block.c:");
+    assert_names_one_check(f->text, " (found at block/block.c:");
 }
 
 TEST_WITH(an_opening_that_tolerates_the_damage_logs_the_check, set_up, fixture_tear_down)
@@ -71,7 +71,7 @@ TEST_WITH(an_opening_that_tolerates_the_damage_logs_the_check, set_up, fixture_t
     struct fixture *f = *test_state;
     f->options.repairs = true;
     fixture_open(f, false);
-    assert_names_one_check(last_error, "fails its check (found at warm/block/block.c:");
+    assert_names_one_check(last_error, "fails its check (found at block/block.c:");
 }
 
 TEST_WITH(the_scrubber_names_its_check, set_up, fixture_tear_down)
@@ -83,7 +83,7 @@ TEST_WITH(the_scrubber_names_its_check, set_up, fixture_tear_down)
     assert_int_equal(warm_scrub_open(warm, &scrub), 0);
     assert_int_equal(warm_scrub_step(scrub, UINT64_MAX, &(struct warm_scrub_piece){0}),
                      TIERS_CORRUPT);
-    assert_names_one_check(warm_scrub_error_text(scrub), "its check (found at warm/lmdb/scrub.c:");
+    assert_names_one_check(warm_scrub_error_text(scrub), "its check (found at lmdb/scrub.c:");
     warm_scrub_close(scrub);
     warm_close(warm);
 }
