@@ -54,7 +54,7 @@ struct cold_files {
     struct cold_file **items; /* All segments, sorted by ascending id */
     size_t n;
     size_t capacity;
-    TAILQ_HEAD(, cold_file) idle; /* Least recently used first */
+    TAILQ_HEAD(cold_idle_files, cold_file) idle; /* Least recently used first */
     size_t n_idle;
     struct cold_file *removable;
 };

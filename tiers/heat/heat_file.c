@@ -12,7 +12,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-#define XXH_INLINE_ALL /* For a state of the hash on the stack */
 #include <xxhash.h>
 
 #define VERSION_AT  7
@@ -66,17 +65,16 @@ static bool words_read(int fd, struct heat *heat, XXH3_state_t *hash, bool load)
     return true;
 }
 
-static bool heat_file_intact(int fd, struct heat *heat)
+static bool heat_file_intact(int fd, struct heat *heat, XXH3_state_t *hash)
 {
-    XXH3_state_t hash;
-    (void)XXH3_64bits_reset(&hash);
-    if (!header_fits(fd, heat, &hash) || !words_read(fd, heat, &hash, false)) {
+    (void)XXH3_64bits_reset(hash);
+    if (!header_fits(fd, heat, hash) || !words_read(fd, heat, hash, false)) {
         return false;
     }
     unsigned char sum[8];
     return file_read(fd, sum, sizeof(sum), hashes_offset(heat) - sizeof(sum)) ==
                (ssize_t)sizeof(sum) &&
-           bytes_little_endian_get(sum, 8) == XXH3_64bits_digest(&hash);
+           bytes_little_endian_get(sum, 8) == XXH3_64bits_digest(hash);
 }
 
 static void hashes_read(int fd, struct heat *heat)
@@ -103,7 +101,10 @@ bool heat_file_load(const char *directory, struct heat *heat)
     if (fd < 0) {
         return false;
     }
-    bool taken = heat_file_intact(fd, heat) && words_read(fd, heat, NULL, true);
+    XXH3_state_t *hash = XXH3_createState();
+    const bool taken =
+        hash != NULL && heat_file_intact(fd, heat, hash) && words_read(fd, heat, NULL, true);
+    XXH3_freeState(hash);
     if (taken) {
         hashes_read(fd, heat);
     }
@@ -135,19 +136,18 @@ static bool words_write(int fd, const struct heat *heat, XXH3_state_t *hash)
     return true;
 }
 
-static bool heat_file_write(int fd, const struct heat *heat)
+static bool heat_file_write(int fd, const struct heat *heat, XXH3_state_t *hash)
 {
     unsigned char header[HEAT_FILE_HEADER_BYTES] = HEAT_FILE_MAGIC;
     unsigned char sum[8];
     header[VERSION_AT] = HEAT_FILE_VERSION;
     bytes_little_endian_put(header + 8, heat_words(heat), 8);
-    XXH3_state_t hash;
-    (void)XXH3_64bits_reset(&hash);
-    (void)XXH3_64bits_update(&hash, header, sizeof(header));
-    if (file_write(fd, header, sizeof(header), 0) != 0 || !words_write(fd, heat, &hash)) {
+    (void)XXH3_64bits_reset(hash);
+    (void)XXH3_64bits_update(hash, header, sizeof(header));
+    if (file_write(fd, header, sizeof(header), 0) != 0 || !words_write(fd, heat, hash)) {
         return false;
     }
-    bytes_little_endian_put(sum, XXH3_64bits_digest(&hash), 8);
+    bytes_little_endian_put(sum, XXH3_64bits_digest(hash), 8);
     return file_write(fd, sum, sizeof(sum), hashes_offset(heat) - sizeof(sum)) == 0;
 }
 
@@ -181,9 +181,11 @@ uint64_t heat_file_save(const char *directory, const struct heat *heat, heat_fil
         return 0;
     }
     uint64_t bytes = 0;
-    if (heat_file_write(fd, heat)) {
+    XXH3_state_t *hash = XXH3_createState();
+    if (hash != NULL && heat_file_write(fd, heat, hash)) {
         bytes = hashes_write(fd, hashes_offset(heat), next, context);
     }
+    XXH3_freeState(hash);
     if (close(fd) != 0 || bytes == 0 || file_rename(AT_FDCWD, new_path, path) != 0) {
         (void)file_unlink(AT_FDCWD, new_path);
         return 0;
