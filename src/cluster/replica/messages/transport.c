@@ -28,6 +28,7 @@ unsigned char *messages_batch_add(struct messages_batch *batch, uint64_t number,
 {
     assert(!messages_batch_is_full(batch));
     bytes = (bytes + 7) / 8 * 8;
+    assert(bytes > 0); /* The peer would refuse an empty entry */
     if (batch->bytes + bytes > batch->capacity) {
         size_t capacity =
             2 * batch->capacity > batch->bytes + bytes ? 2 * batch->capacity : batch->bytes + bytes;
