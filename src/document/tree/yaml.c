@@ -47,7 +47,8 @@ struct reader {
 
 static bool fail_at(const struct reader *reader, const struct tree_node *node, const char *message)
 {
-    return tree_fail(reader->tree, node->line, node->column, "%s", message);
+    (void)tree_fail(reader->tree, node->line, node->column, "%s", message);
+    return false;
 }
 
 static void warn_at(const struct reader *reader, size_t line, size_t column, const char *message)
