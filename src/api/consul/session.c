@@ -69,6 +69,13 @@ struct session {
     unsigned n_waits;
 };
 
+static struct session *session_of(const struct kv_call *call)
+{
+    struct poll *poll = call->context;
+
+    return container_of(poll, struct session, poll);
+}
+
 static void session_disposed(void *pointer)
 {
     free(((struct session *)pointer)->node.bytes);
@@ -86,7 +93,7 @@ static void run(struct runner *runner, runner_done *done)
 
 static void sessions_send(struct runner *runner, const struct kv_lease *leases, size_t n)
 {
-    const struct session *session = POLL_OWNER(&runner->call, struct session);
+    const struct session *session = session_of(&runner->call);
     const struct poll *poll = &session->poll;
     const struct text *node = &session->node;
     struct text json = {.failed = node->failed};
@@ -134,7 +141,7 @@ static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum to
  * of the last relevant change. Returns false if the caller must respond now. */
 static bool wait_if_unchanged(struct runner *runner, uint64_t changed)
 {
-    struct session *session = POLL_OWNER(&runner->call, struct session);
+    struct session *session = session_of(&runner->call);
     struct poll *poll = &session->poll;
     const struct topic_wait wait = {.topic = catalog_topic(CATALOG_OF_SESSIONS, ""),
                                     .after = session->stamp,
@@ -159,7 +166,7 @@ static bool wait_if_unchanged(struct runner *runner, uint64_t changed)
 
 static void not_found(struct runner *runner)
 {
-    const struct session *session = POLL_OWNER(&runner->call, struct session);
+    const struct session *session = session_of(&runner->call);
     char text[128];
 
     snprintf(text, sizeof(text), "Session id '%.64s' not found", session->id);
@@ -168,7 +175,7 @@ static void not_found(struct runner *runner)
 
 static void found(struct runner *runner)
 {
-    const struct session *session = POLL_OWNER(&runner->call, struct session);
+    const struct session *session = session_of(&runner->call);
     const struct kv_lease *lease = &runner->call.lease;
     const uint64_t changed = lease->exists ? lease->revision : session->stamp;
     /* Restoring a backup can bring back a session whose end the client has already seen. This node
@@ -184,7 +191,7 @@ static void found(struct runner *runner)
 
 static void info_read(struct runner *runner)
 {
-    struct session *session = POLL_OWNER(&runner->call, struct session);
+    struct session *session = session_of(&runner->call);
 
     stamp_note(session);
     kv_lease_find(&runner->call, session->lease);
@@ -202,7 +209,7 @@ static void renewed_found(struct runner *runner)
         kv_lease_find(call, call->lease.id);
         runner_run(runner);
     } else {
-        stamp_note(POLL_OWNER(call, struct session));
+        stamp_note(session_of(call));
         found(runner);
     }
 }
@@ -231,7 +238,7 @@ static void listed(struct runner *runner)
 
 static void list_read(struct runner *runner)
 {
-    struct session *session = POLL_OWNER(&runner->call, struct session);
+    struct session *session = session_of(&runner->call);
 
     stamp_note(session);
     if (wait_if_unchanged(runner, session->stamp)) {
@@ -315,7 +322,7 @@ static void session_create(struct runner *runner)
 
 static void session_renew(struct runner *runner)
 {
-    const struct session *session = POLL_OWNER(&runner->call, struct session);
+    const struct session *session = session_of(&runner->call);
 
     if (session->lease == 0) {
         not_found(runner);
@@ -328,7 +335,7 @@ static void session_renew(struct runner *runner)
 
 static void session_destroy(struct runner *runner)
 {
-    kv_lease_revoke(&runner->call, POLL_OWNER(&runner->call, struct session)->lease);
+    kv_lease_revoke(&runner->call, session_of(&runner->call)->lease);
     run(runner, ended);
 }
 

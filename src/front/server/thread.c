@@ -143,18 +143,18 @@ void server_connection_serve(struct loop_connection *connection, bool is_http2)
  * or no memory, closes the socket and returns NULL. */
 static struct loop_connection *connection_new(struct loop *loop, h2o_socket_t *socket)
 {
-    struct loop_connection *connection = NULL;
+    struct http_connection *whole = NULL;
     uint32_t open = atomic_fetch_add_explicit(&loop->server->connections, 1, memory_order_relaxed);
 
     if (connection_fits(loop, open)) {
-        struct http_connection *whole = calloc(1, sizeof(*whole));
-        connection = whole != NULL ? &whole->connection : NULL;
+        whole = calloc(1, sizeof(*whole));
     }
-    if (connection == NULL) {
+    if (whole == NULL) {
         atomic_fetch_sub_explicit(&loop->server->connections, 1, memory_order_relaxed);
         h2o_socket_close(socket);
         return NULL;
     }
+    struct loop_connection *connection = &whole->connection;
     *connection = (struct loop_connection){.loop = loop,
                                            .socket = socket,
                                            .lingering_fd = -1,
