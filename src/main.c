@@ -72,19 +72,17 @@ static struct {
 
 /* ---- Callbacks that the node's parts and the main loop call ---- */
 
-static void on_changes(void *context, const struct tiers_record *const *records, size_t n,
+static void on_changes(void *, const struct tiers_record *const *records, size_t n,
                        uint64_t revision, const struct tiers_record *const *formers,
                        size_t n_formers)
 {
-    (void)context;
     feed_put(program.feed, records, n, revision, formers, n_formers);
 }
 
-static void on_erased(void *context, uint64_t revision, const void *from, size_t from_len,
-                      const void *to, size_t to_len)
+static void on_erased(void *, uint64_t revision, const void *from, size_t from_len, const void *to,
+                      size_t to_len)
 {
     const struct range_keys keys = {from, to, from_len, to_len};
-    (void)context;
     erased_add(feed_erased(program.feed), revision, &keys);
 }
 

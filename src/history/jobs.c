@@ -36,9 +36,8 @@ static uint64_t sync_due_ms(struct history *history)
                                                         : history->sync.unsynced_since_ms + SYNC_MS;
 }
 
-static void sync_step(struct history *history, uint64_t until_ms)
+static void sync_step(struct history *history, uint64_t)
 {
-    (void)until_ms;
     thread_lock(&history->thread);
     history->sync.is_requested = false;
     thread_unlock(&history->thread);
@@ -138,9 +137,8 @@ static uint64_t copy_end_due_ms(struct history *history)
     return history->copy.ended_revision != 0 ? HISTORY_JOB_NOW : HISTORY_JOB_NEVER;
 }
 
-static void copy_end_step(struct history *history, uint64_t until_ms)
+static void copy_end_step(struct history *history, uint64_t)
 {
-    (void)until_ms;
     thread_lock(&history->thread);
     const uint64_t wanted = history->copy.ended_revision;
     history->copy.ended_revision = 0;
@@ -225,9 +223,8 @@ static int small_files_check(struct history *history)
                                        history->erase.state.done);
 }
 
-static void check_step(struct history *history, uint64_t until_ms)
+static void check_step(struct history *history, uint64_t)
 {
-    (void)until_ms;
     int error = 0;
     if (clock_now_ms() >= scrub_due_ms(&history->check.scrub, history->check.repair.has_doubt) &&
         scrub_step(&history->check.scrub, &history->period, clock_now_ms())) {

@@ -221,9 +221,8 @@ static int state_commit(void *context, char *error_text, size_t error_text_size)
 
 /* Called when a complete copy of the data has arrived from another member. Asks the main thread to
  * reopen the node, which then runs on that copy. */
-static void state_received(void *context)
+static void state_received(void *)
 {
-    (void)context;
     signals_reopen();
 }
 

@@ -175,12 +175,11 @@ static bool watched_has(uintptr_t address)
 /* Handles a fatal signal: logs the crash, flushes the log, and ends the process. If the crash
  * suggests that the LMDB index is damaged, also records that in the file watched.note, for the next
  * start. */
-static void on_fatal_signal(int number, siginfo_t *info, void *context)
+static void on_fatal_signal(int number, siginfo_t *info, void *)
 {
     static char trace[3072];
     char thread[16] = "";
     void *frames[FRAMES_MAX];
-    (void)context;
     while (atomic_flag_test_and_set(&is_reporting)) {
         pause(); /* Another thread is already reporting a crash, and will end the process. */
     }

@@ -91,11 +91,10 @@ static void wait_for_lines(void)
     thread_lock(&writer.thread);
 }
 
-static void log_writer_run(void *unused)
+static void log_writer_run(void *)
 {
     char line[LOG_WRITER_LINE_BYTES_MAX];
 
-    (void)unused;
     thread_lock(&writer.thread);
     for (;;) {
         size_t length;

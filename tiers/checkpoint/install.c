@@ -113,10 +113,9 @@ static int index_begin(struct checkpoint_receiver *receiver, uint64_t version)
 }
 
 static int row_store(struct checkpoint_receiver *receiver, enum warm_copy_table table,
-                     const struct warm_copy_row *row, bool is_open)
+                     const struct warm_copy_row *row, bool)
 {
     struct install *install = receiver->context;
-    (void)is_open;
     if (table < WARM_COPY_SEGMENTS && !install->is_resumed) {
         checkpoint_places_add(&install->places, (enum tiers_space)table, row->key, row->key_len,
                               &row->item);

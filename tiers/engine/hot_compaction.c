@@ -18,12 +18,10 @@ struct step {
     } found[STEP_RECORDS_MAX];
 };
 
-static void record_collect(void *context, uint64_t hash, const struct tiers_record *record,
-                           bool was_read)
+static void record_collect(void *context, uint64_t hash, const struct tiers_record *record, bool)
 {
     struct step *step = context;
 
-    (void)was_read;
     if (step->n < STEP_RECORDS_MAX && hot_entry_of(record)->state == HOT_CLEAN) {
         record_retain(record);
         step->found[step->n].hash = hash;

@@ -58,10 +58,8 @@ static bool old_list_visit(struct in_use_save *save)
     return true;
 }
 
-static void record_visit(void *context, uint64_t hash, const struct tiers_record *record,
-                         bool was_read)
+static void record_visit(void *context, uint64_t, const struct tiers_record *record, bool was_read)
 {
-    (void)hash;
     if (was_read && hot_entry_of(record)->is_cold && record->space == TIERS_SPACE_USER) {
         in_use_writer_add(context, tiers_record_key(record), record->key_len);
     }

@@ -245,11 +245,8 @@ struct bucket_records {
     size_t n;
 };
 
-static void bucket_record_take(void *context, uint64_t hash, const struct tiers_record *record,
-                               bool was_read)
+static void bucket_record_take(void *context, uint64_t, const struct tiers_record *record, bool)
 {
-    (void)hash;
-    (void)was_read;
     struct bucket_records *found = context;
     if (may_return_early(passing_mark(record)) && found->n < BUCKET_RECORDS_MAX) {
         tiers_record_retain(record);

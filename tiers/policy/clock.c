@@ -12,11 +12,10 @@ struct policy {
     uint8_t mark_max;
 };
 
-static struct policy *clock_create_tuned(uint64_t capacity, const double *values)
+static struct policy *clock_create_tuned(uint64_t, const double *values)
 {
     struct policy *clock = calloc(1, sizeof(*clock));
 
-    (void)capacity;
     if (clock != NULL) {
         clock->mark_max = (uint8_t)((1u << (unsigned)values[0]) - 1);
     }
@@ -52,9 +51,8 @@ static void clock_hit(struct policy *clock, struct policy_node *node)
     }
 }
 
-static void clock_remove(struct policy *clock, struct policy_node *node, bool evicted)
+static void clock_remove(struct policy *clock, struct policy_node *node, bool)
 {
-    (void)evicted;
     policy_list_remove(&clock->queue, node);
     node->list = 0;
 }

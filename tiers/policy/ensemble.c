@@ -300,9 +300,9 @@ static void ensemble_hit(struct policy *ensemble, struct policy_node *node)
     place(ensemble, node);
 }
 
-static void ensemble_remove(struct policy *ensemble, struct policy_node *node, bool evicted)
+static void ensemble_remove(struct policy *ensemble, struct policy_node *node, bool)
 {
-    (void)evicted; /* The shadows are not told; each evicts by its own policy */
+    /* The shadows are not told; each evicts by its own policy */
     policy_list_remove(list_of(ensemble, node), node);
     table_remove(ensemble, node);
     node->list = 0;

@@ -18,11 +18,10 @@ static size_t bytes_for(uint8_t count_max)
     return sizeof(struct policy) + count_max * sizeof(struct policy_list);
 }
 
-static struct policy *lfu_create_tuned(uint64_t capacity, const double *values)
+static struct policy *lfu_create_tuned(uint64_t, const double *values)
 {
     struct policy *lfu = calloc(1, bytes_for((uint8_t)values[0]));
 
-    (void)capacity;
     if (lfu != NULL) {
         lfu->count_max = (uint8_t)values[0];
     }
@@ -59,9 +58,8 @@ static void lfu_hit(struct policy *lfu, struct policy_node *node)
     policy_list_push(&lfu->lists[node->list - 1], node);
 }
 
-static void lfu_remove(struct policy *lfu, struct policy_node *node, bool evicted)
+static void lfu_remove(struct policy *lfu, struct policy_node *node, bool)
 {
-    (void)evicted;
     policy_list_remove(&lfu->lists[node->list - 1], node);
     node->list = 0;
 }

@@ -148,9 +148,8 @@ static bool lirs_admits(const struct policy *lirs, uint32_t size)
     return size <= lirs->hir_capacity;
 }
 
-static void lirs_prepare(struct policy *lirs, uint64_t key_hash, uint32_t size)
+static void lirs_prepare(struct policy *lirs, uint64_t key_hash, uint32_t)
 {
-    (void)size;
     lirs->returns = forget(lirs, key_hash);
 }
 

@@ -16,11 +16,10 @@ struct policy {
     struct policy_node ring;
 };
 
-static struct policy *lru_create(uint64_t capacity)
+static struct policy *lru_create(uint64_t)
 {
     struct policy *lru = calloc(1, sizeof(*lru));
 
-    (void)capacity;
     if (lru == NULL) {
         return NULL;
     }
@@ -65,10 +64,8 @@ static void lru_hit(struct policy *lru, struct policy_node *node)
     ring_link_newest(lru, node);
 }
 
-static void lru_remove(struct policy *lru, struct policy_node *node, bool evicted)
+static void lru_remove(struct policy *, struct policy_node *node, bool)
 {
-    (void)lru;
-    (void)evicted;
     assert(node->list == LIST_RING);
     ring_unlink(node);
     node->list = 0;
@@ -83,10 +80,8 @@ static struct policy_node *lru_victim(struct policy *lru)
     return oldest == &lru->ring ? NULL : oldest;
 }
 
-static void fifo_hit(struct policy *fifo, struct policy_node *node)
+static void fifo_hit(struct policy *, struct policy_node *)
 {
-    (void)fifo;
-    (void)node;
 }
 
 const struct policy_type policy_fifo = {

@@ -90,9 +90,8 @@ static bool s3fifo_admits(const struct policy *s3fifo, uint32_t size)
     return size < s3fifo->small_capacity;
 }
 
-static void s3fifo_prepare(struct policy *s3fifo, uint64_t key_hash, uint32_t size)
+static void s3fifo_prepare(struct policy *s3fifo, uint64_t key_hash, uint32_t)
 {
-    (void)size;
     s3fifo->returns = ghost_remove(s3fifo->ghost, key_hash);
 }
 
@@ -104,9 +103,8 @@ static void s3fifo_insert(struct policy *s3fifo, struct policy_node *node)
     s3fifo->returns = false;
 }
 
-static void s3fifo_hit(struct policy *s3fifo, struct policy_node *node)
+static void s3fifo_hit(struct policy *, struct policy_node *node)
 {
-    (void)s3fifo;
     if (node->mark < MAIN_HITS_MAX) {
         node->mark++;
     }

@@ -13,9 +13,8 @@ struct policy {
     struct policy_node *hand; /* Where the next search begins; NULL: at the tail */
 };
 
-static struct policy *sieve_create(uint64_t capacity)
+static struct policy *sieve_create(uint64_t)
 {
-    (void)capacity;
     return calloc(1, sizeof(struct policy));
 }
 
@@ -31,15 +30,13 @@ static void sieve_insert(struct policy *sieve, struct policy_node *node)
     policy_list_push(&sieve->queue, node);
 }
 
-static void sieve_hit(struct policy *sieve, struct policy_node *node)
+static void sieve_hit(struct policy *, struct policy_node *node)
 {
-    (void)sieve;
     node->mark = 1;
 }
 
-static void sieve_remove(struct policy *sieve, struct policy_node *node, bool evicted)
+static void sieve_remove(struct policy *sieve, struct policy_node *node, bool)
 {
-    (void)evicted;
     if (sieve->hand == node) {
         sieve->hand = node->previous;
     }

@@ -97,9 +97,8 @@ static void slru_hit(struct policy *slru, struct policy_node *node)
     }
 }
 
-static void slru_remove(struct policy *slru, struct policy_node *node, bool evicted)
+static void slru_remove(struct policy *slru, struct policy_node *node, bool)
 {
-    (void)evicted;
     take(slru, node);
 }
 

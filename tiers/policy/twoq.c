@@ -69,9 +69,8 @@ static bool twoq_admits(const struct policy *twoq, uint32_t size)
     return size <= twoq->a1in_capacity;
 }
 
-static void twoq_prepare(struct policy *twoq, uint64_t key_hash, uint32_t size)
+static void twoq_prepare(struct policy *twoq, uint64_t key_hash, uint32_t)
 {
-    (void)size;
     twoq->returns = ghost_remove(twoq->a1out, key_hash);
 }
 

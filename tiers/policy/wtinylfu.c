@@ -172,9 +172,8 @@ static void count_key(struct policy *lfu, uint64_t key_hash)
     }
 }
 
-static void wtinylfu_prepare(struct policy *lfu, uint64_t key_hash, uint32_t size)
+static void wtinylfu_prepare(struct policy *lfu, uint64_t key_hash, uint32_t)
 {
-    (void)size;
     count_key(lfu, key_hash);
     count_access(lfu, false);
 }
@@ -201,9 +200,8 @@ static void wtinylfu_hit(struct policy *lfu, struct policy_node *node)
     }
 }
 
-static void wtinylfu_remove(struct policy *lfu, struct policy_node *node, bool evicted)
+static void wtinylfu_remove(struct policy *lfu, struct policy_node *node, bool)
 {
-    (void)evicted;
     policy_list_remove(list_of(lfu, node->list), node);
     node->list = 0;
     lfu->entries--;

@@ -116,10 +116,9 @@ static void warm_run(struct reader_job *job, struct warm_read *snapshot)
 
 /* Prepares the cold segment for the operation's read, which may block on the cold disk. Runs on a
  * thread of the pool. */
-static void prepare_run(struct reader_job *job, struct warm_read *snapshot)
+static void prepare_run(struct reader_job *job, struct warm_read *)
 {
     struct reader_operation *operation = container_of(job, struct reader_operation, job);
-    (void)snapshot;
     operation->status =
         cold_segment_prepare(operation->reader->tiers->cold, operation->item.location.segment);
 }

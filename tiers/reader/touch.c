@@ -161,9 +161,8 @@ int tiers_reader_peek_meta_cached(struct tiers_reader *reader, enum tiers_space 
     return meta_peek(reader, space, key, key_len, false, ret_meta);
 }
 
-static void touch_done(struct tiers_read *read, int status, const struct tiers_record *record)
+static void touch_done(struct tiers_read *, int status, const struct tiers_record *record)
 {
-    (void)read;
     if (status == 0) {
         tiers_record_release(record);
     }

@@ -257,12 +257,11 @@ static int put_value(struct reindex *reindex, uint64_t id, bool may_have_duplica
 
 /* Copies a row of "values" if it is intact, and if the newest entry of its key refers to that tree.
  * The row's number comes from that entry, because the LMDB key may be damaged. */
-static int copy_value(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+static int copy_value(void *context, const MDB_val *, size_t len, MDB_val *bytes)
 {
     struct reindex *reindex = context;
     struct warm_entry entry;
     struct warm_name name;
-    (void)key;
     if (warm_value_row_decode(bytes, &entry) != 0) {
         return TIERS_NOT_FOUND;
     }

@@ -21,9 +21,8 @@ uint64_t etcd_call_floor(void)
     return atomic_load_explicit(&compacted, memory_order_relaxed);
 }
 
-void etcd_call_compacted(void *context, uint64_t revision)
+void etcd_call_compacted(void *, uint64_t revision)
 {
-    (void)context;
     atomic_store_explicit(&compacted, revision, memory_order_relaxed);
 }
 

@@ -114,9 +114,8 @@ void cluster_members(const struct kv_call *call, struct cluster_members *ret_mem
     }
 }
 
-static enum kv_step listed(struct kv_call *call)
+static enum kv_step listed(struct kv_call *)
 {
-    (void)call;
     return KV_STEP_DONE;
 }
 

@@ -36,9 +36,8 @@ static void txn_begin(struct kv_call *call, const struct etcd_asked *asked)
     etcd_call_txn(call, &asked->request.txn);
 }
 
-static const void *txn_result(struct kv_call *call, union etcd_response *buffer)
+static const void *txn_result(struct kv_call *call, union etcd_response *)
 {
-    (void)buffer;
     return &call->result;
 }
 
@@ -60,9 +59,8 @@ static void op_begin(struct kv_call *call, const struct etcd_asked *asked)
     etcd_call_txn(call, &(struct kv_branch){.success = {.ops = op, .n = 1}});
 }
 
-static const void *op_result(struct kv_call *call, union etcd_response *buffer)
+static const void *op_result(struct kv_call *call, union etcd_response *)
 {
-    (void)buffer;
     return &call->result.answers[0];
 }
 
@@ -106,15 +104,13 @@ static const void *look_result(struct kv_call *call, union etcd_response *buffer
     return buffer;
 }
 
-static void leases_begin(struct kv_call *call, const struct etcd_asked *asked)
+static void leases_begin(struct kv_call *call, const struct etcd_asked *)
 {
-    (void)asked;
     kv_lease_list(call, true);
 }
 
-static const void *leases_result(struct kv_call *call, union etcd_response *buffer)
+static const void *leases_result(struct kv_call *call, union etcd_response *)
 {
-    (void)buffer;
     return call;
 }
 
@@ -168,10 +164,8 @@ static void state_tell(struct loop *loop, const struct etcd_message *type,
     answer->type = type;
 }
 
-static void status_answer(struct loop *loop, const union etcd_request *request,
-                          struct etcd_answer *answer)
+static void status_answer(struct loop *loop, const union etcd_request *, struct etcd_answer *answer)
 {
-    (void)request;
     state_tell(loop, &etcd_status_response, answer);
 }
 
@@ -190,10 +184,8 @@ static void alarm_answer(struct loop *loop, const union etcd_request *request,
     }
 }
 
-static void hash_answer(struct loop *loop, const union etcd_request *request,
-                        struct etcd_answer *answer)
+static void hash_answer(struct loop *loop, const union etcd_request *, struct etcd_answer *answer)
 {
-    (void)request;
     state_tell(loop, &etcd_hash_response, answer);
     answer->state.compacted = 0;
 }
@@ -225,9 +217,8 @@ static enum kv_step defragment_ended(struct kv_call *call)
     }
 }
 
-static void defragment_call_begin(struct kv_call *call, const struct etcd_asked *asked)
+static void defragment_call_begin(struct kv_call *call, const struct etcd_asked *)
 {
-    (void)asked;
     defragment_begin(call, defragment_ended);
 }
 

@@ -46,9 +46,8 @@ void proto_write_kv(struct text *text, unsigned field, const struct kv_row *kv)
     text->n += (size_t)(to - begin);
 }
 
-void proto_write_listed(struct text *text, const struct kv_row *row, bool is_first)
+void proto_write_listed(struct text *text, const struct kv_row *row, bool)
 {
-    (void)is_first;
     proto_write_kv(text, 2, row);
 }
 

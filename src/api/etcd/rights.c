@@ -158,12 +158,11 @@ h2o_iovec_t etcd_token_of(h2o_req_t *req)
     return token.len > 0 ? token : credentials_bearer_read(header_of(req, "authorization"));
 }
 
-static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
+static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *, h2o_iovec_t path)
 {
     /* Probes of /health name each alarm that they ignore. */
     static const char *const repeatable[] = {"exclude", NULL};
 
-    (void)route;
     /* The clients of etcd rely on calls that outlast their token. */
     caller_outlast_token(loop, &http_caller_of(req)->caller);
     if (query_is_unambiguous(req, loop, repeatable) && query_lacks_dry_run(req, loop)) {

@@ -238,17 +238,15 @@ static void renewals_end(struct renewals *renewals, enum etcd_error error)
     }
 }
 
-static void keep_alive_look(struct waiting_client *client, uint64_t now_ms)
+static void keep_alive_look(struct waiting_client *client, uint64_t)
 {
-    (void)now_ms;
     renewals_look(&container_of(client, struct keep_alive, client)->renewals);
 }
 
 /* Leaves the stream open without a leader, because each renewal finds that out by itself. A server
  * that stops closes the stream anyway. */
-static bool keep_alive_end(struct waiting_client *client, enum waiting_end end)
+static bool keep_alive_end(struct waiting_client *, enum waiting_end end)
 {
-    (void)client;
     return end == WAITING_STOPPING;
 }
 
@@ -328,11 +326,10 @@ static void health_send(struct health *health, enum cluster_health status)
     }
 }
 
-static void health_look(struct waiting_client *client, uint64_t now_ms)
+static void health_look(struct waiting_client *client, uint64_t)
 {
     struct health *health = container_of(client, struct health, client);
 
-    (void)now_ms;
     health_send(health, cluster_health(health->call->loop));
 }
 

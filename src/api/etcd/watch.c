@@ -158,11 +158,10 @@ static bool message_send(struct watches *watches, const struct etcd_watch_answer
     return true;
 }
 
-static void message_sent(h2o_generator_t *generator, h2o_req_t *req)
+static void message_sent(h2o_generator_t *generator, h2o_req_t *)
 {
     struct stream *stream = container_of(generator, struct stream, generator);
 
-    (void)req;
     events_release(stream);
     waiter_sent(&stream->waiter);
     if (stream->error != ETCD_OK) {

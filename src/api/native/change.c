@@ -309,9 +309,8 @@ static void earlier_result_fetch(struct put *put)
     runner_run(&put->runner);
 }
 
-static enum kv_step present_found(struct kv_call *call)
+static enum kv_step present_found(struct kv_call *)
 {
-    (void)call;
     return KV_STEP_DONE;
 }
 

@@ -128,12 +128,11 @@ static void answer_measure(struct answer *answer, h2o_mem_pool_t *pool)
 /* Fills libh2o's buffer with the next bytes of the response. With HTTP/1.1 the buffer may be only
  * as long as the response, although buffer->len says more. So nothing may be written beyond the
  * response's end. */
-static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *req, h2o_iovec_t *buffer)
+static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *, h2o_iovec_t *buffer)
 {
     struct answer *answer = container_of(generator, struct answer, generator);
     size_t capacity = buffer->len < answer->left ? buffer->len : answer->left, done = 0;
 
-    (void)req;
     while (done < capacity) {
         if (answer->stream.left == 0) {
             part_open(answer, answer->part + 1);

@@ -224,12 +224,11 @@ static void large_disposed(void *pointer)
 /* Fills libh2o's buffer with the next bytes of the response. With HTTP/1.1 the buffer may be only
  * as long as the response, although buffer->len says more. So nothing may be written beyond the
  * response's end. */
-static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *req, h2o_iovec_t *buffer)
+static h2o_send_state_t answer_pull(h2o_generator_t *generator, h2o_req_t *, h2o_iovec_t *buffer)
 {
     struct large *large = container_of(generator, struct large, generator);
     size_t n = buffer->len < large->stream.left ? buffer->len : large->stream.left;
 
-    (void)req;
     buffer->len = json_stream_read(&large->stream, buffer->base, n);
     return large->stream.left > 0 ? H2O_SEND_STATE_IN_PROGRESS : H2O_SEND_STATE_FINAL;
 }

@@ -168,11 +168,10 @@ static void piece_send(struct download *download)
                                         : H2O_SEND_STATE_ERROR);
 }
 
-static void on_wakeup(h2o_socket_t *socket, const char *error)
+static void on_wakeup(h2o_socket_t *socket, const char *)
 {
     struct download *download = socket->data;
 
-    (void)error;
     if (download->wanted) {
         piece_send(download);
     } else {
@@ -182,11 +181,10 @@ static void on_wakeup(h2o_socket_t *socket, const char *error)
     }
 }
 
-static void on_proceed(h2o_generator_t *generator, h2o_req_t *req)
+static void on_proceed(h2o_generator_t *generator, h2o_req_t *)
 {
     struct download *download = container_of(generator, struct download, generator);
 
-    (void)req;
     download->wanted = true;
     h2o_socket_read_start(download->wakeup, on_wakeup);
     piece_send(download);

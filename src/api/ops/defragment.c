@@ -73,9 +73,8 @@ static void done(struct runner *runner)
     respond_object(request_take(runner->request), loop, object, JSON_COMPACT);
 }
 
-static enum kv_step ended(struct kv_call *call)
+static enum kv_step ended(struct kv_call *)
 {
-    (void)call;
     return KV_STEP_DONE;
 }
 

@@ -232,12 +232,11 @@ static int prefix_delete(struct cli *cli, const char *prefix, size_t n)
     return cli_print_finish();
 }
 
-int cli_run_delete(struct cli *cli, char **arguments, int n)
+int cli_run_delete(struct cli *cli, char **arguments, int)
 {
     const size_t key_len = strlen(arguments[0]);
     uint64_t revision;
 
-    (void)n;
     if (cli->prefix && key_len == 0) { /* An empty prefix may come from an unset shell variable */
         return cli_usage_error("del --prefix needs a KEY that is not empty", "");
     }

@@ -263,12 +263,11 @@ static int draft_edit(struct cli *cli, struct draft *draft)
     return code;
 }
 
-int cli_run_edit(struct cli *cli, char **arguments, int n)
+int cli_run_edit(struct cli *cli, char **arguments, int)
 {
     struct draft draft = {.key = arguments[0], .old = ""};
     struct tierkv_row *row = NULL;
 
-    (void)n;
     const int status =
         tierkv_get_row(cli->client, draft.key, strlen(draft.key), TIERKV_LEVEL_DEFAULT, 0, &row);
     if (status != 0 && status != TIERKV_NOT_FOUND) {

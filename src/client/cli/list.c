@@ -112,9 +112,8 @@ static void details_print(const struct tierkv_row *row)
            row->heat, row->size, row->revision);
 }
 
-static void beginning_print(void *context, const char *text)
+static void beginning_print(void *, const char *text)
 {
-    (void)context;
     if (cli_list_options.details) {
         printf(DETAILS_FORMAT, "-", "-", "-", "-");
     }

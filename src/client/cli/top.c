@@ -284,14 +284,12 @@ static int top_run(const struct cli *cli, json_t *pages, json_t *merged)
     return merged_print(cli, merged);
 }
 
-int cli_run_top(struct cli *cli, char **arguments, int n)
+int cli_run_top(struct cli *cli, char **, int)
 {
     json_t *pages = json_array(), *merged = json_pack("{s[]}", "missing");
     const int code =
         pages != NULL && merged != NULL ? top_run(cli, pages, merged) : cli_no_memory();
 
-    (void)arguments;
-    (void)n;
     json_decref(pages);
     json_decref(merged);
     return code;

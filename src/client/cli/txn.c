@@ -59,10 +59,9 @@ static int lease_get(struct cli *cli, uint64_t lease)
     return code;
 }
 
-int cli_run_lease(struct cli *cli, char **arguments, int n)
+int cli_run_lease(struct cli *cli, char **arguments, int)
 {
     uint64_t lease;
-    (void)n;
     if (strcmp(arguments[0], "grant") == 0) {
         return lease_grant(cli, arguments[1]);
     }

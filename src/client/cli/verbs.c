@@ -115,14 +115,13 @@ int cli_run_patch(struct cli *cli, char **arguments, int n)
     return write_run(cli, arguments, n, true);
 }
 
-int cli_run_get(struct cli *cli, char **arguments, int n)
+int cli_run_get(struct cli *cli, char **arguments, int)
 {
     size_t key_len = strlen(arguments[0]);
     void *value;
     size_t length;
     uint64_t mod_revision;
 
-    (void)n;
     if (cli_key_options.pointer != NULL || cli->revision != 0) {
         return cli_key_print(cli, arguments[0]);
     }
@@ -141,12 +140,10 @@ int cli_run_get(struct cli *cli, char **arguments, int n)
     return code;
 }
 
-int cli_run_status(struct cli *cli, char **arguments, int n)
+int cli_run_status(struct cli *cli, char **, int)
 {
     char *text;
 
-    (void)arguments;
-    (void)n;
     int status = tierkv_status(cli->client, &text);
     if (status != 0) {
         return cli_report(cli, status);
@@ -248,21 +245,18 @@ static int members_add(struct cli *cli, char **arguments, int n)
     return tierkv_join(cli->client, &node);
 }
 
-static int members_remove(struct cli *cli, char **arguments, int n)
+static int members_remove(struct cli *cli, char **arguments, int)
 {
-    (void)n;
     return tierkv_member_remove(cli->client, arguments[0], cli->force);
 }
 
-static int members_promote(struct cli *cli, char **arguments, int n)
+static int members_promote(struct cli *cli, char **arguments, int)
 {
-    (void)n;
     return tierkv_member_promote(cli->client, arguments[0]);
 }
 
-static int members_demote(struct cli *cli, char **arguments, int n)
+static int members_demote(struct cli *cli, char **arguments, int)
 {
-    (void)n;
     return tierkv_member_demote(cli->client, arguments[0], cli->force);
 }
 

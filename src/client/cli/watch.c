@@ -116,10 +116,9 @@ static int event_tell(const struct cli *cli, const struct tierkv_row *row)
     return cli_print_finish();
 }
 
-static int changed(void *context, const struct tierkv_row *rows, size_t n, uint64_t revision)
+static int changed(void *context, const struct tierkv_row *rows, size_t n, uint64_t)
 {
     struct watch *watch = context;
-    (void)revision;
     for (size_t i = 0; i < n && watch->code == CLI_OK; i++) {
         watch->code = event_tell(watch->cli, &rows[i]);
     }

@@ -24,12 +24,10 @@ static void address_note(struct connector *connector, const struct curl_sockaddr
     connector->n_addresses++;
 }
 
-static curl_socket_t on_socket_wanted(void *context, curlsocktype purpose,
-                                      struct curl_sockaddr *address)
+static curl_socket_t on_socket_wanted(void *context, curlsocktype, struct curl_sockaddr *address)
 {
     struct connector *connector = context;
     const int fd = connector->fd;
-    (void)purpose;
     if (fd < 0) {
         address_note(connector, address);
         return CURL_SOCKET_BAD;
@@ -38,11 +36,8 @@ static curl_socket_t on_socket_wanted(void *context, curlsocktype purpose,
     return fd;
 }
 
-static int on_socket_taken(void *context, curl_socket_t fd, curlsocktype purpose)
+static int on_socket_taken(void *, curl_socket_t, curlsocktype)
 {
-    (void)context;
-    (void)fd;
-    (void)purpose;
     return CURL_SOCKOPT_ALREADY_CONNECTED;
 }
 

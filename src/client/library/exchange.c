@@ -190,13 +190,9 @@ bool exchange_cancelled(const struct exchange *exchange)
 
 /* libcurl calls this before each attempt to send the request. Records the attempt, and prevents a
  * second one if the request is unsafe to repeat (`fragile`). */
-static int on_sending(void *context, char *to, char *from, int to_port, int from_port)
+static int on_sending(void *context, char *, char *, int, int)
 {
     struct reception *reception = context;
-    (void)to;
-    (void)from;
-    (void)to_port;
-    (void)from_port;
     if (reception->sent && reception->request->fragile) {
         reception->held_back = true;
         return CURL_PREREQFUNC_ABORT;

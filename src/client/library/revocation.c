@@ -23,9 +23,8 @@ static bool is_revoked(X509_STORE_CTX *check, X509 *certificate, const X509 *iss
     return is_listed;
 }
 
-static int on_server_certificate(X509_STORE_CTX *check, void *context)
+static int on_server_certificate(X509_STORE_CTX *check, void *)
 {
-    (void)context;
     if (X509_verify_cert(check) != 1) {
         return 0;
     }
@@ -42,10 +41,8 @@ static int on_server_certificate(X509_STORE_CTX *check, void *context)
     return !has_revoked;
 }
 
-static CURLcode on_tls_context(CURL *curl, void *tls_context, void *context)
+static CURLcode on_tls_context(CURL *, void *tls_context, void *)
 {
-    (void)curl;
-    (void)context;
     SSL_CTX_set_cert_verify_callback(tls_context, on_server_certificate, NULL);
     return CURLE_OK;
 }

@@ -188,10 +188,9 @@ static void plain_continue(struct incoming *incoming, size_t n)
     incoming_finish(incoming);
 }
 
-static void incoming_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
+static void incoming_alloc(uv_handle_t *handle, size_t, uv_buf_t *buffer)
 {
     struct incoming *incoming = handle->data;
-    (void)suggested;
     *buffer = incoming->greeting.channel != NULL
                   ? uv_buf_init(incoming->acceptor->input, sizeof(incoming->acceptor->input))
                   : uv_buf_init((char *)incoming->bytes + incoming->n,

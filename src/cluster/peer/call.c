@@ -83,19 +83,17 @@ static void step(struct call *call, size_t n)
     }
 }
 
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
+static void on_alloc(uv_handle_t *handle, size_t, uv_buf_t *buffer)
 {
     struct call *call = handle->data;
-    (void)suggested;
     *buffer = uv_buf_init(call->input, sizeof(call->input));
 }
 
 /* Passes received bytes to the greeting. If the peer closes the connection before its first byte
  * and TLS is optional, it reconnects without TLS. */
-static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
+static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *)
 {
     struct call *call = stream->data;
-    (void)buffer;
     if (n > 0) {
         call->has_answered = true;
         step(call, (size_t)n);

@@ -299,10 +299,9 @@ static void flush(struct sender *sender)
     }
 }
 
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
+static void on_alloc(uv_handle_t *handle, size_t, uv_buf_t *buffer)
 {
     struct sender *sender = handle->data;
-    (void)suggested;
     *buffer = uv_buf_init(sender->input, sizeof(sender->input));
 }
 
@@ -324,10 +323,9 @@ static bool receipts_read(struct sender *sender, size_t n)
     }
 }
 
-static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
+static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *)
 {
     struct sender *sender = stream->data;
-    (void)buffer;
     if (n >= 0 && receipts_read(sender, (size_t)n)) {
         flush(sender);
         return;

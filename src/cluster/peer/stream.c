@@ -44,9 +44,8 @@ void stream_delay_acks(uv_tcp_t *stream)
     }
 }
 
-static void on_output_sent(uv_write_t *write, int status)
+static void on_output_sent(uv_write_t *write, int)
 {
-    (void)status;
     free(write->data);
     free(write);
 }

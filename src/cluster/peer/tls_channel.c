@@ -74,11 +74,8 @@ static int bio_write(BIO *bio, const char *bytes, size_t n, size_t *ret_n)
     return 1;
 }
 
-static long bio_control(BIO *bio, int command, long number, void *pointer)
+static long bio_control(BIO *, int command, long, void *)
 {
-    (void)bio;
-    (void)number;
-    (void)pointer;
     return command == BIO_CTRL_FLUSH;
 }
 

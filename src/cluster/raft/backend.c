@@ -439,14 +439,12 @@ static void files_close(struct backend *backend)
     }
 }
 
-static void on_readable(uv_poll_t *readable, int status, int events)
+static void on_readable(uv_poll_t *readable, int, int)
 {
     struct backend *backend = readable->data;
     uint64_t n;
     ssize_t got = read(backend->event_fd, &n, sizeof(n));
     (void)got;
-    (void)status;
-    (void)events;
     log_reap(backend->log, false);
 }
 

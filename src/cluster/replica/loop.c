@@ -95,9 +95,8 @@ static uint64_t now_ms(void *context)
     return replica_now_ms(context);
 }
 
-static uint64_t clock_ms(void *context)
+static uint64_t clock_ms(void *)
 {
-    (void)context;
     return clock_now_ms();
 }
 
@@ -358,9 +357,8 @@ done:
 
 /* Returns the decompressed size of an entry, which measures the work of applying it better than its
  * size in the log. */
-static size_t apply_bytes(void *context, const struct raft_buffer *payload)
+static size_t apply_bytes(void *, const struct raft_buffer *payload)
 {
-    (void)context;
     return command_entry_bytes(payload->base, payload->len);
 }
 
@@ -629,14 +627,14 @@ static void take_operations(struct replica *replica)
     queue_inbox_take(replica->queue.inbox, operation_take, replica);
 }
 
-static void idle_spins(uv_idle_t *idle)
+static void idle_spins(uv_idle_t *)
 {
-    (void)idle; /* The idle handle is active only to keep the loop from sleeping */
+    /* The idle handle is active only to keep the loop from sleeping */
 }
 
-static void linger_ends(uv_timer_t *timer)
+static void linger_ends(uv_timer_t *)
 {
-    (void)timer; /* The timer only wakes the loop for another turn */
+    /* The timer only wakes the loop for another turn */
 }
 
 /* Returns the earlier of two times, of which 0 means never. */
@@ -770,10 +768,8 @@ static void on_check(uv_check_t *handle)
     run_turn(handle->data);
 }
 
-static void on_inbox(uv_poll_t *handle, int status, int events)
+static void on_inbox(uv_poll_t *handle, int, int)
 {
-    (void)status;
-    (void)events;
     take_operations(handle->data);
 }
 

@@ -35,11 +35,9 @@ static void time_publish(_Atomic uint64_t *shared_ms, uint64_t ms)
     }
 }
 
-static void renewal_done(void *owner, int status, raft_index index)
+static void renewal_done(void *owner, int, raft_index)
 {
     struct read_lease *lease = owner;
-    (void)status;
-    (void)index;
     lease->is_renewing = false;
 }
 

@@ -41,11 +41,9 @@ char *probe_url_part(const char *url, CURLUPart part)
 
 /* ---- Called by libcurl ---- */
 
-static int resolver_starts(void *resolver, void *reserved, void *context)
+static int resolver_starts(void *, void *, void *context)
 {
     struct probe *probe = context;
-    (void)resolver;
-    (void)reserved;
     probe->is_resolving = true;
     probe->is_allowed = false;
     return 0;
@@ -53,11 +51,10 @@ static int resolver_starts(void *resolver, void *reserved, void *context)
 
 /* libcurl's callback for opening a socket. Refuses an address that the check may not call. If the
  * address came from a host name, remembers the socket for probe_address_skip(). */
-static curl_socket_t socket_open(void *context, curlsocktype purpose, struct curl_sockaddr *address)
+static curl_socket_t socket_open(void *context, curlsocktype, struct curl_sockaddr *address)
 {
     struct probe *probe = context;
     char text[INET6_ADDRSTRLEN];
-    (void)purpose;
     probe->is_resolving = false;
     networks_address_write(&address->addr, text);
     if (!allowed_addresses_include(&probe->rule, text)) {
@@ -77,12 +74,8 @@ static curl_socket_t socket_open(void *context, curlsocktype purpose, struct cur
     return fd;
 }
 
-static int request_starts(void *context, char *remote, char *local, int remote_port, int local_port)
+static int request_starts(void *context, char *, char *, int, int)
 {
-    (void)remote;
-    (void)local;
-    (void)remote_port;
-    (void)local_port;
     ((struct probe *)context)->is_connected = true;
     return CURL_PREREQFUNC_OK;
 }

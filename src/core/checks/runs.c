@@ -231,13 +231,12 @@ void runs_turn(struct runs *runs, uint64_t paused_ms)
 
 /* libcurl's callback to add, change or remove a socket in the epoll set. Errors are ignored: the
  * socket's run then times out. */
-static int socket_watch(CURL *transfer, curl_socket_t fd, int what, void *context, void *own)
+static int socket_watch(CURL *, curl_socket_t fd, int what, void *context, void *own)
 {
     const struct runs *runs = context;
     struct epoll_event event = {.events = ((what & CURL_POLL_IN) != 0 ? EPOLLIN : 0) |
                                           ((what & CURL_POLL_OUT) != 0 ? EPOLLOUT : 0),
                                 .data.fd = fd};
-    (void)transfer;
     if (what == CURL_POLL_REMOVE) {
         epoll_ctl(runs->epoll, EPOLL_CTL_DEL, fd, NULL);
     } else if (own != NULL) {
@@ -249,9 +248,8 @@ static int socket_watch(CURL *transfer, curl_socket_t fd, int what, void *contex
     return 0;
 }
 
-static int timer_set(CURLM *transfers, long ms, void *context)
+static int timer_set(CURLM *, long ms, void *context)
 {
-    (void)transfers;
     ((struct runs *)context)->due_ms = ms < 0 ? UINT64_MAX : clock_now_ms() + (uint64_t)ms;
     return 0;
 }

@@ -153,15 +153,13 @@ static void sample_offer(struct load *load, struct tiers_observed sample)
     pthread_mutex_unlock(&mutex);
 }
 
-void top_read_add(void *context, const struct tiers_observed *read)
+void top_read_add(void *, const struct tiers_observed *read)
 {
-    (void)context;
     sample_offer(&loads[TOP_READS], *read);
 }
 
-void top_absent_read_add(void *context, const struct tiers_observed *read)
+void top_absent_read_add(void *, const struct tiers_observed *read)
 {
-    (void)context;
     sample_offer(&loads[TOP_ABSENT_READS], *read);
 }
 

@@ -171,9 +171,8 @@ static bool callers_look(void)
     return hangs;
 }
 
-static void guard_run(void *context)
+static void guard_run(void *)
 {
-    (void)context;
     while (thread_pause(&guard.thread, LOOK_MS)) {
         if (callers_look()) {
             service_fail("placement", guard.complaint);

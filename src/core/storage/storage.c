@@ -36,13 +36,11 @@ static void on_failed(void *context, int error, const char *detail)
     place->on_stopped(place->context, found, reason);
 }
 
-static void on_event(void *context, enum tiers_event_level level, const char *event,
-                     const char *detail)
+static void on_event(void *, enum tiers_event_level level, const char *event, const char *detail)
 {
     static const enum log_level levels[] = {[TIERS_EVENT_INFO] = LOG_LEVEL_INFO,
                                             [TIERS_EVENT_WARNING] = LOG_LEVEL_WARNING,
                                             [TIERS_EVENT_ERROR] = LOG_LEVEL_ERROR};
-    (void)context;
     log_at(levels[level], event, LOG_TEXT("detail", detail));
 }
 

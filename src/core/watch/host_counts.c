@@ -50,13 +50,11 @@ static enum host_counts_state poll_judge(const struct watcher_description *descr
                                                                    : HOST_COUNTS_STATES;
 }
 
-static void report_add(void *context, const struct watcher_description *description,
-                       uint64_t revision)
+static void report_add(void *context, const struct watcher_description *description, uint64_t)
 {
     struct headcount *headcount = context;
     const struct watcher_delivery_report *report = description->delivery;
     const enum host_counts_state state = poll_judge(description, headcount->now_ms);
-    (void)revision;
     if (state == HOST_COUNTS_STATES) {
         return;
     }

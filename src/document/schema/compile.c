@@ -409,9 +409,8 @@ static bool is_later_draft(const struct tree_node *root)
            memmem(draft->text, draft->n, "/draft/20", strlen("/draft/20")) != NULL;
 }
 
-static void free_nothing(void *entry)
+static void free_nothing(void *)
 {
-    (void)entry;
 }
 
 /* Checks the keywords, compiles the subschemas, resolves each $ref, and rejects cycles. */

@@ -141,11 +141,9 @@ static bool heads_join(struct walk *walk, struct tree *arena, struct piece *piec
     return ok;
 }
 
-static bool wants_members(struct walk *walk, const struct schema_clause *clause,
-                          const struct tree_node *member)
+static bool wants_members(struct walk *, const struct schema_clause *clause,
+                          const struct tree_node *)
 {
-    (void)walk;
-    (void)member;
     return schema_clause_is_about_members(clause) || clause->keyword == KEYWORD_ITEMS ||
            clause->keyword == KEYWORD_REQUIRED ||
            (clause->keyword == KEYWORD_TYPE &&

@@ -139,11 +139,9 @@ static bool declares_rest(struct walk *walk, const struct schema *schema, struct
     return shorthand_describes(walk, schema, declares_path, &path);
 }
 
-static bool limits_value(struct walk *walk, const struct schema_clause *clause,
-                         const struct tree_node *path)
+static bool limits_value(struct walk *, const struct schema_clause *clause,
+                         const struct tree_node *)
 {
-    (void)walk;
-    (void)path;
     return clause->keyword == KEYWORD_TYPE || clause->keyword == KEYWORD_ENUM ||
            clause->keyword == KEYWORD_PATTERN;
 }
@@ -298,10 +296,9 @@ static enum whole check_as_document(const struct document_rule *rule,
     return is_named ? WHOLE_NAMED : fits ? WHOLE_FITS : WHOLE_NOT;
 }
 
-static bool may_name_member(struct walk *walk, const struct schema_clause *clause,
+static bool may_name_member(struct walk *, const struct schema_clause *clause,
                             const struct tree_node *value)
 {
-    (void)walk;
     for (size_t i = 0; clause->keyword == KEYWORD_PROPERTIES && i < clause->value->n; i++) {
         const struct tree_node *property = &clause->value->members[i];
         if (memmem(value->text, value->n, property->name, property->name_len) != NULL) {

@@ -33,10 +33,8 @@ static thread_local struct {
         atomic_signal_fence(memory_order_seq_cst);                                                 \
     } while (false)
 
-static void on_tick(int number, siginfo_t *info, void *context)
+static void on_tick(int, siginfo_t *info, void *)
 {
-    (void)number;
-    (void)context;
     if (info->si_code != SI_TIMER) {
         return;
     }

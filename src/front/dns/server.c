@@ -70,10 +70,9 @@ static int sockets_bind(struct dns_server *server, const char *listen, char *err
     }
 }
 
-static void changes_ready(struct dns_watch *watch, uint32_t events)
+static void changes_ready(struct dns_watch *watch, uint32_t)
 {
     const struct dns_server *server = container_of(watch, struct dns_server, changes);
-    (void)events;
     server->names->changed(server->names->context);
 }
 

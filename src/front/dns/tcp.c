@@ -204,11 +204,10 @@ static void listeners_watch(struct dns_tcp *tcp, uint32_t events)
     }
 }
 
-static void on_client(struct dns_watch *watch, uint32_t events)
+static void on_client(struct dns_watch *watch, uint32_t)
 {
     struct dns_tcp *tcp = container_of(watch, struct dns_tcp_listener, watch)->tcp;
     const int fd = accept4(watch->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    (void)events;
     if (fd >= 0) {
         connection_open(tcp, fd);
     } else if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS) {

@@ -78,9 +78,8 @@ static bool datagram_answer(const struct dns_udp_socket *socket)
     return true;
 }
 
-static void on_readable(struct dns_watch *watch, uint32_t events)
+static void on_readable(struct dns_watch *watch, uint32_t)
 {
-    (void)events;
     for (int i = 0;
          i < QUERIES_AT_ONCE && datagram_answer(container_of(watch, struct dns_udp_socket, watch));
          i++) {

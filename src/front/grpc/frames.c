@@ -54,16 +54,12 @@ static void submit_trailer(const struct grpc_stream *stream)
 
 /* Tells libnghttp2 the size of the stream's next DATA frame, and whether that frame is the last.
  * on_send_data() then writes the bytes. */
-static ssize_t on_read_data(nghttp2_session *http2, int32_t id, uint8_t *unused, size_t room,
-                            uint32_t *flags, nghttp2_data_source *source, void *user_data)
+static ssize_t on_read_data(nghttp2_session *, int32_t, uint8_t *, size_t room, uint32_t *flags,
+                            nghttp2_data_source *source, void *)
 {
     const struct grpc_stream *stream = source->ptr;
     const size_t unsent = grpc_stream_unsent(stream);
 
-    (void)http2;
-    (void)id;
-    (void)unused;
-    (void)user_data;
     if (unsent == 0 && !stream->ended) {
         return NGHTTP2_ERR_DEFERRED; /* frames_answer() resumes the stream */
     }
@@ -83,7 +79,7 @@ static ssize_t on_read_data(nghttp2_session *http2, int32_t id, uint8_t *unused,
     return (ssize_t)unsent;
 }
 
-static int on_send_data(nghttp2_session *http2, nghttp2_frame *frame, const uint8_t *head, size_t n,
+static int on_send_data(nghttp2_session *, nghttp2_frame *, const uint8_t *head, size_t n,
                         nghttp2_data_source *source, void *user_data)
 {
     struct grpc_session *session = user_data;
@@ -91,8 +87,6 @@ static int on_send_data(nghttp2_session *http2, nghttp2_frame *frame, const uint
     struct grpc_stream *stream = source->ptr;
     uint8_t *out = front->output.bytes + front->output.n;
 
-    (void)http2;
-    (void)frame;
     if (front->output.n + n > SESSION_OUTPUT_BYTES) {
         front->output.full = true;
         return NGHTTP2_ERR_WOULDBLOCK;
@@ -155,11 +149,10 @@ void frames_answer_with(struct grpc_stream *stream, const nghttp2_nv *fields, si
 
 /* ---- Receiving the headers and data of requests ---- */
 
-static int on_begin_headers(nghttp2_session *http2, const nghttp2_frame *frame, void *user_data)
+static int on_begin_headers(nghttp2_session *, const nghttp2_frame *frame, void *user_data)
 {
     struct grpc_session *session = user_data;
 
-    (void)http2;
     if (frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
         memset(&session->head, 0, sizeof(session->head));
     }
@@ -258,13 +251,11 @@ static int client_take(struct grpc_session *session, int32_t id, bool overrides,
 /* Records one request header in session->head. If the path names no gRPC method, also passes the
  * header to relay.c, because the request may be plain HTTP. */
 static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const uint8_t *name,
-                     size_t name_n, const uint8_t *value, size_t value_n, uint8_t flags,
-                     void *user_data)
+                     size_t name_n, const uint8_t *value, size_t value_n, uint8_t, void *user_data)
 {
     struct grpc_session *session = user_data;
     struct session_request_head *head = &session->head;
 
-    (void)flags;
     if (frame->headers.cat != NGHTTP2_HCAT_REQUEST) {
         return 0;
     }
@@ -313,13 +304,11 @@ static struct grpc_stream *stream_find(nghttp2_session *http2, int32_t id)
     return nghttp2_session_get_stream_user_data(http2, id);
 }
 
-static int on_data(nghttp2_session *http2, uint8_t flags, int32_t id, const uint8_t *bytes,
-                   size_t n, void *user_data)
+static int on_data(nghttp2_session *http2, uint8_t, int32_t id, const uint8_t *bytes, size_t n,
+                   void *)
 {
     struct grpc_stream *stream = stream_find(http2, id);
 
-    (void)flags;
-    (void)user_data;
     if (stream != NULL && stream->relay != NULL) {
         relay_receive(stream, bytes, n);
     } else if (stream != NULL && stream->begun) {
@@ -376,11 +365,10 @@ static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *us
 
 /* Resets the stream if its response is complete while the client is still sending, so that the
  * client stops. */
-static int on_sent(nghttp2_session *http2, const nghttp2_frame *frame, void *user_data)
+static int on_sent(nghttp2_session *http2, const nghttp2_frame *frame, void *)
 {
     const struct grpc_stream *stream;
 
-    (void)user_data;
     if (frame->hd.type != NGHTTP2_HEADERS || (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0) {
         return 0;
     }
@@ -392,12 +380,10 @@ static int on_sent(nghttp2_session *http2, const nghttp2_frame *frame, void *use
     return 0;
 }
 
-static int on_stream_close(nghttp2_session *http2, int32_t id, uint32_t error, void *user_data)
+static int on_stream_close(nghttp2_session *http2, int32_t id, uint32_t, void *)
 {
     struct grpc_stream *stream = stream_find(http2, id);
 
-    (void)error;
-    (void)user_data;
     if (stream != NULL) {
         grpc_stream_close(stream);
     }

@@ -173,13 +173,13 @@ static bool is_short_of_memory(const struct grpc_stream *stream)
     return stream->session->unsent_bytes >= READ_BYTES && budget_used(budget) >= budget_max(budget);
 }
 
-static void on_readable(h2o_socket_t *socket, const char *error)
+static void on_readable(h2o_socket_t *socket, const char *)
 {
     struct grpc_stream *stream = socket->data;
     char bytes[READ_BYTES];
     const bool is_short = is_short_of_memory(stream);
 
-    (void)error; /* recv() below reports the same error */
+    /* An error of libh2o is ignored, because recv() below reports it too. */
     if (is_short && grpc_stream_unsent(stream) > 0) {
         /* Have on_sent() resume reading the response once the stream's buffered output has been
          * sent to the client. */
@@ -247,9 +247,9 @@ static void request_send(struct grpc_stream *stream)
     window_open(stream);
 }
 
-static void on_writable(h2o_socket_t *socket, const char *error)
+static void on_writable(h2o_socket_t *socket, const char *)
 {
-    (void)error; /* send() will report the same error */
+    /* An error of libh2o is ignored, because send() reports it too. */
     request_send(socket->data);
 }
 

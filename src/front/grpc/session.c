@@ -91,9 +91,9 @@ static void on_read(h2o_socket_t *socket, const char *error)
 
 /* ---- Writing frames to the socket ---- */
 
-static void on_writable(h2o_socket_t *socket, const char *error)
+static void on_writable(h2o_socket_t *socket, const char *)
 {
-    (void)error; /* The next write will report the same error */
+    /* An error of libh2o is ignored, because the next write reports it too. */
     grpc_session_wake(socket->data);
 }
 

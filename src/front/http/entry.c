@@ -161,10 +161,9 @@ static void options_to_get(h2o_req_t *req)
 
 /* Continues a request that has waited for memory to parse its body. `reservation` is NULL if none
  * was granted. */
-static void parser_reserved(void *own, h2o_req_t *req, struct loop *loop,
+static void parser_reserved(void *, h2o_req_t *req, struct loop *loop,
                             struct reservation *reservation)
 {
-    (void)own;
     if (reservation == NULL) {
         respond_no_room(req, loop);
         return;
@@ -209,11 +208,10 @@ static void handle_large_body(h2o_req_t *req, struct loop *loop)
 
 /* Checks a request from libh2o, and passes it on or refuses it. The path is used as the client sent
  * it, without normalization: dots and double slashes are ordinary bytes of a key. */
-static int on_request(h2o_handler_t *handler, h2o_req_t *req)
+static int on_request(h2o_handler_t *, h2o_req_t *req)
 {
     struct loop *loop = container_of(req->conn->ctx, struct loop, context);
 
-    (void)handler;
     count_method(req);
     if (req->entity.base != NULL) {
         intake_complete(req);

@@ -131,14 +131,13 @@ static h2o_iovec_t piece_copy(char *to, h2o_iovec_t piece)
 
 /* Sends the whole body with one h2o_send(), whatever its size. This needs little memory, because
  * HTTP/2 and tls_socket.c copy only the part that the socket accepts next. */
-void respond_blob(h2o_req_t *req, struct loop *loop, h2o_iovec_t before, struct blob *blob,
+void respond_blob(h2o_req_t *req, struct loop *, h2o_iovec_t before, struct blob *blob,
                   h2o_iovec_t after, bool head)
 {
     const size_t bytes = before.len + blob->bytes + after.len;
     const size_t pieces_bytes = (blob->n_parts + 2) * sizeof(h2o_iovec_t);
     size_t n = 0;
 
-    (void)loop;
     if (head || bytes == 0) {
         respond_body(req, NULL, bytes, true);
         return;

@@ -83,11 +83,10 @@ static void waiter_ended(struct waiter *waiter, enum waiting_end end)
     }
 }
 
-static void rights_look(struct waiter *waiter, uint64_t now_ms)
+static void rights_look(struct waiter *waiter, uint64_t)
 {
     struct topic_waiter *own = container_of(waiter, struct topic_waiter, waiter);
     const uint64_t version = loop_grants(waiter->loop)->version;
-    (void)now_ms;
     if (caller_has_expired(waiter->loop, caller_of(waiter->req))) {
         waiter_finish(own, TOPIC_UNCHANGED); /* This refuses the caller */
         return;
@@ -125,11 +124,10 @@ void topic_wait(h2o_req_t *req, struct loop *loop, const struct topic_wait *wait
 
 /* ---- Waking the event loop after a catalog change, and checking the waiting requests ---- */
 
-static void on_stamped(h2o_socket_t *socket, const char *error)
+static void on_stamped(h2o_socket_t *socket, const char *)
 {
     struct topics *topics = ((struct loop *)socket->data)->topics;
     eventfd_t count;
-    (void)error;
     eventfd_read(topics->listener.fd, &count);
     for (uint64_t bits = atomic_exchange(&topics->listener.groups, 0); bits != 0;
          bits &= bits - 1) {

@@ -111,11 +111,10 @@ void *waiter_new(h2o_req_t *req, struct loop *loop, size_t bytes)
 /* ---- Passing changes of keys on to the request's handler ---- */
 
 static void delivered(struct subscriber *subscriber, struct watch_page *page,
-                      const struct watch_event *previous)
+                      const struct watch_event *)
 {
     struct waiter *waiter = container_of(subscriber, struct waiter, subscriber);
 
-    (void)previous;
     waiter->type->deliver(waiter, page);
 }
 

@@ -54,13 +54,11 @@ static void flush_ask(struct websocket *socket)
 
 /* ---- Encoding and buffering outgoing frames ---- */
 
-static ssize_t on_output(wslay_event_context_ptr wslay, const uint8_t *bytes, size_t n, int flags,
+static ssize_t on_output(wslay_event_context_ptr, const uint8_t *bytes, size_t n, int,
                          void *pointer)
 {
     struct websocket *socket = pointer;
 
-    (void)wslay;
-    (void)flags;
     text_add(&socket->gathered, (const char *)bytes, n);
     return (ssize_t)n;
 }
@@ -143,14 +141,12 @@ static void on_written(h2o_socket_t *tcp, const char *error)
 
 /* ---- Receiving messages through libwslay ---- */
 
-static ssize_t on_input(wslay_event_context_ptr wslay, uint8_t *to, size_t room, int flags,
-                        void *pointer)
+static ssize_t on_input(wslay_event_context_ptr wslay, uint8_t *to, size_t room, int, void *pointer)
 {
     struct websocket *socket = pointer;
     h2o_buffer_t **input = &socket->socket->input;
     const size_t n = (*input)->size < room ? (*input)->size : room;
 
-    (void)flags;
     if (n == 0) {
         wslay_event_set_error(wslay, WSLAY_ERR_WOULDBLOCK);
         return -1;
@@ -162,24 +158,22 @@ static ssize_t on_input(wslay_event_context_ptr wslay, uint8_t *to, size_t room,
 
 /* Counts the memory of an incoming data frame. libwslay allocates all of it as soon as the frame
  * begins. */
-static void on_frame(wslay_event_context_ptr wslay,
+static void on_frame(wslay_event_context_ptr,
                      const struct wslay_event_on_frame_recv_start_arg *frame, void *pointer)
 {
     enum { BYTES_BESIDE = 64 };
     struct websocket *socket = pointer;
 
-    (void)wslay;
     if (!wslay_is_ctrl_frame(frame->opcode)) {
         socket->incomplete_bytes += frame->payload_length + BYTES_BESIDE;
     }
 }
 
-static void on_message(wslay_event_context_ptr wslay,
-                       const struct wslay_event_on_msg_recv_arg *message, void *pointer)
+static void on_message(wslay_event_context_ptr, const struct wslay_event_on_msg_recv_arg *message,
+                       void *pointer)
 {
     struct websocket *socket = pointer;
 
-    (void)wslay;
     if (wslay_is_ctrl_frame(message->opcode)) {
         return;
     }

@@ -67,11 +67,10 @@ static bool rights_have_changed(const struct runner_watch *watch)
 }
 
 static void delivered(struct subscriber *subscriber, struct watch_page *page,
-                      const struct watch_event *previous)
+                      const struct watch_event *)
 {
     struct runner_watch *watch = container_of(subscriber, struct runner_watch, subscriber);
 
-    (void)previous;
     if (rights_have_changed(watch)) {
         wake(watch, KV_WATCH_RIGHTS, page->events[0].revision - 1);
         return;
@@ -87,11 +86,10 @@ static void delivered(struct subscriber *subscriber, struct watch_page *page,
     subscriber_ready(subscriber);
 }
 
-static void failed(struct subscriber *subscriber, int reason, uint64_t oldest)
+static void failed(struct subscriber *subscriber, int reason, uint64_t)
 {
     struct runner_watch *watch = container_of(subscriber, struct runner_watch, subscriber);
 
-    (void)oldest;
     if (reason == HUB_COMPACTED || reason == REPLICA_COLD_DISK ||
         reason == REPLICA_HISTORY_FAILED) {
         wake(watch, KV_WATCH_UNKNOWN, 0);

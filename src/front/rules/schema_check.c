@@ -91,11 +91,10 @@ static void replies_take(struct inbox *replies)
     }
 }
 
-static void on_replies(h2o_socket_t *socket, const char *error)
+static void on_replies(h2o_socket_t *socket, const char *)
 {
     const struct loop *loop = socket->data;
 
-    (void)error;
     replies_take(loop->schema_checks->replies);
 }
 

@@ -122,14 +122,13 @@ static struct node_set held_http1(const h2o_req_t *req, const h2o_socket_t *sock
                              .waiting = !handled && socket->input->size == 0};
 }
 
-static int measure_request(h2o_req_t *req, void *unused)
+static int measure_request(h2o_req_t *req, void *)
 {
     h2o_socket_t *socket = req->conn->callbacks->get_socket(req->conn);
     bool is_http2 = req->version >= 0x200;
     struct loop_connection *connection;
     struct node_set held;
 
-    (void)unused;
     if (socket == NULL) {
         /* The request is being upgraded to HTTP/2, and is still counted with its HTTP/1 connection.
          */

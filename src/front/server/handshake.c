@@ -161,9 +161,9 @@ static void handshake_finish(struct loop_connection *connection)
 /* ---- Running the handshake when the rate limit allows it ---- */
 
 /* Continues the handshake when the socket is ready, and acts on the result. */
-static void on_ready(h2o_socket_t *socket, const char *error)
+static void on_ready(h2o_socket_t *socket, const char *)
 {
-    (void)error; /* tls_socket_shake() detects the error too */
+    /* An error of libh2o is ignored, because tls_socket_shake() detects it too. */
     struct loop_connection *connection = socket->on_close.data;
     const char *cause;
     const uint64_t began_us = processor_us();
@@ -264,9 +264,9 @@ static void plain_take(struct loop_connection *connection)
     connection_close(connection);
 }
 
-static void on_first_byte(h2o_socket_t *socket, const char *error)
+static void on_first_byte(h2o_socket_t *socket, const char *)
 {
-    (void)error; /* recv() detects the error too */
+    /* An error of libh2o is ignored, because recv() detects it too. */
     struct loop_connection *connection = socket->on_close.data;
     unsigned char byte;
     const ssize_t n = recv(h2o_socket_get_fd(socket), &byte, 1, MSG_PEEK | MSG_DONTWAIT);

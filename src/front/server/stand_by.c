@@ -31,9 +31,8 @@ static void refusal(void *context, struct text *body)
     error_write(context, "no_leader", body);
 }
 
-static int page(void *context, const char *path, const char *query, struct text *body)
+static int page(void *context, const char *path, const char *, struct text *body)
 {
-    (void)query;
     if (probe_checks_is_livez(path, strlen(path))) {
         text_add_string(body, "ok\n");
         return 200;

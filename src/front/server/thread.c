@@ -282,37 +282,32 @@ static void accept_resume(struct loop *loop)
 
 /* ---- Callbacks for the results and questions that other threads send to this loop ---- */
 
-static void on_inbox(h2o_socket_t *socket, const char *error)
+static void on_inbox(h2o_socket_t *socket, const char *)
 {
     struct loop *loop = socket->data;
 
-    (void)error;
     loop->has_replies = true;
 }
 
-static void on_passwords(h2o_socket_t *socket, const char *error)
+static void on_passwords(h2o_socket_t *socket, const char *)
 {
-    (void)error;
     password_replies(socket->data);
 }
 
-static void on_sign_ins(h2o_socket_t *socket, const char *error)
+static void on_sign_ins(h2o_socket_t *socket, const char *)
 {
-    (void)error;
     id_token_replies(socket->data);
 }
 
-static void on_questions(h2o_socket_t *socket, const char *error)
+static void on_questions(h2o_socket_t *socket, const char *)
 {
-    (void)error;
     report_questions_take(socket->data);
 }
 
-static void on_reader(h2o_socket_t *socket, const char *error)
+static void on_reader(h2o_socket_t *socket, const char *)
 {
     struct loop *loop = socket->data;
 
-    (void)error;
     tiers_reader_complete(loop->reader);
 }
 
@@ -367,9 +362,8 @@ static void stop_listening(struct loop *loop)
     }
 }
 
-static int is_under_way(h2o_req_t *req, void *unused)
+static int is_under_way(h2o_req_t *req, void *)
 {
-    (void)unused;
     return req->input.method.base != NULL; /* The method is set only while there is a request */
 }
 

@@ -187,12 +187,9 @@ uint64_t watching_kept(const struct watcher *watcher)
                                           : 0;
 }
 
-static void ignore_reply(struct watching *watching, struct watching_question *question,
-                         const struct replica_operation *operation)
+static void ignore_reply(struct watching *, struct watching_question *,
+                         const struct replica_operation *)
 {
-    (void)watching;
-    (void)question;
-    (void)operation;
 }
 
 /* Sends an empty query for previous versions, which makes the engine start to keep replaced values

@@ -48,10 +48,9 @@ int watching_ask(struct watching *watching, struct replica_operation *operation,
     return status;
 }
 
-static void begin_answered(struct watching *watching, struct watching_question *question,
+static void begin_answered(struct watching *watching, struct watching_question *,
                            const struct replica_operation *operation)
 {
-    (void)question;
     watching->asking = false;
     if (operation->status == 0) {
         hub_begun(watching->hub, operation->changes->upto);
@@ -213,11 +212,10 @@ void watching_stop(struct loop *loop)
     watching_turn(loop);
 }
 
-static void on_readable(h2o_socket_t *socket, const char *error)
+static void on_readable(h2o_socket_t *socket, const char *)
 {
     struct loop *loop = socket->data;
 
-    (void)error;
     loop->watching->woken = true;
     loop->watching->has_replies |= socket == loop->watching->replies_socket;
 }

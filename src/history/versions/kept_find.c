@@ -58,10 +58,9 @@ struct visitor {
     void *context;
 };
 
-static int one_visit(void *context, size_t i, const struct volume_series_change *version)
+static int one_visit(void *context, size_t, const struct volume_series_change *version)
 {
     const struct visitor *visitor = context;
-    (void)i;
     return visitor->visit(visitor->context, version);
 }
 

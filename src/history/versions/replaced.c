@@ -326,10 +326,9 @@ static void packed_save(struct saving *saving, const struct tiers_packed *packed
 
 /* Stores one version, or counts it as lost if it was not read. The engine may have overwritten it,
  * if a flush could not wait for the history. */
-static void version_save(void *context, size_t i, int status, const struct tiers_record *record)
+static void version_save(void *context, size_t, int status, const struct tiers_record *record)
 {
     struct saving *saving = context;
-    (void)i;
     if (status != 0 && status != TIERS_CORRUPT) {
         period_count_lost(saving->period, saving->version.until, 1);
         return;

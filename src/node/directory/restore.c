@@ -210,9 +210,8 @@ static int state_read(void *context, void *bytes, size_t n)
     return backup_reader_source(&restore->reader, bytes, n);
 }
 
-static int lost_count(void *context, const struct tiers_damaged *lost)
+static int lost_count(void *context, const struct tiers_damaged *)
 {
-    (void)lost;
     ((struct restore *)context)->n_lost++;
     return 0;
 }

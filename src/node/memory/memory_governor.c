@@ -159,9 +159,8 @@ static void figures_publish(struct memory_governor *governor, const struct hot_c
 
 /* ---- Compacting the hot tier ---- */
 
-static bool block_should_move(void *context, const void *block)
+static bool block_should_move(void *, const void *block)
 {
-    (void)context;
     return allocator_move_prepare(block);
 }
 

@@ -243,10 +243,9 @@ static bool authorities_name(SSL_CTX *context, const struct material *material)
     return ok;
 }
 
-static int on_protocols(SSL *connection, const unsigned char **ret_name, unsigned char *ret_len,
+static int on_protocols(SSL *, const unsigned char **ret_name, unsigned char *ret_len,
                         const unsigned char *offered, unsigned offered_len, void *ours)
 {
-    (void)connection;
     unsigned char *name;
     if (SSL_select_next_proto(&name, ret_len, ours, (unsigned)strlen(ours), offered, offered_len) !=
         OPENSSL_NPN_NEGOTIATED) {

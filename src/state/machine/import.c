@@ -147,10 +147,8 @@ static int raise_apply(struct state_import *import, struct store *store, uint64_
     return row_write(import, store);
 }
 
-static int key_found(void *context, const struct tiers_row *row)
+static int key_found(void *, const struct tiers_row *)
 {
-    (void)context;
-    (void)row;
     return 1;
 }
 

@@ -38,10 +38,8 @@ void session_orphan_rows_announce(struct tiers_preload *preload,
                               sizeof(orphans_first), orphans_end, sizeof(orphans_end), rows_max);
 }
 
-static int row_stop(void *context, const struct tiers_row *row)
+static int row_stop(void *, const struct tiers_row *)
 {
-    (void)context;
-    (void)row;
     return 1;
 }
 

@@ -404,13 +404,12 @@ static int on_damaged_main_tree(void *context, const MDB_val *low, const MDB_val
 
 /* Marks the pages in one row of LMDB's free list as free. The row has a count, and then the page
  * numbers in descending order. */
-static int mark_free_pages(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+static int mark_free_pages(void *context, const MDB_val *, size_t len, MDB_val *bytes)
 {
     struct raw_reader_reader *reader = context;
     const uint64_t n =
         len >= 8 && len <= bytes->mv_size ? layout_number_get(bytes->mv_data, 0, 8) : len;
     uint64_t above = reader->last_page + 1;
-    (void)key;
     if (n >= len / 8) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }

@@ -95,9 +95,8 @@ static bool step_permit(struct trial *trial, enum catalog_verb verb,
            (!registers || affected_services_of_item(catalog, item, service_permit, trial));
 }
 
-static uint64_t timer_new(void *context)
+static uint64_t timer_new(void *)
 {
-    (void)context;
     return CATALOG_TIMER_FIRST;
 }
 

@@ -94,9 +94,8 @@ static void refusal_explain(struct builder *builder, size_t step, enum catalog_r
 
 /* ---- Submitting the steps to Raft, and handling the result ---- */
 
-static enum kv_step ended(struct kv_call *call)
+static enum kv_step ended(struct kv_call *)
 {
-    (void)call;
     return KV_STEP_DONE;
 }
 

@@ -108,11 +108,10 @@ static void page_give(struct runner *runner)
     arena_clear(&arena);
 }
 
-static void refused(struct request *request, int status)
+static void refused(struct request *request, int)
 {
     struct watch_state *state = container_of(request->runner, struct watch_state, runner);
 
-    (void)status;
     call_end(state);
     state->done(state->owner, TIERS_BUSY, NULL);
 }

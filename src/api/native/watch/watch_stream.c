@@ -168,11 +168,10 @@ static const struct waiter_type stream_type = {
 
 /* ---- Starting a stream ---- */
 
-static void stream_proceed(h2o_generator_t *generator, h2o_req_t *req)
+static void stream_proceed(h2o_generator_t *generator, h2o_req_t *)
 {
     struct stream *stream = container_of(generator, struct stream, generator);
 
-    (void)req;
     page_text_release(stream->sending);
     stream->sending = NULL;
     if (stream->state != NULL && !stream->state_sent) {

@@ -24,15 +24,13 @@ static int auth_set(struct cli *cli, bool enabled)
                          (struct access_request){.method = "PUT", .kind = "auth", .body = body});
 }
 
-static int auth_enable(struct cli *cli, char **arguments)
+static int auth_enable(struct cli *cli, char **)
 {
-    (void)arguments;
     return auth_set(cli, true);
 }
 
-static int auth_disable(struct cli *cli, char **arguments)
+static int auth_disable(struct cli *cli, char **)
 {
-    (void)arguments;
     return auth_set(cli, false);
 }
 
@@ -96,10 +94,8 @@ int cli_run_login(struct cli *cli, char **arguments, int n)
         login_print);
 }
 
-int cli_run_logout(struct cli *cli, char **arguments, int n)
+int cli_run_logout(struct cli *cli, char **, int)
 {
-    (void)arguments;
-    (void)n;
     if (cli->client->session != NULL) {
         return cli_usage_error("logout needs a session token: with --id-token-file, each command "
                                "has a session of its own",
@@ -125,9 +121,7 @@ static int whoami_print(json_t *answer)
     return cli_print_finish();
 }
 
-int cli_run_whoami(struct cli *cli, char **arguments, int n)
+int cli_run_whoami(struct cli *cli, char **, int)
 {
-    (void)arguments;
-    (void)n;
     return access_show(cli, (struct access_request){.kind = "whoami"}, whoami_print);
 }

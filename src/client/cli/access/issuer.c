@@ -103,9 +103,8 @@ static int issuers_print(json_t *answer)
     return cli_print_finish();
 }
 
-static int issuer_list(struct cli *cli, char **arguments)
+static int issuer_list(struct cli *cli, char **)
 {
-    (void)arguments;
     return access_show(cli, (struct access_request){.kind = "issuers"}, issuers_print);
 }
 

@@ -82,9 +82,8 @@ static int roles_print(json_t *answer)
     return cli_print_finish();
 }
 
-static int role_list(struct cli *cli, char **arguments)
+static int role_list(struct cli *cli, char **)
 {
-    (void)arguments;
     return access_show(cli, (struct access_request){.kind = "roles"}, roles_print);
 }
 

@@ -139,9 +139,8 @@ static int user_print(json_t *user)
     return code;
 }
 
-static int user_list(struct cli *cli, char **arguments)
+static int user_list(struct cli *cli, char **)
 {
-    (void)arguments;
     return access_show(cli, (struct access_request){.kind = "users"}, users_print);
 }
 

@@ -226,12 +226,11 @@ static int backup_to_folder(struct backup *backup)
     return backup_folder_prune(backup->folder, path, &backup->made.head, cli_backup_options.keep);
 }
 
-int cli_run_backup(struct cli *cli, char **arguments, int n)
+int cli_run_backup(struct cli *cli, char **arguments, int)
 {
     struct backup backup = {.cli = cli, .name = arguments[0]};
     const char *slash = strrchr(arguments[0], '/');
     backup.folder = slash != NULL && slash[1] == '\0' ? arguments[0] : NULL;
-    (void)n;
     if (cli_backup_options.keep != 0 && backup.folder == NULL) {
         return cli_usage_error("backup takes --keep only with a FOLDER/, which ends with a slash",
                                "");

@@ -159,10 +159,8 @@ static void defragment_members(struct tour *tour)
     survey_close(&survey);
 }
 
-int cli_run_defragment(struct cli *cli, char **arguments, int n)
+int cli_run_defragment(struct cli *cli, char **, int)
 {
-    (void)arguments;
-    (void)n;
     if (cli_node_options.cluster && cli_node_options.node != NULL) {
         return cli_usage_error("defragment takes --cluster or --node, not both", "");
     }

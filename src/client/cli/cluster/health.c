@@ -188,10 +188,9 @@ static int spare_judge(const json_t *report, uint64_t n_stopping, int code)
     return code;
 }
 
-int cli_run_health(struct cli *cli, char **arguments, int n)
+int cli_run_health(struct cli *cli, char **, int n)
 {
     static struct survey survey;
-    (void)arguments;
     (void)n;
     const char *spare = cli_item(cli, "spare");
     uint64_t n_stopping = 0;

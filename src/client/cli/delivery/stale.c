@@ -68,9 +68,8 @@ static void failure_tell(const struct tierkv_client *client, int status)
     }
 }
 
-static int no_prelude(void *context, uint64_t *ret_revision)
+static int no_prelude(void *, uint64_t *ret_revision)
 {
-    (void)context;
     *ret_revision = 0;
     return 0;
 }

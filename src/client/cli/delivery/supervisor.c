@@ -78,9 +78,8 @@ static void children_reap(void)
     }
 }
 
-static void signal_take(int number, siginfo_t *info, void *context)
+static void signal_take(int number, siginfo_t *info, void *)
 {
-    (void)context;
     const int error = errno;
     const bool is_keyboard = number == SIGINT || number == SIGQUIT;
     if (number == SIGCHLD) {

@@ -56,9 +56,8 @@ static ssize_t walk(char *path, bool (*visit)(const FTSENT *entry, const void *c
     return n;
 }
 
-static bool entry_flush(const FTSENT *entry, const void *context)
+static bool entry_flush(const FTSENT *entry, const void *)
 {
-    (void)context;
     return (entry->fts_info == FTS_F && entry->fts_statp->st_nlink > 1) ||
            file_path_sync(entry->fts_path) == 0;
 }
@@ -249,10 +248,9 @@ static int secrecy_check(const struct sync *sync, int tree, const struct snapsho
     return CLI_OK;
 }
 
-static bool sync_is_same(struct delivery_output *output, const struct snapshot *a,
+static bool sync_is_same(struct delivery_output *, const struct snapshot *a,
                          const struct snapshot *b)
 {
-    (void)output;
     bool is_same = a->layers[0].n == b->layers[0].n;
     for (size_t i = 0; is_same && i < a->layers[0].n; i++) {
         const struct setting *first = &a->layers[0].list[i], *second = &b->layers[0].list[i];

@@ -225,12 +225,11 @@ static int staged_erase(struct cli *cli, const char *key, bool *ret_is_found)
     return CLI_OK;
 }
 
-int cli_run_erase(struct cli *cli, char **arguments, int n)
+int cli_run_erase(struct cli *cli, char **arguments, int)
 {
     const char *key = arguments[0];
     struct tierkv_erasure *erasure = NULL;
 
-    (void)n;
     if (cli->prefix && *key == '\0') { /* An empty prefix may come from an unset shell variable */
         return cli_usage_error("erase --prefix needs a KEY that is not empty", "");
     }

@@ -134,11 +134,10 @@ static int span_read(struct cli *cli, uint64_t *ret_since)
     return code;
 }
 
-int cli_run_history(struct cli *cli, char **arguments, int n)
+int cli_run_history(struct cli *cli, char **arguments, int)
 {
     uint64_t since = 0;
 
-    (void)n;
     if (cli->limit > PREFIX_HISTORY_LIMIT_MAX) {
         return cli_usage_error("--limit must be a number from 1 to 1000", "");
     }

@@ -57,11 +57,10 @@ static int prefix_rollback(const struct undo *undo, struct changes *changes)
     return changes_report(changes);
 }
 
-int cli_run_rollback(struct cli *cli, char **arguments, int n)
+int cli_run_rollback(struct cli *cli, char **arguments, int)
 {
     static struct changes changes;
     struct undo undo = {.kind = UNDO_TO};
-    (void)n;
     changes.cli = cli;
     int code = cli->prefix ? undo_prefix_check(cli, arguments[0]) : CLI_OK;
     if (code != CLI_OK) {

@@ -176,12 +176,11 @@ struct renewal {
 
 /* Asks for the lease's remaining TTL, and sets `is_abandoned` in the struct renewal. Runs as a job
  * of the worker pool (worker_pool_run()); `worker` is the worker. */
-static enum source_status renewal_read(struct worker_pool_worker *worker, void *context, size_t i)
+static enum source_status renewal_read(struct worker_pool_worker *worker, void *context, size_t)
 {
     struct renewal *renewal = context;
     json_t *root = NULL;
     char body[48];
-    (void)i;
     snprintf(body, sizeof(body), "{\"ID\":\"%" PRId64 "\"}", (int64_t)renewal->lease);
     const enum source_status status =
         worker_pool_ask(worker, renewal->side, "kv/lease/timetolive", body, &root);

@@ -32,10 +32,9 @@
 /* The most dummy writes in one batch. Leases are renewed between batches. */
 #define STEP_N 1000
 
-static enum source_status tick_put(struct worker_pool_worker *worker, void *context, size_t i)
+static enum source_status tick_put(struct worker_pool_worker *worker, void *context, size_t)
 {
     json_t *root = NULL;
-    (void)i;
     const enum source_status status =
         worker_pool_ask(worker, WORKER_SIDE_ETCD, "kv/put", context, &root);
     json_decref(root);

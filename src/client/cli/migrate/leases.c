@@ -131,10 +131,9 @@ enum source_status leases_ask(struct leases *leases, uint64_t id, bool *ret_live
 
 /* Reads the ids of all the source's leases into leases->listed. If the source refuses, sets
  * leases->is_hidden and succeeds. Runs as a job of the worker pool. */
-static enum source_status list_read(struct worker_pool_worker *worker, void *context, size_t i)
+static enum source_status list_read(struct worker_pool_worker *worker, void *context, size_t)
 {
     struct leases *leases = context;
-    (void)i;
     const enum source_status status = lease_ids_read(&leases->listed, worker, leases->from);
     if (status == SOURCE_REFUSED) {
         leases->is_hidden = true;

@@ -18,10 +18,9 @@ struct list {
     struct lease_ids leases;
 };
 
-static enum source_status list_read(struct worker_pool_worker *worker, void *context, size_t job)
+static enum source_status list_read(struct worker_pool_worker *worker, void *context, size_t)
 {
     struct list *list = context;
-    (void)job;
     return lease_ids_read(&list->leases, worker, list->side);
 }
 

@@ -242,9 +242,8 @@ static void guard_watch(struct guard *guard)
  * typed. */
 static volatile sig_atomic_t signal_target, has_control_c;
 
-static void signal_pass(int number, siginfo_t *info, void *context)
+static void signal_pass(int number, siginfo_t *info, void *)
 {
-    (void)context;
     const int error = errno;
     /* Do not forward a signal that was typed at the terminal: the command has received it too. */
     if (info->si_code == SI_KERNEL && (number == SIGINT || number == SIGQUIT)) {

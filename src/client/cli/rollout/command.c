@@ -399,11 +399,10 @@ static int plan_right_check(struct cli *cli, const char *prefix)
     return status == TIERKV_REFUSED ? status : 0;
 }
 
-int cli_run_rollout(struct cli *cli, char **arguments, int n)
+int cli_run_rollout(struct cli *cli, char **arguments, int)
 {
     int (*run)(struct cli *, const char *, const struct stage *);
     struct stage stage = {0};
-    (void)n;
     if (strcmp(arguments[0], "status") == 0) {
         run = status_run;
     } else if (strcmp(arguments[0], "promote") == 0) {

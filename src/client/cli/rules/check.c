@@ -71,13 +71,12 @@ static int verdict_print(struct cli *cli, const struct tierkv_operation *put, co
     return code;
 }
 
-int cli_run_check(struct cli *cli, char **arguments, int n)
+int cli_run_check(struct cli *cli, char **arguments, int)
 {
     struct tierkv_operation put = {.key = arguments[0], .key_len = strlen(arguments[0])};
     char *value = NULL;
     uint64_t revision;
 
-    (void)n;
     int code = input_file_read(arguments[1], INPUT_FILE_VALUE, &value, &put.value_len);
     if (code != CLI_OK) {
         goto done;

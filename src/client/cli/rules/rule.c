@@ -102,9 +102,8 @@ static int rules_print(json_t *answer)
     return code;
 }
 
-static int rule_list(struct cli *cli, char **arguments)
+static int rule_list(struct cli *cli, char **)
 {
-    (void)arguments;
     return access_show(cli, (struct access_request){.kind = "rules"}, rules_print);
 }
 

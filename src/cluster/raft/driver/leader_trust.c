@@ -58,10 +58,9 @@ void leader_trust_turn(struct leader_trust *trust, const struct driver *driver, 
     trust->turned_ms = now_ms;
 }
 
-static void answered(void *owner, int status, raft_index index)
+static void answered(void *owner, int status, raft_index)
 {
     struct leader_trust *trust = owner;
-    (void)index;
     if (status == 0 && trust->settled < trust->asked) {
         trust->settled = trust->asked;
     }

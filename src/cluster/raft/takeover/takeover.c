@@ -47,29 +47,19 @@ struct former {
 
 /* ---- Loading the former log ---- */
 
-static int transport_init(struct raft_uv_transport *transport, raft_id id, const char *address)
+static int transport_init(struct raft_uv_transport *, raft_id, const char *)
 {
-    (void)transport;
-    (void)id;
-    (void)address;
     return 0;
 }
 
-static int transport_listen(struct raft_uv_transport *transport, raft_uv_accept_cb accept)
+static int transport_listen(struct raft_uv_transport *, raft_uv_accept_cb)
 {
-    (void)transport;
-    (void)accept;
     return 0;
 }
 
-static int transport_connect(struct raft_uv_transport *transport, struct raft_uv_connect *request,
-                             raft_id id, const char *address, raft_uv_connect_cb done)
+static int transport_connect(struct raft_uv_transport *, struct raft_uv_connect *, raft_id,
+                             const char *, raft_uv_connect_cb)
 {
-    (void)transport;
-    (void)request;
-    (void)id;
-    (void)address;
-    (void)done;
     return RAFT_NOCONNECTION;
 }
 

@@ -542,11 +542,10 @@ static void question_answer(struct replica *replica, struct replica_operation *o
     questions_answer(replica);
 }
 
-static void question_confirmed(void *owner, int status, raft_index index)
+static void question_confirmed(void *owner, int status, raft_index)
 {
     struct replica_operation *operation = owner;
     struct replica *replica = operation->replica_;
-    (void)index;
     if (status == 0 && (load_leases(replica) || replica->leases->is_reading)) {
         question_answer(replica, operation);
     } else {

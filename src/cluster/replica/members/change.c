@@ -217,11 +217,8 @@ static bool contradicts_another(const struct replica *replica,
     return false;
 }
 
-static void read_ignore(void *owner, int status, raft_index index)
+static void read_ignore(void *, int, raft_index)
 {
-    (void)owner;
-    (void)status;
-    (void)index;
 }
 
 void change_take(struct replica *replica, struct replica_operation *operation)

@@ -52,9 +52,8 @@ int member_rpc_open(struct member_rpc *rpc)
     return rpc->questions != NULL && rpc->check_questions != NULL ? 0 : -1;
 }
 
-static void question_free(void *context, struct replica_operation *question)
+static void question_free(void *, struct replica_operation *question)
 {
-    (void)context;
     replica_operation_free(question);
 }
 

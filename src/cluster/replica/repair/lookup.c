@@ -5,10 +5,8 @@
 #include "cluster/replica/repair/private.h"
 #include "cluster/replica/replica_private.h"
 
-static void on_readable(uv_poll_t *handle, int status, int events)
+static void on_readable(uv_poll_t *handle, int, int)
 {
-    (void)status;
-    (void)events;
     /* The results of the reads are handled later, when the event loop calls repair_lookup_run()
      * again. */
     tiers_reader_complete(handle->data);

@@ -155,10 +155,8 @@ int rebuild_lacks_identity(const struct replica_options *options)
     return is_only || options->force_new_cluster ? 0 : 1;
 }
 
-static void erasure_skip(void *context, const struct state_erasure *erasure)
+static void erasure_skip(void *, const struct state_erasure *)
 {
-    (void)context;
-    (void)erasure;
 }
 
 bool rebuild_is_needed(const struct replica_options *options)

@@ -53,9 +53,8 @@ static uint64_t now_ms(void *context)
     return uv_now(&((struct stateless_voter *)context)->loop);
 }
 
-static uint64_t clock_ms(void *context)
+static uint64_t clock_ms(void *)
 {
-    (void)context;
     return clock_now_ms();
 }
 
@@ -78,13 +77,11 @@ static void set_timer(void *context, uint64_t at_ms)
  * that limit when the state became unusable. No entry may use the last disk_free_bytes_min bytes of
  * the disk. Not even a delete may, because it frees no space on a node without a state.
  */
-static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer *payload,
-                      bool former)
+static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer *payload, bool)
 {
     struct stateless_voter *voter = context;
     const struct replica_options *options = voter->options;
     struct statvfs fs;
-    (void)former;
     const bool is_long = held_bytes > 2 * truncate_follower_bytes_max(options);
     const bool takes = !is_long && backend_trouble(&voter->backend, now_ms(voter)) == 0 &&
                        (statvfs(options->directory, &fs) != 0 ||
@@ -106,28 +103,23 @@ static int vote_store(void *context, raft_term term, raft_id vote)
 
 /* Logs that the node cannot vote. The download of a new state (rebuild.h) goes on. If the cause
  * persists, the node meets it again when it starts with the new state. */
-static void failed(void *context, const char *reason)
+static void failed(void *, const char *reason)
 {
-    (void)context;
     log_error("this node does not vote until it has a new state", LOG_TEXT("reason", reason));
 }
 
-static bool never(void *context)
+static bool never(void *)
 {
-    (void)context;
     return false;
 }
 
-static void state_changed(void *context)
+static void state_changed(void *)
 {
-    (void)context;
 }
 
 /* Ignores the leader's offer of a snapshot, because rebuild.c downloads a new state anyway. */
-static void snapshot_offered(void *context, raft_index index)
+static void snapshot_offered(void *, raft_index)
 {
-    (void)context;
-    (void)index;
 }
 
 /* `may_stand` is always false, so the voter never stands for election. */
@@ -165,9 +157,8 @@ static bool admit(void *context, const struct preamble *preamble)
 /* Fills the preamble of an outgoing connection. The cluster's id is enough: this voter only
  * answers, and the peer that asks has already checked the voter's incarnation (the id of its data
  * directory). */
-static void introduce(void *context, raft_id destination, struct preamble *preamble)
+static void introduce(void *context, raft_id, struct preamble *preamble)
 {
-    (void)destination;
     preamble->cluster_id = ((struct stateless_voter *)context)->identity->cluster_id;
 }
 

@@ -59,11 +59,9 @@ static void ranges_announce(void *context, struct tiers_preload *preload)
     }
 }
 
-static int key_count(void *context, const void *key, size_t key_len)
+static int key_count(void *context, const void *, size_t)
 {
     uint32_t *n = context;
-    (void)key;
-    (void)key_len;
     return ++*n > DELETION_FEW_KEYS;
 }
 

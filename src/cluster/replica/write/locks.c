@@ -251,9 +251,8 @@ static struct lock **waits_end(struct replica *replica, struct lock **place, uin
     return remove_if_empty(place);
 }
 
-static struct lock **check(struct replica *replica, struct lock **place, uint64_t now)
+static struct lock **check(struct replica *replica, struct lock **place, uint64_t)
 {
-    (void)now;
     return wake_if_free(replica, place);
 }
 
@@ -280,10 +279,8 @@ void locks_turn(struct replica *replica)
     }
 }
 
-static struct lock **release_all_waiters(struct replica *replica, struct lock **place,
-                                         uint64_t number)
+static struct lock **release_all_waiters(struct replica *replica, struct lock **place, uint64_t)
 {
-    (void)number;
     while ((*place)->waiters.n > 0) {
         first_release(replica, *place);
     }

@@ -62,9 +62,8 @@ static int leader_stage(struct replica *replica)
     return forming_is_under_way(replica) ? REPLICA_FORMING : STAGE_PASS;
 }
 
-static bool is_erasure(const void *command, const void *unused)
+static bool is_erasure(const void *command, const void *)
 {
-    (void)unused;
     return *(const unsigned char *)command == COMMAND_ERASE;
 }
 

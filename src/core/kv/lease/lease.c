@@ -30,9 +30,8 @@ static void begin(struct kv_call *call, uint64_t id, kv_resume *resume)
     call->resume = kv_leasing_open(call) ? resume : kv_fail_memory;
 }
 
-static enum kv_step done(struct kv_call *call)
+static enum kv_step done(struct kv_call *)
 {
-    (void)call;
     return KV_STEP_DONE;
 }
 

@@ -246,9 +246,8 @@ enum kv_step lease_permit(struct kv_call *call, struct kv_lease_use *uses, size_
     return use_begin(call);
 }
 
-static enum kv_step permitted(struct kv_call *call)
+static enum kv_step permitted(struct kv_call *)
 {
-    (void)call;
     return KV_STEP_DONE;
 }
 

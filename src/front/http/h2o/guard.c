@@ -411,10 +411,8 @@ void h2o_http2_accept(h2o_accept_ctx_t *ctx, h2o_socket_t *sock, struct timeval 
 /* Refuses the upgrade from HTTP/1.1 to HTTP/2: the request is answered by HTTP/1.1, as the standard
  * allows. In an upgrade, the library would add the HTTP/2 connection to its list before the
  * connection has a socket, and then crash. */
-int h2o_http2_handle_upgrade(h2o_req_t *request, struct timeval connected_at)
+int h2o_http2_handle_upgrade(h2o_req_t *, struct timeval)
 {
-    (void)request;
-    (void)connected_at;
     return -1;
 }
 

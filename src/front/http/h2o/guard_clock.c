@@ -27,13 +27,13 @@ static thread_local bool writes_date;
 /* The parameter names differ from the system header's, which are reserved identifiers. */
 /* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name) */
 
-int gettimeofday(struct timeval *restrict ret_now, void *restrict zone)
+int gettimeofday(struct timeval *restrict ret_now, void *restrict)
 {
     uintptr_t caller = (uintptr_t)__builtin_return_address(0);
     bool for_timers = caller >= library.begin && caller < library.end && !writes_date;
     struct timespec now;
 
-    (void)zone; /* The time zone argument is obsolete */
+    /* The second argument, a time zone, is obsolete. */
     clock_gettime(for_timers ? CLOCK_MONOTONIC : CLOCK_REALTIME, &now);
     ret_now->tv_sec = now.tv_sec + (for_timers ? SINCE_BOOT_S_MIN : 0);
     ret_now->tv_usec = now.tv_nsec / 1000;
@@ -51,9 +51,8 @@ void h2o_context_update_timestamp_cache(h2o_context_t *context)
 /* NOLINTEND(readability-inconsistent-declaration-parameter-name) */
 #pragma GCC visibility pop
 
-static int find_code(struct dl_phdr_info *object, size_t size, void *function)
+static int find_code(struct dl_phdr_info *object, size_t, void *function)
 {
-    (void)size;
     for (size_t i = 0; i < object->dlpi_phnum; i++) {
         const ElfW(Phdr) *segment = &object->dlpi_phdr[i];
         uintptr_t begin = object->dlpi_addr + segment->p_vaddr, end = begin + segment->p_memsz;

@@ -125,14 +125,12 @@ static int error_confine(h2o_http2_stream_t *stream, int error, const uint8_t *s
 
 int h2o_hpack_parse_headers(h2o_req_t *req, h2o_hpack_header_table_t *header_table,
                             const uint8_t *src, size_t len, int *pseudo_header_exists_map,
-                            size_t *content_length, h2o_cache_digests_t **digests,
-                            const char **err_desc)
+                            size_t *content_length, h2o_cache_digests_t **, const char **err_desc)
 {
     h2o_http2_conn_t *http2 = (h2o_http2_conn_t *)req->conn;
     h2o_http2_stream_t *stream = container_of(req, h2o_http2_stream_t, req);
     struct loop_connection *connection = http2->sock->on_close.data;
     const bool is_trailer = pseudo_header_exists_map == NULL;
-    (void)digests;
 
     if (http_of(connection)->guard.takes_no_more) {
         /* The connection accepts no new requests, and its HPACK table is no longer maintained. So

@@ -65,16 +65,15 @@ static h2o_iovec_t text_of(h2o_req_t *req)
 }
 
 /* Sends the JSON text instead of libh2o's error body, which always arrives in a single call. */
-static void send_replaced(h2o_ostream_t *stream, h2o_req_t *req, h2o_iovec_t *pieces,
-                          size_t n_pieces, h2o_send_state_t state)
+static void send_replaced(h2o_ostream_t *stream, h2o_req_t *req, h2o_iovec_t *, size_t n_pieces,
+                          h2o_send_state_t state)
 {
     struct replaced_body *body = container_of(stream, struct replaced_body, super);
 
-    (void)pieces;
     h2o_ostream_send_next(stream, req, &body->text, n_pieces > 0 ? 1 : 0, state);
 }
 
-static void on_setup(h2o_filter_t *filter, h2o_req_t *req, h2o_ostream_t **slot)
+static void on_setup(h2o_filter_t *, h2o_req_t *req, h2o_ostream_t **slot)
 {
     if (req->res.status >= 400) {
         struct replaced_body *body = (void *)h2o_add_ostream(req, sizeof(*body), slot);
@@ -89,7 +88,6 @@ static void on_setup(h2o_filter_t *filter, h2o_req_t *req, h2o_ostream_t **slot)
         }
         slot = &body->super.next;
     }
-    (void)filter;
     h2o_setup_next_ostream(req, slot);
 }
 
