@@ -123,7 +123,7 @@ static void fail(struct watches *watches, enum etcd_error error)
 
 static bool is_over(const struct watches *watches)
 {
-    return watches->n == 0 && watches->turns.next == &watches->turns;
+    return watches->n == 0 && watches->queue.next == &watches->queue;
 }
 
 /* Sends one watch response as a line of JSON, without copying its events. Returns false if the

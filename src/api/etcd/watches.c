@@ -1,10 +1,10 @@
 /* Multiplexes etcd's watches onto one stream. watches.h has the guarantees.
  *
- * - A watch with a pending response (created, canceled or progress) waits for its turn in the queue
- *   `turns`. watches_go_on() serves this queue while the stream has room.
- * - A watch with nothing pending uses its turn to ask for the next page (batch) of events.
+ * - A watch with a pending response (created, canceled or progress) waits in `queue`.
+ *   watches_go_on() serves this queue while the stream has room.
+ * - A watch with nothing pending is queued to ask for the next page (batch) of events.
  *   delivered() sends that page, and queues the watch again.
- * - If the stream is full, the page is dropped, and the watch reads it again at its next turn. At
+ * - If the stream is full, the page is dropped, and the watch reads it again later. At
  *   most REREADING_MAX watches do so at a time: a page may have to come from the history, and may
  *   fill the stream again before the other pages arrive.
  *
@@ -33,7 +33,7 @@ struct watch {
     struct subscriber subscriber;
     struct watches *watches;
     struct watch *next; /* Next watch in the same hash bucket */
-    h2o_linklist_t turn;
+    h2o_linklist_t queue_link;
     /* True while the watch is in the hash table. If false, the watch has ended, and only its last
      * response is pending. */
     bool listed;
@@ -254,7 +254,7 @@ static bool progress_look(void *owner, uint64_t revision)
         return true;
     }
     if (!watches->form->has_room(watches) || watches->fragments != NULL ||
-        !h2o_linklist_is_empty(&watches->turns) || !has_caught_up(watches, &revision)) {
+        !h2o_linklist_is_empty(&watches->queue) || !has_caught_up(watches, &revision)) {
         return false;
     }
     watches->catch_up = NULL;
@@ -283,8 +283,8 @@ static void watches_progress(struct watches *watches)
 
 static void watch_enqueue(struct watch *watch)
 {
-    if (!h2o_linklist_is_linked(&watch->turn)) {
-        h2o_linklist_insert(&watch->watches->turns, &watch->turn);
+    if (!h2o_linklist_is_linked(&watch->queue_link)) {
+        h2o_linklist_insert(&watch->watches->queue, &watch->queue_link);
     }
 }
 
@@ -315,8 +315,8 @@ static void watch_free(struct watch *watch)
     struct watches *watches = watch->watches;
 
     watch_unsubscribe(watch);
-    if (h2o_linklist_is_linked(&watch->turn)) {
-        h2o_linklist_unlink(&watch->turn);
+    if (h2o_linklist_is_linked(&watch->queue_link)) {
+        h2o_linklist_unlink(&watch->queue_link);
     }
     if (watch->refused != NULL) {
         watches->n_refused--;
@@ -353,7 +353,7 @@ static bool send_created(struct watch *watch)
         watch_cancel(watch, etcd_call_floor());
         watch->revision = 0;
     } else {
-        watch_enqueue(watch); /* At its next turn the watch asks for events */
+        watch_enqueue(watch); /* When it is served next, the watch asks for events */
     }
     return watches->form->send(watches, &answer);
 }
@@ -388,7 +388,7 @@ static bool send_progress(struct watch *watch)
  * watch asks for its next page of events. Returns false if the stream has ended. */
 static bool turn_take(struct watch *watch)
 {
-    h2o_linklist_unlink(&watch->turn);
+    h2o_linklist_unlink(&watch->queue_link);
     if (watch->created_pending) {
         return send_created(watch);
     }
@@ -432,10 +432,10 @@ void watches_go_on(struct watches *watches)
             }
             continue;
         }
-        if (h2o_linklist_is_empty(&watches->turns)) {
+        if (h2o_linklist_is_empty(&watches->queue)) {
             return;
         }
-        struct watch *watch = container_of(watches->turns.next, struct watch, turn);
+        struct watch *watch = container_of(watches->queue.next, struct watch, queue_link);
         if ((watch->page_dropped && watches->n_rereading >= REREADING_MAX) || !turn_take(watch)) {
             return;
         }
@@ -753,14 +753,14 @@ void watches_open(struct watches *watches, struct loop *loop, const struct calle
                                 .client = "",
                                 .n_buckets = 1};
     watches->buckets = &watches->bucket;
-    h2o_linklist_init_anchor(&watches->turns);
+    h2o_linklist_init_anchor(&watches->queue);
 }
 
 void watches_close(struct watches *watches)
 {
-    for (h2o_linklist_t *link = watches->turns.next, *next; link != &watches->turns; link = next) {
+    for (h2o_linklist_t *link = watches->queue.next, *next; link != &watches->queue; link = next) {
         next = link->next;
-        watch_free(container_of(link, struct watch, turn));
+        watch_free(container_of(link, struct watch, queue_link));
     }
     for (size_t i = 0; i < watches->n_buckets; i++) {
         for (struct watch *watch = watches->buckets[i], *next; watch != NULL; watch = next) {

@@ -74,7 +74,7 @@ struct watches {
     struct watch **buckets, *bucket;
     size_t n_buckets, n;
     int64_t next_id;
-    h2o_linklist_t turns; /* Queue of watches that wait to send a response or to ask for events */
+    h2o_linklist_t queue; /* The watches that wait to send a response or to ask for events */
     unsigned n_rereading, n_refused;
     struct page_text *fragments; /* The unsent fragments of a large response */
     int64_t fragments_id;

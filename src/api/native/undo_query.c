@@ -75,15 +75,15 @@ void undo_query_cursor_write(struct text *text, const struct undo_cursor *cursor
                      base64_encode_url(encoded, bytes, (size_t)(end - bytes)));
 }
 
-/* Decodes a cursor into `room`, which has as many bytes as the text. */
-static bool cursor_read(struct parameter_text text, char *room, struct undo_cursor *ret_cursor)
+/* Decodes a cursor into `buffer`, which has as many bytes as the text. */
+static bool cursor_read(struct parameter_text text, char *buffer, struct undo_cursor *ret_cursor)
 {
     size_t n;
 
-    if (!base64_decode(text.bytes, text.n, room, &n)) {
+    if (!base64_decode(text.bytes, text.n, buffer, &n)) {
         return false;
     }
-    struct bytes_reader reader = bytes_reader_of(room, n);
+    struct bytes_reader reader = bytes_reader_of(buffer, n);
     const uint64_t version = bytes_get_varint(&reader);
     const uint64_t pass = bytes_get_varint(&reader);
     ret_cursor->pass = (enum undo_pass)(pass % UNDO_PASSES);
@@ -102,7 +102,7 @@ static bool cursor_read(struct parameter_text text, char *room, struct undo_curs
         ret_cursor->growths[i].keys = bytes_get_varint(&reader);
     }
     ret_cursor->from.n = bytes_left(&reader);
-    ret_cursor->from.at = room + n - ret_cursor->from.n;
+    ret_cursor->from.at = buffer + n - ret_cursor->from.n;
     return !reader.failed && version == CURSOR_VERSION && pass < UNDO_PASSES &&
            ret_cursor->until > ret_cursor->since && ret_cursor->from.n <= TIERS_LONG_KEY_BYTES_MAX;
 }
@@ -165,31 +165,31 @@ static void query_apply(const struct query *query, struct kv_undo *undo)
 
 /* Writes the note of an undo whose client has given none. */
 static struct kv_bytes note_write(const struct query *query, const struct kv_undo *undo,
-                                  char room[static KV_NOTE_BYTES_MAX])
+                                  char buffer[static KV_NOTE_BYTES_MAX])
 {
     const uint64_t since = undo->cursor.since;
     const bool has_author =
         utf8_prefix(undo->author.at, undo->author.n) == undo->author.n && undo->author.n > 0;
 
     if (undo->is_rollback) {
-        snprintf(room, KV_NOTE_BYTES_MAX, "rollback to %" PRIu64, since);
+        snprintf(buffer, KV_NOTE_BYTES_MAX, "rollback to %" PRIu64, since);
     } else if (query->revert != ABSENT) {
-        snprintf(room, KV_NOTE_BYTES_MAX, "revert of %" PRIu64, since + 1);
+        snprintf(buffer, KV_NOTE_BYTES_MAX, "revert of %" PRIu64, since + 1);
     } else {
-        snprintf(room, KV_NOTE_BYTES_MAX, "revert of changes after %" PRIu64 "%s%.*s", since,
+        snprintf(buffer, KV_NOTE_BYTES_MAX, "revert of changes after %" PRIu64 "%s%.*s", since,
                  has_author ? " by " : "", has_author ? (int)undo->author.n : 0,
                  has_author ? undo->author.at : "");
     }
-    return (struct kv_bytes){room, strlen(room)};
+    return (struct kv_bytes){buffer, strlen(buffer)};
 }
 
 /* ---- The body ---- */
 
-/* Decodes the JSON string at `value` into `room`. */
-static struct kv_bytes string_read(const char *value, char *room)
+/* Decodes the JSON string at `value` into `buffer`. */
+static struct kv_bytes string_read(const char *value, char *buffer)
 {
     return (struct kv_bytes){
-        room, body_string_decode((struct body_range){value, body_value_end(value)}, room)};
+        buffer, body_string_decode((struct body_range){value, body_value_end(value)}, buffer)};
 }
 
 static bool has_name(const struct body_item *item, const char *quoted)
@@ -199,21 +199,21 @@ static bool has_name(const struct body_item *item, const char *quoted)
 }
 
 /* Reads a string, or an object with "key" or "key_base64". Returns an empty key if it is neither. */
-static struct kv_bytes key_read(const char *value, char *room)
+static struct kv_bytes key_read(const char *value, char *buffer)
 {
     struct body_item item;
 
     if (*value == '"') {
-        return string_read(value, room);
+        return string_read(value, buffer);
     }
     for (const char *at = value + 1; *value == '{' && body_item_next(at, true, &item);
          at = body_value_end(item.value)) {
         if (*item.value != '"') {
             continue;
         }
-        struct kv_bytes key = string_read(item.value, room);
+        struct kv_bytes key = string_read(item.value, buffer);
         if (has_name(&item, "\"key\"") ||
-            (has_name(&item, "\"key_base64\"") && base64_decode_in_place(room, key.n, &key.n))) {
+            (has_name(&item, "\"key_base64\"") && base64_decode_in_place(buffer, key.n, &key.n))) {
             return key;
         }
     }
@@ -223,14 +223,14 @@ static struct kv_bytes key_read(const char *value, char *room)
 static bool body_read(struct arena *arena, struct kv_bytes body, struct kv_undo *undo,
                       struct body_error *ret_error)
 {
-    char *room = arena_take(arena, body.n);
+    char *buffer = arena_take(arena, body.n);
     struct body_range object;
     struct body_item keys, item;
 
-    if (room == NULL) {
+    if (buffer == NULL) {
         return refuse_for_memory(ret_error);
     }
-    if (!body_value_read((struct body_range){body.at, body.at + body.n}, room, &object,
+    if (!body_value_read((struct body_range){body.at, body.at + body.n}, buffer, &object,
                          ret_error)) {
         return false;
     }
@@ -243,7 +243,7 @@ static bool body_read(struct arena *arena, struct kv_bytes body, struct kv_undo 
     }
     for (const char *at = keys.value + 1; body_item_next(at, false, &item);
          at = body_value_end(item.value)) {
-        const struct kv_bytes key = key_read(item.value, room);
+        const struct kv_bytes key = key_read(item.value, buffer);
         if (key.n == 0 || key.n > TIERS_LONG_KEY_BYTES_MAX || key.n < undo->key.n ||
             memcmp(key.at, undo->key.at, undo->key.n) != 0) {
             return body_refuse(ret_error, 400, "invalid_body",
@@ -256,7 +256,7 @@ static bool body_read(struct arena *arena, struct kv_bytes body, struct kv_undo 
         if (!kv_rows_add(arena, &undo->only, (struct kv_row){.key = key})) {
             return refuse_for_memory(ret_error);
         }
-        room += key.n;
+        buffer += key.n;
     }
     kv_rows_sort(&undo->only);
     return true;
