@@ -21,20 +21,20 @@ static inline struct caller *caller_new(h2o_req_t *req)
 {
     struct http_caller *caller = h2o_mem_alloc_pool(&req->pool, sizeof(*caller));
     caller->request_id = NULL;
-    req->env.entries = (void *)caller;
+    req->env.entries = (void *)&caller->caller;
     return &caller->caller;
 }
 
-/* This function and caller_of() return the struct that caller_new() allocated in the request's
- * pool. */
-static inline struct http_caller *http_caller_of(const h2o_req_t *req)
-{
-    return (struct http_caller *)(void *)req->env.entries;
-}
-
+/* Returns NULL before caller_new(). */
 static inline const struct caller *caller_of(const h2o_req_t *req)
 {
-    return http_caller_of(req) != NULL ? &http_caller_of(req)->caller : NULL;
+    return (const void *)req->env.entries;
+}
+
+/* Returns the whole struct that caller_new() has allocated. */
+static inline struct http_caller *http_caller_of(const h2o_req_t *req)
+{
+    return container_of((struct caller *)(void *)req->env.entries, struct http_caller, caller);
 }
 
 /* Checks that the request's caller has the rights on `scope`, as caller_check() does. If not,
