@@ -257,6 +257,12 @@ static void requests_send(bool has_users)
     }
 }
 
+static void node_expect_no_waiters(size_t node)
+{
+    WAIT_UNTIL(
+        node_says(node, (struct http_request){.path = "/metrics"}, "\ntierkv_watch_waiting 0\n"));
+}
+
 /* The nodes end with status 0 only if no sanitizer has found anything. */
 static void round_run(size_t round)
 {
@@ -269,8 +275,7 @@ static void round_run(size_t round)
         clients_expect_responses();
         clients_close();
         for (size_t node = 0; node < n_nodes; node++) {
-            WAIT_UNTIL(node_says(node, (struct http_request){.path = "/metrics"},
-                                 "\ntierkv_watch_waiting 0\n"));
+            node_expect_no_waiters(node);
             change_make(node, "PUT", "/key/last", "written", "/key/last?level=stale", "written");
         }
     }
@@ -293,6 +298,25 @@ static int failure_print(void **state)
     }
     clients_close();
     return cluster_teardown(state);
+}
+
+/* Some of the values follow a long poll on its HTTP/1 connection, and exceed the node's receive window. */
+TEST_WITH(clients_leave_although_their_last_requests_are_unread, NULL, failure_print)
+{
+    static const struct generator long_poll = {1, "GET /watch?key=never&wait=10m", NULL, WAITS};
+    static const struct generator put = {1, "PUT /key/large", "#300000"};
+
+    words_begin(1);
+    nodes_start(0);
+    const struct target target = {.http = cluster_address(cluster, 0)};
+    for (size_t i = 0; i < 100; i++) {
+        clients_send(i < 80 ? &long_poll : &put, target, false);
+        clients_turn(0);
+    }
+    clients_close();
+    node_expect_no_waiters(0);
+    cluster_stop(cluster);
+    cluster = NULL;
 }
 
 TEST_WITH(no_sequence_of_valid_requests_ends_a_node, NULL, failure_print)

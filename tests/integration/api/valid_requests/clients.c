@@ -7,12 +7,14 @@
 #include <nghttp2/nghttp2.h>
 
 #include <errno.h>
+#include <linux/sockios.h>
+#include <linux/tcp.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #define LINKS_MAX   96 /* A new connection takes the place of any other */
@@ -163,8 +165,26 @@ static int on_stream_close(nghttp2_session *http2, int32_t id, uint32_t error, v
 
 /* ---- Connections ---- */
 
+/* Whether the node's receive window is too small for the queued bytes and a FIN. */
+static bool link_is_jammed(const struct link *link)
+{
+    struct tcp_info info = {0};
+    int queued_bytes;
+
+    assert_int_equal(ioctl(link->fd, SIOCOUTQ, &queued_bytes), 0);
+    assert_int_equal(getsockopt(link->fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof(info)}),
+                     0);
+    return (unsigned)queued_bytes >= info.tcpi_snd_wnd;
+}
+
+/* A node does not read an HTTP/1 connection while a request waits. If the requests behind that one
+ * jam the connection, close() sends no FIN, and the kernel keeps it open for minutes. So it is reset. */
 static void link_close(struct link *link)
 {
+    if (link->protocol == HTTP1 && link_is_jammed(link)) {
+        setsockopt(link->fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1},
+                   sizeof(struct linger));
+    }
     nghttp2_session_del(link->http2);
     link->http2 = NULL;
     for (size_t i = 0; i < STREAMS_MAX; i++) {
