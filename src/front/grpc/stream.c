@@ -39,8 +39,8 @@
 /* grpc_has_room() returns false once a stream, or its whole session, has this many unsent bytes. */
 #define STREAM_UNSENT_BYTES_MAX  (256u << 10)
 #define SESSION_UNSENT_BYTES_MAX (4u << 20)
-/* A request message above this size must reserve room in the memory budget before the client may
- * send the rest. A unary call's flow-control window then grows to WIDE_WINDOW_BYTES. */
+/* A request message above this size needs a reservation in the memory budget before the client
+ * may send the rest. A unary call's flow-control window then grows to WIDE_WINDOW_BYTES. */
 #define MESSAGE_FREE_BYTES (NGHTTP2_INITIAL_WINDOW_SIZE - ENVELOPE_HEAD_BYTES)
 #define WIDE_WINDOW_BYTES  (1 << 20)
 /* A blob below this size is copied into the output buffer. */

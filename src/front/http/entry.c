@@ -24,7 +24,7 @@
 
 /* The longest time from the first to the last byte of an HTTP/1 request. */
 #define REQUEST_MS_MAX (24 * 60 * 60 * 1000)
-/* A body below this size is parsed without reserving room in the memory budget. */
+/* A body below this size is parsed without a reservation in the memory budget. */
 #define PARSED_FREE_BYTES 4096
 /* The maximum number of headers in a request. libh2o enforces this limit only for HTTP/1, so this
  * file checks it too. The same check refuses HTTP/2 headers that have too many bytes:

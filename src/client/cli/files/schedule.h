@@ -43,7 +43,7 @@ struct schedule_reader {
 };
 
 void schedule_reader_open(struct schedule_reader *reader, const struct schedule *schedule);
-/* Adds the next changes of a round (see change_set_round()) to the empty `step`, as many as one
+/* Adds the next changes of a round (see change_set_step()) to the empty `step`, as many as one
  * transaction takes. It stays empty at the end. */
 int schedule_step_read(struct schedule_reader *reader, int round, struct change_set *step);
 void schedule_reader_close(struct schedule_reader *reader);

@@ -1,8 +1,8 @@
 /* Remote procedure calls (RPCs) to one particular member: questions (REPLICA_ASK), and changes of
  * the membership for the leader.
  *
- * Unlike a request of client.h, an RPC has no request id. So it is never sent again while its
- * outcome is unknown. A reply also reaches a sender that was removed meanwhile.
+ * Unlike a request of forward/client.h, an RPC has no request id. So it is never sent again while
+ * its outcome is unknown. A reply also reaches a sender that was removed meanwhile.
  *
  * Without a reply, a question fails with REPLICA_UNREACHABLE, and a change with REPLICA_UNKNOWN.
  * All functions run on the Raft loop.

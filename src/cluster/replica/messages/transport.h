@@ -11,8 +11,8 @@
  *   an entry's term   the frame's number, for example the number of a request
  *   an entry's data   the frame's payload, padded with zeros to a multiple of 8 bytes
  *
- * codec.h has the payloads of forwarded requests. A batch may get lost or overtake another, but it
- * never arrives twice. All functions run on the Raft loop.
+ * forward/codec.h has the payloads of forwarded requests. A batch may get lost or overtake another,
+ * but it never arrives twice. All functions run on the Raft loop.
  */
 #ifndef TIERKV_CLUSTER_REPLICA_MESSAGES_TRANSPORT_H
 #define TIERKV_CLUSTER_REPLICA_MESSAGES_TRANSPORT_H

@@ -148,7 +148,7 @@ void guard_body_release(h2o_req_t *req)
     }
 }
 
-/* Asks for room for the whole body in the memory budget, if this frame is the one with which the
+/* Asks for a reservation of memory for the whole body, if this frame is the one with which the
  * body reaches half of the initial window. */
 static void body_ask(h2o_http2_conn_t *http2, h2o_http2_stream_t *stream,
                      const h2o_http2_frame_t *frame)

@@ -1,4 +1,4 @@
-/* The rules of the naming service, on plain structs. */
+/* The rules of the service catalog, on plain structs. */
 #include "state/catalog/catalog_txn.h"
 
 #include "lib/test.h"

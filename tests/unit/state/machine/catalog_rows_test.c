@@ -1,5 +1,5 @@
-/* Random commands of the naming service on two states. One of them is loaded from its rows again and
- * again. */
+/* Random commands of the service catalog on two states. One of them is loaded from its rows again
+ * and again. */
 #include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
