@@ -31,44 +31,42 @@
     X(METRIC_REFUSED_CONNECTIONS, "tierkv_http_refused_total{reason=\"connections\"}",             \
       "Requests refused")                                                                          \
     X(METRIC_FORM_REFUSED, "tierkv_form_refused_total",                                            \
-      "Writes in which this node has found a value that breaks a rule")                            \
+      "Writes refused because a value breaks a rule")                                              \
     X(METRIC_FORM_TOO_SLOW, "tierkv_form_too_slow_total",                                          \
       "Writes, dry runs and schemas refused because their check took too much processor time")     \
     X(METRIC_RULE_CHANGES_LIMITED, "tierkv_rule_changes_limited_total",                            \
       "Changes of rules refused because their team had reached its rate limit")                    \
     X(METRIC_MEMORY_WAITS, "tierkv_buffers_waits_total",                                           \
       "Bodies, responses and watch events that waited for memory")                                 \
-    X(METRIC_GRPC_OK, "tierkv_grpc_calls_total{result=\"ok\"}", "Calls of gRPC that ended")        \
-    X(METRIC_GRPC_REFUSED, "tierkv_grpc_calls_total{result=\"refused\"}",                          \
-      "Calls of gRPC that ended")                                                                  \
-    X(METRIC_GRPC_FAILED, "tierkv_grpc_calls_total{result=\"failed\"}",                            \
-      "Calls of gRPC that ended")                                                                  \
+    X(METRIC_GRPC_OK, "tierkv_grpc_calls_total{result=\"ok\"}", "Finished gRPC calls")             \
+    X(METRIC_GRPC_REFUSED, "tierkv_grpc_calls_total{result=\"refused\"}", "Finished gRPC calls")   \
+    X(METRIC_GRPC_FAILED, "tierkv_grpc_calls_total{result=\"failed\"}", "Finished gRPC calls")     \
     X(METRIC_GRPC_CANCELLED, "tierkv_grpc_calls_total{result=\"cancelled\"}",                      \
-      "Calls of gRPC that ended")                                                                  \
+      "Finished gRPC calls")                                                                       \
     X(METRIC_WATCHES, "tierkv_watch_requests_total", "Requests that waited for changes")           \
     X(METRIC_WATCHES_REFUSED, "tierkv_watch_refused_total",                                        \
-      "Requests refused because too many waited for changes")                                      \
+      "Watches refused because too many were waiting")                                             \
     X(METRIC_RANGE_READINGS, "tierkv_range_readings_total",                                        \
       "Lists and ranges that were read from the tiers")                                            \
     X(METRIC_RANGES_SHARED, "tierkv_range_shared_total",                                           \
-      "Lists and ranges that were answered by the reading of another")                             \
-    X(METRIC_WATCH_EVENTS, "tierkv_watch_events_total", "Changes sent to waiting clients")         \
+      "Lists and ranges that reused the result of another request")                                \
+    X(METRIC_WATCH_EVENTS, "tierkv_watch_events_total", "Changes sent to watches")                 \
     X(METRIC_WATCH_HISTORY_READS, "tierkv_watch_history_reads_total",                              \
-      "Times that a waiting client read earlier changes from the history")                         \
+      "Times that a watch read earlier changes from the history")                                  \
     X(METRIC_CONNECTIONS_CUT, "tierkv_http_connections_cut_total",                                 \
       "Connections closed because they were stalled or held too much memory")                      \
     X(METRIC_CONNECTIONS_ACCEPTED, "tierkv_http_connections_accepted_total",                       \
       "Connections accepted")                                                                      \
     X(METRIC_DENIED_UNKNOWN, "tierkv_access_denied_total{reason=\"identity\"}",                    \
-      "Requests refused for want of an identity or a right")                                       \
+      "Requests that failed authentication or authorization")                                      \
     X(METRIC_DENIED_RIGHT, "tierkv_access_denied_total{reason=\"right\"}",                         \
-      "Requests refused for want of an identity or a right")                                       \
+      "Requests that failed authentication or authorization")                                      \
     X(METRIC_LOGINS_OK, "tierkv_logins_total{result=\"ok\"}", "Sign-in attempts")                  \
     X(METRIC_LOGINS_WRONG, "tierkv_logins_total{result=\"wrong\"}", "Sign-in attempts")            \
     X(METRIC_LOGINS_SLOWED, "tierkv_logins_total{result=\"slowed\"}", "Sign-in attempts")          \
-    X(METRIC_AUDIT_LOST, "tierkv_audit_lines_lost_total", "Lines that the audit log has not got")  \
+    X(METRIC_AUDIT_LOST, "tierkv_audit_lines_lost_total", "Lines lost from the audit log")         \
     X(METRIC_ACCESS_TRACE_LOST, "tierkv_access_trace_lost_total",                                  \
-      "Requests for sampled keys that the access trace has not got")                               \
+      "Sampled requests lost from the access trace")                                               \
     X(METRIC_TLS_RELOADS_OK, "tierkv_tls_reloads_total{result=\"ok\"}", METRIC_RELOADS_HELP)       \
     X(METRIC_TLS_RELOADS_FAILED, "tierkv_tls_reloads_total{result=\"failed\"}",                    \
       METRIC_RELOADS_HELP)                                                                         \
@@ -82,18 +80,18 @@
     X(METRIC_HANDSHAKES_REFUSED, "tierkv_tls_handshakes_total{result=\"refused\"}",                \
       METRIC_HANDSHAKES_HELP)                                                                      \
     X(METRIC_HANDSHAKES_SLOWED, "tierkv_tls_handshakes_slowed_total",                              \
-      "Handshakes that were delayed or refused because their address began too many")              \
+      "Handshakes delayed or refused by the rate limit of their address")                          \
     X(METRIC_CHECKS_PASSING, "tierkv_check_runs_total{result=\"passing\"}", METRIC_CHECKS_HELP)    \
     X(METRIC_CHECKS_WARNING, "tierkv_check_runs_total{result=\"warning\"}", METRIC_CHECKS_HELP)    \
     X(METRIC_CHECKS_CRITICAL, "tierkv_check_runs_total{result=\"critical\"}", METRIC_CHECKS_HELP)  \
     X(METRIC_CHECKS_LATE, "tierkv_check_late_total",                                               \
-      "Runs of health checks that began a second or more after their time")                        \
+      "Health checks that started at least a second late")                                         \
     X(METRIC_CHECKS_REFUSED, "tierkv_check_refused_total",                                         \
-      "Runs of health checks that failed because their address is not allowed")                    \
+      "Health checks that failed because their target is not allowed")                             \
     X(METRIC_CHECKS_OVERRULED, "tierkv_check_overruled_total",                                     \
-      "Runs of health checks that failed on this leader while another voter reached the service")  \
+      "Health checks that failed on this leader, but passed on another voter")                     \
     X(METRIC_CHECKS_WITNESSED, "tierkv_check_confirmation_runs_total",                             \
-      "Runs of health checks that the leader asked this voter for")                                \
+      "Health checks that this voter ran at the leader's request")                                 \
     X(METRIC_CHECKS_WRITES, "tierkv_check_writes_total",                                           \
       "Changes of health checks that this node has written as the leader")                         \
     X(METRIC_DNS_QUERIES_UDP, "tierkv_dns_queries_total{protocol=\"udp\"}",                        \
@@ -110,14 +108,13 @@
     X(METRIC_CONSISTENT_READ_LATENCY, "tierkv_consistent_read_latency_seconds",                    \
       "Time from a request until the leader has confirmed its read")                               \
     X(METRIC_FSYNC_LATENCY, "tierkv_raft_fsync_seconds", "Time of a synced write to the Raft log") \
-    X(METRIC_GRPC_LATENCY, "tierkv_grpc_latency_seconds",                                          \
-      "Time from a call of gRPC with one message to its answer")                                   \
+    X(METRIC_GRPC_LATENCY, "tierkv_grpc_latency_seconds", "Latency of unary gRPC calls")           \
     X(METRIC_READ_LATENCY_HOT, "tierkv_read_latency_seconds{tier=\"hot\"}", METRIC_READ_HELP)      \
     X(METRIC_READ_LATENCY_WARM, "tierkv_read_latency_seconds{tier=\"warm\"}", METRIC_READ_HELP)    \
     X(METRIC_READ_LATENCY_COLD, "tierkv_read_latency_seconds{tier=\"cold\"}", METRIC_READ_HELP)
 #define METRIC_READ_HELP                                                                           \
-    "Time to find a value, by the tier that had it; of reads that waited for no disk, one in 17 "  \
-    "is measured and counts 17 times"
+    "Time to find a value, by its tier. Reads without disk access are sampled: one in 17, "        \
+    "weighted by 17"
 
 enum metrics_counter {
 #define X(id, name, help) id,

@@ -67,7 +67,7 @@ static void memory_render(struct text *text)
     pthread_mutex_unlock(&memory_mutex);
 
     metrics_render_one(text, "tierkv_memory_limit_bytes", "gauge",
-                       "Memory that the node keeps to: usually the setting memory_bytes",
+                       "Memory limit of the node: usually the setting memory_bytes",
                        (double)figures.limit_bytes);
     metrics_render_one(text, "tierkv_memory_used_bytes", "gauge",
                        "Memory of the node that the kernel cannot reclaim, with page tables and "
@@ -80,15 +80,15 @@ static void memory_render(struct text *text)
                        "Free memory between blocks in use, which the allocator cannot return; 0 "
                        "without jemalloc",
                        (double)figures.waste_bytes);
-    metrics_render_one(text, "tierkv_memory_hot_yielded_bytes", "gauge",
-                       "Part of hot_bytes that the hot tier has given up, so that the node stays "
-                       "within its memory",
-                       (double)figures.yielded_bytes);
+    metrics_render_one(
+        text, "tierkv_memory_hot_yielded_bytes", "gauge",
+        "Bytes by which the hot tier has shrunk to keep the node within its memory limit",
+        (double)figures.yielded_bytes);
     metrics_render_one(text, "tierkv_memory_compacted_bytes_total", "counter",
-                       "Bytes that the hot tier has moved in memory, to win waste back",
+                       "Bytes that the hot tier has moved to defragment memory",
                        (double)figures.compacted_bytes);
     metrics_render_one(text, "tierkv_memory_short", "gauge",
-                       "1 if a full hot tier has given up over a third of hot_bytes, or the node "
+                       "1 if a full hot tier has shrunk by over a third of hot_bytes, or the node "
                        "uses over 90 % of its memory",
                        figures.is_short);
 }

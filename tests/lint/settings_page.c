@@ -9,27 +9,27 @@
 static const char head[] =
     "# Settings\n"
     "\n"
-    "Only `data-dir` is required. Each setting has three forms; the first in this order counts:\n"
+    "These settings configure `tierkvd`, the server. Only `data-dir` is required:\n"
     "\n"
-    "| form | example |\n"
-    "|---|---|\n"
-    "| flag | `--memory-bytes 4GiB` |\n"
-    "| environment variable | `TIERKV_MEMORY_BYTES=4GiB` |\n"
-    "| line of the YAML file that `--config` or `TIERKV_CONFIG` names | `memory_bytes: 4GiB` |\n"
+    "```sh\n"
+    "tierkvd --data-dir /var/lib/tierkv --memory-bytes 4GiB\n"
+    "```\n"
     "\n"
-    "- `tierkvd --help` shows the settings that matter to most users, `--help-all` shows all.\n"
+    "An option overrides the environment (`TIERKV_MEMORY_BYTES=4GiB`). Both override the YAML file "
+    "that `--config` or `TIERKV_CONFIG` names (`memory_bytes: 4GiB`).\n"
+    "\n"
+    "- `tierkvd --help` shows the common settings, and `--help-all` shows all.\n"
     "- `tierkvd --print-config` prints the settings in force, and where each value came from.\n"
     "- Sizes take KiB, MiB, GiB and TiB; a plain number is bytes.\n"
-    "- Times need a unit: ms, s, m, h or d. Only 0 may lack it.\n"
-    "- The file, error messages and the log write `_` in place of `-`: search this page for "
-    "`max-value-bytes` if you read `max_value_bytes`.\n"
-    "- An empty variable is unset. So is a YAML key without a value, or with an unquoted `~` or "
-    "`null`.\n"
-    "- Lists have commas between their items. In the file they may be YAML lists.\n";
+    "- Times other than 0 need a unit: ms, s, m, h or d.\n"
+    "- The file, error messages and the log write `_` in place of `-`.\n"
+    "- An empty variable counts as unset. So does a YAML key without a value, or with an unquoted "
+    "`~` or `null`.\n"
+    "- Lists are comma-separated. The file also takes YAML lists.\n";
 
 static void reloadable_print(FILE *out)
 {
-    const char *before = "- SIGHUP reads the settings again. These change at once: ";
+    const char *before = "- SIGHUP reloads ";
     for (size_t i = 0; i < CONFIG_SETTINGS_N; i++) {
         if (config_is_reloadable((enum config_setting)i)) {
             char name[CONFIG_NAME_BYTES];
@@ -38,7 +38,7 @@ static void reloadable_print(FILE *out)
             before = ", ";
         }
     }
-    fputs(". All others need a restart.\n", out);
+    fputs(". All other settings need a restart.\n", out);
 }
 
 /* With `code` around each of the choices. */

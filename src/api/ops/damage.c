@@ -129,9 +129,10 @@ void damage_render(struct text *text, const struct tiers *tiers,
     metrics_render_one(text, "tierkv_repair_waiting_values", "gauge",
                        "Damaged values whose repair waits for a member that does not answer",
                        (double)tiers_repair_waiting(tiers, NULL));
-    metrics_render_one(text, "tierkv_rebuilds_total", "counter",
-                       "Times that this process has replaced a damaged state with a member's",
-                       (double)status->rebuilds);
+    metrics_render_one(
+        text, "tierkv_rebuilds_total", "counter",
+        "Times that this process has replaced its damaged state with another member's copy",
+        (double)status->rebuilds);
     metrics_render_one(text, "tierkv_repair_received_values_total", "counter",
                        "Good copies of damaged values that other members have sent",
                        (double)status->copies_received);

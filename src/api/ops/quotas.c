@@ -59,12 +59,13 @@ enum sample {
     SAMPLES
 };
 
-#define REFUSED_HELP "Writes that this node has refused as the leader, by the limit of the rule"
+#define REFUSED_HELP "Writes that this leader has refused because of the rule's quota"
 
 static const struct {
     const char *name, *labels, *type, *help;
 } samples[SAMPLES] = {
-    {"tierkv_quota_used_bytes", "", "gauge", "Keys, values and index entries under the rule"},
+    {"tierkv_quota_used_bytes", "", "gauge",
+     "Bytes of keys, values and index entries under the rule"},
     {"tierkv_quota_used_keys", "", "gauge", "Keys under the rule"},
     {"tierkv_quota_used_ratio", "", "gauge",
      "The larger of the used fractions of the rule's bytes and keys"},

@@ -231,10 +231,9 @@ static void render_tiers(struct text *text, struct tiers *tiers)
 #undef X
     struct tiers_kept_status kept;
     tiers_kept_count(tiers, &kept);
-    metrics_render_one(
-        text, "tierkv_history_kept_versions", "gauge",
-        "Replaced versions that wait in the tiers until the history has fetched them",
-        (double)kept.n);
+    metrics_render_one(text, "tierkv_history_kept_versions", "gauge",
+                       "Replaced versions that have yet to move from the tiers to the history",
+                       (double)kept.n);
 }
 
 static void render_obstacles(struct text *text, const struct replica_status *status)
@@ -252,13 +251,13 @@ static void render_agreement(struct text *text, const struct replica_status *sta
 {
     metrics_render_one(
         text, "tierkv_clock_skew_seconds", "gauge",
-        "How far this node's clock is surely ahead of most members'; negative: behind",
+        "Lower bound of this node's clock skew against most members; negative if it is behind",
         (double)status->clock_skew_ms / 1000);
     metrics_render_one(text, "tierkv_state_differs", "gauge",
                        "1 if this node's state hash differs from that of most members",
                        status->state_differs);
     metrics_render_one(text, "tierkv_two_clusters", "gauge",
-                       "1 if this node knows of another running cluster with the same ancestor",
+                       "1 if this cluster has split, and the other cluster is running too",
                        status->rival.cluster_id != 0);
 }
 
@@ -326,10 +325,10 @@ static void render_history(struct text *text, const struct replica_status *statu
                        "The history has all changes from this revision on",
                        (double)status->history_oldest);
     metrics_render_one(text, "tierkv_history_copying", "gauge",
-                       "1 while this node has yet to copy older changes from the other members",
+                       "1 until this node has copied the older history from other members",
                        status->history_copying);
     metrics_render_one(text, "tierkv_history_received_bytes_total", "counter",
-                       "Bytes that the histories of other members have sent: answers and copies",
+                       "Bytes of history received from other members",
                        (double)status->history_received_bytes);
     metrics_render_one(text, "tierkv_history_failing", "gauge",
                        "1 if the history cannot be written; the log says why",
@@ -381,7 +380,7 @@ static void render_members(struct text *text, const struct replica_status *statu
                        (double)status->n_voters_answering);
     for (const struct replica_member *member = status->members; member < end; member++) {
         render_peer(text, status, member, "tierkv_peer_up",
-                    "1 if this leader has heard the peer within an election timeout",
+                    "1 if the peer has answered this leader within an election timeout",
                     member->answers);
     }
     for (const struct replica_member *member = status->members; member < end; member++) {
@@ -441,7 +440,7 @@ static void render_all(struct text *text, struct front_server *server)
     render_budget(text, server);
     metrics_system_render(text);
     metrics_render_one(text, "tierkv_log_lines_dropped_total", "counter",
-                       "Log lines dropped because nothing read them in time",
+                       "Log lines dropped because their reader was too slow",
                        (double)log_dropped());
 }
 

@@ -22,11 +22,11 @@ static const char foot[] =
     "  --help-all               Print all settings, and when to change them.\n"
     "  --version                Print the version.\n"
     "\n"
-    "A setting is a flag (--data-dir), an environment variable (TIERKV_DATA_DIR) or a\n"
-    "line of the file (data_dir: /var/lib/tierkv). If several are given, the first of\n"
-    "these wins. Under systemd, the default of data-dir is $STATE_DIRECTORY.\n"
-    "SIZE takes KiB, MiB, GiB and TiB. TIME takes ms, s, m, h and d. LIST takes\n"
-    "commas between its items.\n";
+    "A setting is an option (--data-dir), an environment variable (TIERKV_DATA_DIR)\n"
+    "or a line of the file (data_dir: /var/lib/tierkv). If several are given, the\n"
+    "first of these wins. Under systemd, the default of data-dir is $STATE_DIRECTORY.\n"
+    "SIZE takes KiB, MiB, GiB and TiB. TIME takes ms, s, m, h and d. LIST is\n"
+    "comma-separated.\n";
 
 /* Prints `text` with line breaks between words, indented to `indent`. `column` is the current
  * position in the line. */

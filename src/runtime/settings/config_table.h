@@ -41,51 +41,52 @@
       "machine's memory.",                                                                         \
       "Raise it on a machine that runs nothing else.")                                             \
     X(text, node_id, "", 0, 64, BASICS, MAIN,                                                      \
-      "Name of this node; if empty, that in DATA_DIR, else that in its certificate, else node1.",  \
+      "Name of this node; if empty, the name in DATA_DIR, then in its certificate, then node1.",   \
       "Give each node of a cluster its own name.")                                                 \
     X(text, http_listen, "127.0.0.1:8091", 1, 255, NETWORK, MAIN,                                  \
       "HOST:PORT where clients connect; port 0 picks a free port.",                                \
       "Set it to serve clients on other machines.")                                                \
     X(text, http_address, "", 0, 255, NETWORK, MAIN,                                               \
-      "HOST:PORT that this node tells clients; if empty, http-listen.",                            \
+      "HOST:PORT that this node advertises to clients; if empty, http-listen.",                    \
       "Set it if http-listen is 0.0.0.0, or if clients reach this node by another address.")       \
     X(text, raft_listen, "127.0.0.1:8089", 1, 255, NETWORK, MAIN,                                  \
       "HOST:PORT where other nodes connect; port 0 picks a free port.",                            \
       "Set it for a cluster on several machines.")                                                 \
     X(text, raft_address, "", 0, 255, NETWORK, MAIN,                                               \
-      "HOST:PORT that this node tells other nodes; if empty, raft-listen.",                        \
+      "HOST:PORT that this node advertises to other nodes; if empty, raft-listen.",                \
       "Set it if raft-listen is 0.0.0.0, or if other nodes reach this node by another address.")   \
     X(text, etcd_listen, "", 0, 255, NETWORK, MAIN,                                                \
-      "HOST:PORT where clients of etcd connect, by gRPC or JSON; if empty, there is no gRPC.",     \
-      "Set it, for example to 127.0.0.1:2379, for etcdctl, Kubernetes and other gRPC clients.")    \
+      "HOST:PORT where etcd clients connect, by gRPC or JSON; if empty, there is no gRPC.",        \
+      "Set it to 127.0.0.1:2379 or similar for etcdctl, Kubernetes and other gRPC clients.")       \
     X(text, etcd_address, "", 0, 255, NETWORK, MORE,                                               \
-      "HOST:PORT that this node tells clients of etcd; if empty, etcd-listen.",                    \
-      "Set it if clients reach etcd-listen by another address. In place of 0.0.0.0 they are told " \
-      "the host of http-address.")                                                                 \
+      "HOST:PORT that this node advertises to etcd clients; if empty, etcd-listen.",               \
+      "Set it if clients reach etcd-listen by another address. The host of http-address replaces " \
+      "0.0.0.0.")                                                                                  \
     X(text, etcd_version, "3.7.1", 5, 15, NETWORK, MORE,                                           \
       "Version of etcd that this node reports to clients. It changes no behaviour.",               \
-      "Raise it if kubeadm or another client asks for a later one.")                               \
+      "Raise it if kubeadm or another client requires a later version.")                           \
     X(text, dns_listen, "", 0, 255, NETWORK, MORE,                                                 \
-      "HOST:PORT where this node answers DNS queries for services; if empty, it answers none.",    \
+      "HOST:PORT for DNS queries about services; if empty, DNS is off.",                           \
       "Set it, for example to 127.0.0.1:8600, if programs find services by names such as "         \
       "web.service.consul.")                                                                       \
     X(text, consul_listen, "", 0, 255, NETWORK, MORE,                                              \
-      "A second HOST:PORT that serves the same as http-listen; if empty, there is none.",          \
-      "Set it, for example to 127.0.0.1:8500, if clients of Consul expect their usual port.")      \
+      "An optional second HOST:PORT that serves the same as http-listen.",                         \
+      "Set it, for example to 127.0.0.1:8500, if Consul clients expect that port.")                \
     X(text, metrics_listen, "", 0, 255, NETWORK, MAIN,                                             \
       "HOST:PORT that serves only /metrics and the probes, without TLS and authentication.",       \
       "Set it, for example to 0.0.0.0:8093, so that Prometheus needs no user.")                    \
     X(text, datacenter, "dc1", 1, 63, NETWORK, MORE,                                               \
-      "Name of the data centre, for clients of Consul and in DNS. The same on all nodes.",         \
-      "Set it if clients name the data centre of a Consul that this cluster replaces.")            \
+      "Datacenter name for Consul clients and DNS. It must be the same on all nodes.",             \
+      "If this cluster replaces Consul, keep Consul's datacenter name.")                           \
     X(list, http_allowed_origins, "", 0, 4096, NETWORK, MORE,                                      \
-      "Origins whose web pages may use this node, such as https://ui.example; * allows all.",      \
+      "Origins that CORS allows, such as https://ui.example; * allows all.",                       \
       "Set it if a web page from another server calls the API.")                                   \
     X(flag, console, "true", 0, 0, NETWORK, MORE, "Serves the web console at /ui/.",               \
-      "Turn it off if nobody is to use the cluster through a browser.")                            \
+      "Turn it off if nobody needs the console.")                                                  \
     X(list, http_allowed_hosts, "", 0, 4096, NETWORK, MORE,                                        \
       "More host names by which browsers may reach this node without TLS; * allows all.",          \
-      "Set it if a browser gets 421. IP addresses, localhost and the node's own names work.")      \
+      "Set it if a browser gets 421. IP addresses, localhost and the node's own names are always " \
+      "allowed.")                                                                                  \
     X(text, tls_certificate, "", 0, 4096, SECURITY, MAIN,                                          \
       "PEM file with this node's certificate and its chain; if empty, there is no TLS.",           \
       "Set it, with tls-key, if any port is not on loopback. A changed file is read again.")       \
@@ -96,12 +97,12 @@
       "Set it with tls-certificate. It may also hold revocation lists (CRLs).")                    \
     X(choice, tls_clients, "required", 0, 0, SECURITY, MORE,                                       \
       "{required,optional,off} Whether clients use TLS, if there is a certificate.",               \
-      "Use optional while clients move to TLS: each port then takes both kinds.")                  \
+      "Use optional while clients move to TLS: each port then also accepts plain connections.")    \
     X(choice, tls_peers, "required", 0, 0, SECURITY, MORE,                                         \
       "{required,optional,off} Whether nodes use TLS with each other, if there is a certificate.", \
       "Use optional while a running cluster moves to TLS, node by node.")                          \
     X(text, peer_certificate, "", 0, 4096, SECURITY, MORE,                                         \
-      "Certificate that this node shows to other nodes; if empty, tls-certificate.",               \
+      "Certificate that this node presents to other nodes; if empty, tls-certificate.",            \
       "Set it, with peer-key, if clients get a certificate of a public CA.")                       \
     X(text, peer_key, "", 0, 4096, SECURITY, MORE, "PEM file with the key of peer-certificate.",   \
       "Set it with peer-certificate.")                                                             \
@@ -112,30 +113,31 @@
       "TLS connections that one address may open in a second; 0 means no limit.",                  \
       "Raise it if many clients come through one proxy.")                                          \
     X(flag, insecure, "false", 0, 0, SECURITY, MAIN,                                               \
-      "Allows other addresses than loopback without TLS, and clients there without users.",        \
+      "Allows listening beyond loopback without TLS, and remote clients without authentication.",  \
       "Set it only in a network where everybody may read and change everything.")                  \
     X(list, check_networks, "", 0, 4096, SECURITY, MORE,                                           \
-      "Networks that any health check may call, such as 10.0.0.0/8. The same on all nodes.",       \
-      "Set it if services are registered from another address than their own.")                    \
+      "Networks that any health check may call, such as 10.0.0.0/8. It must be the same on all "   \
+      "nodes.",                                                                                    \
+      "Set it if a check's target differs from the address that registers it.")                    \
     X(ms, login_ttl, "15m", 1000, 86400000, SECURITY, MORE, "Lifetime of a session token.",        \
       "Raise it if clients cannot log in again by themselves.")                                    \
     X(text, join_token_file, "", 0, 4096, SECURITY, MORE,                                          \
-      "File with a token by which this node joins, and asks other nodes for their status.",        \
+      "File with the token that this node uses to join, and to read other nodes' status.",         \
       "Set it if the cluster has users but its nodes have no certificates.")                       \
     X(text, audit_log, "", 0, 4096, SECURITY, MORE,                                                \
       "File that gets a line of JSON for each change, login and refusal; - is standard output.",   \
-      "Set it to know who changed what. A file that was renamed is followed by a new one.")        \
+      "Set it to know who changed what. To rotate the file, rename it.")                           \
     X(list, join, "", 0, 4096, CLUSTER, MAIN,                                                      \
       "Client addresses of running nodes whose cluster this node joins; if empty, it bootstraps "  \
       "a new one.",                                                                                \
-      "Set it on each new node but the first. A node that belongs to a cluster needs it only "     \
-      "if all addresses have changed.")                                                            \
+      "Set it on each new node but the first. A member needs it again only if all addresses have " \
+      "changed.")                                                                                  \
     X(list, initial_cluster, "", 0, 4096, CLUSTER, MAIN,                                           \
       "Client addresses of all nodes that form a new cluster together.",                           \
-      "Use it instead of join if all nodes start with the same settings. The first node in the "   \
-      "list bootstraps the cluster when all others answer that they are empty.")                   \
+      "Use it instead of join if all nodes start with the same settings. The first node "          \
+      "bootstraps the cluster once all others report that they are empty.")                        \
     X(flag, rejoin, "false", 0, 0, CLUSTER, MORE,                                                  \
-      "At a start, takes this node's place again if it has lost a disk or was removed.",           \
+      "Rejoins the cluster at the start if this node has lost a disk or was removed.",             \
       "Set it, with node-id and join or initial-cluster, if volumes may get lost. It needs a "     \
       "quorum "                                                                                    \
       "of the other nodes, and deletes the data that remains on the other disk.")                  \
@@ -146,8 +148,8 @@
       "the last three voters.")                                                                    \
     X(flag, observer, "false", 0, 0, CLUSTER, MAIN,                                                \
       "Joins as an observer: a member that holds all data but has no vote.",                       \
-      "Set it on nodes that answer stale reads for many clients. It counts only when a node "      \
-      "joins; tierkv members promote and demote change the role later.")                           \
+      "Set it on nodes that answer stale reads for many clients. It applies only when a node "     \
+      "joins. Later, use tierkv members promote or demote.")                                       \
     X(flag, forward, "false", 0, 0, CLUSTER, MORE,                                                 \
       "Forwards requests to the leader, instead of redirecting the clients.",                      \
       "Turn it on if clients cannot follow redirects or cannot reach all nodes.")                  \
@@ -155,48 +157,46 @@
       "The healthy voter with the highest priority becomes the leader.",                           \
       "Raise it on the nodes that are nearest to the writing clients.")                            \
     X(ms, election_timeout, "auto", 50, 60000, CLUSTER, MORE,                                      \
-      "Time without a leader's message after which the nodes elect a new leader; auto is 250ms "   \
-      "to 1s, by the quality of the network.",                                                     \
-      "Set more than 1s if elections happen without a failure. Limits that count in election "     \
-      "timeouts take auto as 1s.")                                                                 \
+      "How long the leader may be silent before an election; auto adapts to the network, from "    \
+      "250ms to 1s.",                                                                              \
+      "Set more than 1s if elections happen without a failure. Other limits that derive from it "  \
+      "treat auto as 1s.")                                                                         \
     X(ms, heartbeat, "100ms", 5, 10000, CLUSTER, MORE, "Interval of the leader's heartbeats.",     \
       "If you set election-timeout, keep it at a tenth of that; more than half is refused.")       \
     X(bytes, log_retained_bytes, "1GiB", 0, 1099511627776, CLUSTER, MORE,                          \
-      "Disk space for log entries kept for members that are away.",                                \
-      "Raise it if nodes are often away for long. A member that needs older entries receives a "   \
-      "full copy of the state.")                                                                   \
+      "Disk space for log entries kept for members that are down.",                                \
+      "Raise it for longer outages. A member that needs older entries receives a full copy of "    \
+      "the state.")                                                                                \
     X(bytes, transfer_log_bytes_max, "16GiB", 0, 1099511627776, CLUSTER, MORE,                     \
       "Disk space for log entries kept while a node receives a full copy of the state.",           \
       "Raise it if transfers start over because too much was written meanwhile.")                  \
     X(bytes, transfer_bytes_per_second_max, "128MiB", 0, 1099511627776, CLUSTER, MORE,             \
-      "Rate at which the leader sends a full copy of the state; 0 means no limit. A node copies "  \
-      "the history at an eighth of it.",                                                           \
+      "Rate at which the leader sends a full copy of the state; 0 means no limit. The history is " \
+      "copied at an eighth of this rate.",                                                         \
       "Lower it if clients notice a transfer. Raise it if a new node takes too long.")             \
     X(flag, force_new_cluster, "false", 0, 0, CLUSTER, MORE,                                       \
       "Starts a new cluster of one node with this node's data.",                                   \
-      "Use it only if the majority is lost for good, or on a copy of a data directory.")           \
+      "Use it only if the quorum is permanently lost, or on a copy of a data directory.")          \
     X(text, restore, "", 0, 4096, CLUSTER, MAIN,                                                   \
       "Backup from which this node bootstraps a new cluster; - reads standard input.",             \
       "Use it with data-dir and cold-dir empty. With initial-cluster only the first node "         \
       "restores. "                                                                                 \
       "Remove the setting afterwards.")                                                            \
     X(flag, restore_damaged, "false", 0, 0, CLUSTER, MORE,                                         \
-      "Restore a backup even if some of its values are damaged. Reads of their keys then fail.",   \
+      "Restores a backup even if some of its values are damaged. Reads of their keys then fail.",  \
       "Use it only if no good backup is left. tierkv backup --check names the keys.")              \
     X(choice, salvage, "off", 0, 0, CLUSTER, MORE,                                                 \
-      "{off,preview,on} Whether a single node gives up the damaged parts of its index at the "     \
-      "start.",                                                                                    \
-      "Use preview first: it names the losses and ends. Remove the setting afterwards.")           \
+      "{off,preview,on} Whether a single node drops the damaged parts of its index at the start.", \
+      "Use preview first: it logs what would be lost, and exits. Remove the setting afterwards.")  \
     X(ms, backup_keep, "5m", 0, 86400000, CLUSTER, MORE,                                           \
-      "Time for which the snapshot of an interrupted backup is kept, so that it can go on.",       \
-      "Raise it if connections to the machine that stores the backups fail for longer.")           \
+      "How long an interrupted backup can be resumed from its snapshot.",                          \
+      "Raise it if the backup client may be disconnected for longer.")                             \
     X(bytes, hot_bytes, "auto", 1048576, 1125899906842624, MEMORY, MORE,                           \
-      "Memory of the hot tier; auto takes what other parts leave of memory-bytes.",                \
-      "Set it if you want a fixed size whatever memory the machine has. GET /tiers/curve "         \
-      "predicts the hit rate for other sizes.")                                                    \
+      "Memory of the hot tier; auto takes the part of memory-bytes that nothing else needs.",      \
+      "Set it for a fixed size. GET /tiers/curve predicts the hit rate for other sizes.")          \
     X(bytes, warm_bytes, "4GiB", 1048576, 1125899906842624, MEMORY, MAIN,                          \
-      "Space of the warm tier; beyond it, values move to the cold tier. Unless you set it, "       \
-      "less on a small disk.",                                                                     \
+      "Space of the warm tier; beyond it, values move to the cold tier. The default is lower on "  \
+      "a small disk.",                                                                             \
       "Raise it to the space that the SSD has for values.")                                        \
     X(prefixes, keep_warm, "", 0, 16384, MEMORY, MORE,                                             \
       "Key prefixes whose values never move to the cold tier, such as config/,/registry/leases/.", \
@@ -212,20 +212,20 @@
       "tierbench tiers finds the best one for a recording of your load.")                          \
     X(flag, curve, "true", 0, 0, MEMORY, MORE,                                                     \
       "Samples keys to predict hit rates for GET /tiers/curve.",                                   \
-      "Turn it off to save the work. The policy auto needs it.")                                   \
+      "Turn it off to save processor time. The policy auto needs it.")                             \
     X(figures, tier_prices, "4,0.1,0.02", 5, 64, MEMORY, MORE,                                     \
       "Prices of memory, SSD and HDD per GB and month for GET /tiers/cost.",                       \
       "Set them to what you pay.")                                                                 \
     X(figures, tier_latencies, "1,100,8000", 5, 64, MEMORY, MORE,                                  \
       "Latencies of a read from memory, SSD and HDD in microseconds for GET /tiers/cost.",         \
-      "Set them to what your disks need.")                                                         \
+      "Set them to your disks' measured latencies.")                                               \
     X(bytes, disk_free_bytes_min, "128MiB", 0, 1099511627776, DISKS, MORE,                         \
       "Free space that writes leave on the disk of DATA_DIR; at least 48 MiB are always left.",    \
       "Raise it if other programs need space on that disk.")                                       \
     X(bytes, cold_write_bytes_per_second_max, "0", 0, 1125899906842624, DISKS, MORE,               \
       "Limit on writes to the cold disk; 0 means no limit.",                                       \
-      "Set it if reads from the cold disk get slow. It does not hold while the warm tier is an "   \
-      "eighth over warm-bytes.")                                                                   \
+      "Set it if reads from the cold disk get slow. The limit is ignored while the warm tier "     \
+      "exceeds warm-bytes by an eighth.")                                                          \
     X(bytes, compact_bytes_per_second_max, "0", 0, 1125899906842624, DISKS, MORE,                  \
       "Limit on reads and writes of compaction; 0 means no limit.",                                \
       "Set it if reads from the cold disk get slow during compaction.")                            \
@@ -233,25 +233,25 @@
       "Space on the cold disk for earlier versions of all keys; 0 means no history.",              \
       "Raise it if earlier versions are gone too soon.")                                           \
     X(flag, history_remove, "false", 0, 0, DISKS, MORE,                                            \
-      "With history-bytes 0, a start deletes the files of the history.",                           \
-      "Set it to free their space. Otherwise they stay for a later use, until the next erasure.")  \
+      "Deletes the history's files at the start, if history-bytes is 0.",                          \
+      "Set it to free their space. Otherwise they stay until the next erasure.")                   \
     X(ms, history_age, "168h", 1000, 3153600000000, DISKS, MORE,                                   \
       "Age at which earlier versions are removed.",                                                \
       "Raise it, together with history-bytes, to keep them for longer.")                           \
     X(ms, scrub_interval, "168h", 0, 31536000000, DISKS, MORE,                                     \
-      "Time in which tiers, history and log are verified once; 0 means never.",                    \
+      "Period in which the scrubber verifies tiers, history and log once; 0 means never.",         \
       "Shorten it to find damaged data earlier.")                                                  \
     X(bytes, scrub_bytes_per_second_max, "16MiB", 0, 1125899906842624, DISKS, MORE,                \
-      "Limit on reads of the verification, of which the tiers get half; 0 means no limit.",        \
+      "Limit on the scrubber's reads, of which the tiers get half; 0 means no limit.",             \
       "Raise it if the disks hold more than can be verified in scrub-interval.")                   \
     X(ms, cold_disk_timeout, "8s", 100, 3600000, DISKS, MORE,                                      \
       "Time without an answer after which the disk of cold-dir counts as hanging.",                \
-      "Raise it if a disk that is only slow makes its node not ready.")                            \
+      "Raise it if a slow but working disk makes /readyz fail.")                                   \
     X(flag, direct_io, "true", 0, 0, DISKS, MORE,                                                  \
       "Bypasses the page cache for the cold tier where the file system allows it.",                \
       "Turn it off if the machine has memory to spare for the page cache.")                        \
     X(bytes, max_value_bytes, "1536KiB", 1, 16777216, LIMITS, MAIN, "Largest size of a value.",    \
-      "Raise it, with memory-bytes, for larger values. A larger value is refused with 413.")       \
+      "Raise it together with memory-bytes. Larger values are refused with 413.")                  \
     X(bytes, max_body_bytes, "4MiB", 64, 67108864, LIMITS, MORE,                                   \
       "Largest size of the body of POST /key and POST /txn.",                                      \
       "Raise it to set more keys in one request. A larger body is refused with 413.")              \
@@ -261,8 +261,7 @@
       "Time after which a waiting write or consistent read is answered with 503.",                 \
       "Set it below the timeout of your clients, so that they get the answer.")                    \
     X(ms, idle_timeout, "60s", 100, 86400000, LIMITS, MORE,                                        \
-      "Time after which a connection without traffic is closed; if not set, 75s between "          \
-      "requests.",                                                                                 \
+      "Time after which an idle connection is closed. By default it is 75s between two requests.", \
       "Raise it if clients reconnect too often.")                                                  \
     X(ms, drain_timeout, "5s", 0, 600000, LIMITS, MORE,                                            \
       "Time that running requests have to finish at shutdown.",                                    \
@@ -281,20 +280,20 @@
       "Lower it to refuse an overload earlier.")                                                   \
     X(bytes, operations_bytes_max, "auto", 1048576, 1099511627776, LIMITS, MORE,                   \
       "Memory for waiting writes; beyond it, 503.",                                                \
-      "Set it only if auto does not fit: it must hold the largest write.")                         \
+      "If you set it, it must hold the largest write.")                                            \
     X(bytes, buffers_bytes_max, "auto", 1048576, 1099511627776, LIMITS, MORE,                      \
       "Memory that all requests share: bodies, responses and watch events.",                       \
       "Raise it if requests wait for memory, or if large responses get 413.")                      \
     X(choice, log_level, "info", 0, 0, LOGGING, MAIN,                                              \
       "{debug,info,warning,error} Least severe level that is logged.",                             \
-      "Use debug to look into a problem.")                                                         \
+      "Use debug to investigate a problem.")                                                       \
     X(choice, log_format, "logfmt", 0, 0, LOGGING, MAIN, "{logfmt,json} Format of log lines.",     \
       "Use json if your log system reads JSON.")                                                   \
     X(text, access_trace, "", 0, 4096, LOGGING, MORE,                                              \
-      "File that gets this node's reads and writes with hashed keys, for tierbench.",              \
+      "File that records this node's reads and writes with hashed keys, for tierbench.",           \
       "Set it to compare policies and sizes of tiers on your own load.")                           \
     X(fraction, access_trace_sample, "1", 1, 1000000, LOGGING, MORE,                               \
-      "Share of the keys that access-trace follows, such as 0.01 or 1%.",                          \
+      "Share of the keys that access-trace records, such as 0.01 or 1%.",                          \
       "Lower it on a busy node, so that the file covers more time.")                               \
     X(bytes, access_trace_bytes_max, "1GiB", 4096, 1125899906842624, LOGGING, MORE,                \
       "Size at which access-trace pauses until its file is renamed or removed.",                   \
@@ -303,13 +302,13 @@
       "Threads that serve clients; 0 means one for each core, within the node's limits.",          \
       "Lower it if other programs share the machine.")                                             \
     X(bytes, entry_bytes_max, "1MiB", 4096, 8388608, EXPERT, MORE,                                 \
-      "Size up to which writes are gathered in one log entry.",                                    \
+      "Size up to which writes are batched in one log entry.",                                     \
       "Lower it if a slow network delays small writes behind large entries.")                      \
     X(u64, entries_in_flight_max, "8", 1, 1024, EXPERT, MORE,                                      \
       "Log entries that the leader has in progress at one time.",                                  \
       "Raise it if the nodes are far apart and writes wait for the network.")                      \
     X(flag, log_compression, "true", 0, 0, EXPERT, MORE,                                           \
-      "Has the leader compress values and log entries for all nodes.",                             \
+      "Whether the leader compresses values and log entries for all nodes.",                       \
       "Turn it off if values are already compressed.")                                             \
     X(bytes, log_cache_bytes, "auto", 1048576, 1099511627776, EXPERT, MORE,                        \
       "Memory for log entries that wait for a flush, or that followers may still need. "           \
@@ -317,21 +316,21 @@
       "Raise it for larger flushes. A restart then replays more of the log.")                      \
     X(bytes, warm_map_bytes, "1TiB", 16777216, 17592186044416, EXPERT, MORE,                       \
       "Largest size of the warm tier's file, reserved as address space.",                          \
-      "Raise it if warm-bytes is to be larger. Lower it where address space is limited.")          \
+      "Raise it for a larger warm-bytes. Lower it where address space is limited.")                \
     X(bytes, cold_segment_bytes, "256MiB", 1048576, 4294967296, EXPERT, MORE,                      \
-      "Size at which a file of the cold tier is finished and a new one begins.",                   \
+      "Size at which the cold tier starts a new file.",                                            \
       "Lower it to let compaction work in smaller steps.")                                         \
     X(ms, flush_interval, "1s", 10, 600000, EXPERT, MORE,                                          \
-      "Age at which writes are flushed from memory to the warm tier. Unless you set it, "          \
-      "up to 8s while thousands of keys wait and more keep coming.",                               \
-      "Raise it to flush keys that change often only once. A restart then replays more of the "    \
-      "log.")                                                                                      \
+      "Age at which writes are flushed from memory to the warm tier. Under heavy writes the "      \
+      "default grows to at most 8s.",                                                              \
+      "Raise it so that frequently changed keys are flushed less often. A restart then replays "   \
+      "more of the log.")                                                                          \
     X(bytes, flush_bytes, "32MiB", 65536, 1099511627776, EXPERT, MORE,                             \
-      "Amount at which writes are flushed from memory to the warm tier. Unless you set it, "       \
-      "at most a third of dirty-bytes-max.",                                                       \
+      "Unflushed bytes that trigger a flush. The default is capped at a third of "                 \
+      "dirty-bytes-max.",                                                                          \
       "Lower it if a flush delays other reads and writes of the SSD.")                             \
     X(bytes, dirty_bytes_max, "0", 0, 1125899906842624, EXPERT, MORE,                              \
-      "Limit of unflushed writes. From half of it on, writes are slowed. 0 means half of "         \
+      "Limit of unflushed writes. Above half of it, writes are throttled. 0 means half of "        \
       "hot-bytes, at most 128 MiB.",                                                               \
       "Lower it for a faster restart after a crash. Raise it to absorb longer bursts of writes.")  \
     X(u64, disk_reads_in_flight_max, "256", 1, 4096, EXPERT, MORE,                                 \
@@ -341,7 +340,8 @@
       "Threads that wait for reads from the warm tier's disk, for the whole node.",                \
       "Raise it if a fast SSD is not busy although reads wait for it.")                            \
     X(u64, cold_read_percent_max, "5", 1, 100, EXPERT, MORE,                                       \
-      "Share of reads from the cold disk above which values return to the SSD sooner.",            \
+      "Target for the percentage of reads that reach the cold disk. Above it, values return to "   \
+      "the SSD sooner.",                                                                           \
       "Lower it if too many reads wait for the cold disk.")
 
 #endif
