@@ -566,6 +566,11 @@ static const struct cli_option *row_for(const struct cli_option *option,
 
 int cli_option_refuse(const char *verb, const char *mode, const char *option)
 {
+    /* Users of etcdctl type this first. */
+    if (strcmp(verb, "get") == 0 && strcmp(option, "prefix") == 0) {
+        fputs("tierkv: get takes no --prefix; to list keys, use tierkv list PREFIX\n", stderr);
+        return CLI_USAGE;
+    }
     fprintf(stderr, "tierkv: %s%s%s takes no --%s; see tierkv %s --help\n", verb,
             *mode != '\0' ? " " : "", mode, option, verb);
     return CLI_USAGE;

@@ -55,6 +55,12 @@ TEST(an_option_of_another_command_is_refused_before_and_after_the_command)
     }
 }
 
+TEST(get_with_a_prefix_suggests_list)
+{
+    error_expect("get --prefix app/", "use tierkv list PREFIX");
+    error_expect("get app/ --prefix", "use tierkv list PREFIX");
+}
+
 TEST(an_option_that_needs_another_one_is_refused_without_it)
 {
     static const char *const cases[][3] = {
