@@ -198,12 +198,11 @@ foreach(name api_etcd_range_cost core_kv_call core_kv_fetch_fetch core_kv_lease_
     target_link_options(${name}_test PRIVATE LINKER:--wrap=replica_status)
 endforeach()
 target_link_options(tiers_mover_look_ups_test PRIVATE LINKER:--wrap=warm_find_entry)
-foreach(name joiner membership_probe)
-    target_link_options(node_joining_${name}_test PRIVATE LINKER:--wrap=replica_status,--wrap=replica_name,--wrap=replica_raft_id
-                        LINKER:--wrap=replica_incarnation,--wrap=replica_was_member,--wrap=replica_join_refused
-                        LINKER:--wrap=replica_removed,--wrap=replica_wrong_data_found)
-endforeach()
-target_link_options(node_joining_joiner_test PRIVATE LINKER:--wrap=client_join)
+set(fake_replica_of_joiner LINKER:--wrap=replica_status,--wrap=replica_name,--wrap=replica_raft_id
+    LINKER:--wrap=replica_incarnation,--wrap=replica_was_member,--wrap=replica_join_refused
+    LINKER:--wrap=replica_removed,--wrap=replica_wrong_data_found)
+target_link_options(node_joining_membership_probe_test PRIVATE ${fake_replica_of_joiner})
+target_link_options(node_joining_joiner_test PRIVATE ${fake_replica_of_joiner} LINKER:--wrap=client_join)
 target_link_options(node_dns_catalog_test PRIVATE LINKER:--wrap=strcasecmp)
 target_link_options(state_grants_token_table_test PRIVATE LINKER:--wrap=memcmp,--wrap=strcmp)
 # A compiler may put its own code in place of a short memcmp, which the test could not count.
@@ -275,6 +274,7 @@ foreach(source ${integration_sources})
 endforeach()
 tierkv_test(integration/damage/rot_test_sample "integration;unsanitized" 2 env TIERKV_ROUNDS=4 $<TARGET_FILE:integration_rot_test>)
 target_link_libraries(integration_removed_test PRIVATE ${libs_node}) # It runs a node's joiner, to hold it at one step
+target_link_options(integration_removed_test PRIVATE ${fake_replica_of_joiner} LINKER:--wrap=client_join)
 target_link_libraries(integration_snapshots_test PRIVATE ${libs_node}) # It sets files aside itself, to interrupt that
 target_link_libraries(integration_backup_damage_test PRIVATE tierkv_backup)
 target_link_libraries(integration_rebuild_test PRIVATE tierkv_tiers)

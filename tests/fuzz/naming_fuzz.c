@@ -4,6 +4,7 @@
 #include "api/consul/catalog/filter.h"
 #include "api/consul/catalog/registration.h"
 #include "api/consul/catalog/render.h"
+#include "api/consul/decode.h"
 #include "front/loop/options.h"
 
 #include <assert.h>
@@ -17,26 +18,26 @@ static uint64_t timer_new(void *context)
     return ++*(uint64_t *)context;
 }
 
-static void line_translate(struct form *form, const uint8_t *line, size_t n)
+static void line_translate(struct builder *builder, const uint8_t *line, size_t n)
 {
     /* The client "n" is not on this machine, so nothing asks for the replica. */
     static const struct front_server_options options = {.check_networks = "10.0.0.0/8"};
     if (line[0] == 'm') {
-        registration_of_maintenance(form, "n", "",
-                                    h2o_strdup(form->pool, (const char *)line, n).base);
+        registration_of_maintenance(builder, "n", "",
+                                    h2o_strdup(builder->pool, (const char *)line, n).base);
         return;
     }
-    json_t *body = form_parse(form, h2o_iovec_init((const char *)line + 1, n - 1));
+    json_t *body = decode_body(builder, h2o_iovec_init((const char *)line + 1, n - 1));
     if (line[0] == 'c') {
-        registration_of_check(form, body, "n", &options);
+        registration_of_check(builder, body, "n", &options);
     } else if (line[0] == '+') {
-        registration_in_catalog(form, body);
+        registration_in_catalog(builder, body);
     } else if (line[0] == '-') {
-        registration_out_of_catalog(form, body);
+        registration_out_of_catalog(builder, body);
     } else if (line[0] == 'b') {
-        registration_of_session(form, body, "n", "member", 1);
+        registration_of_session(builder, body, "n", "member", 1);
     } else {
-        registration_of_service(form, body, "n", &options, line[0] % 2 == 0);
+        registration_of_service(builder, body, "n", &options, line[0] % 2 == 0);
     }
 }
 
@@ -53,17 +54,17 @@ static size_t matches_count(const struct catalog *catalog, enum catalog_subject 
 {
     h2o_mem_pool_t pool;
     h2o_mem_init_pool(&pool);
-    struct form form = {.pool = &pool};
+    struct builder builder = {.pool = &pool};
     if (*opening != '\0') {
         h2o_iovec_t parts[] = {h2o_iovec_init(opening, strlen(opening)), text,
                                h2o_iovec_init(")", 1)};
         text = h2o_concat_list(&pool, parts, 3);
     }
     const struct catalog_query query = {
-        .subject = subject, .name = "n", .condition = filter_new(&form, text, shape, "dc1")};
+        .subject = subject, .name = "n", .condition = filter_new(&builder, text, shape, "dc1")};
     size_t n = 0;
     catalog_select(catalog, &query, match_count, &n);
-    const bool is_whole = filter_pass_end(query.condition) && form.status == 0;
+    const bool is_whole = filter_pass_end(query.condition) && builder.status == 0;
     h2o_mem_clear_pool(&pool);
     return is_whole ? n : SIZE_MAX;
 }
@@ -92,10 +93,10 @@ static void line_apply(struct catalog_txn *txn, const uint8_t *line, size_t n)
 {
     h2o_mem_pool_t pool;
     h2o_mem_init_pool(&pool);
-    struct form form = {.pool = &pool, .client = "n"};
-    line_translate(&form, line, n);
-    for (size_t i = 0; i < form.steps.size && form.status == 0; i++) {
-        const struct kv_change *step = &form.steps.entries[i];
+    struct builder builder = {.pool = &pool, .client = "n"};
+    line_translate(&builder, line, n);
+    for (size_t i = 0; i < builder.steps.size && builder.status == 0; i++) {
+        const struct kv_change *step = &builder.steps.entries[i];
         const struct command_op *op = &(struct command_op){
             .type = step->type == KV_CHANGE_PUT ? COMMAND_OP_PUT : COMMAND_OP_DELETE,
             .key = step->key.at,

@@ -85,5 +85,6 @@ json_t *form_tree(h2o_req_t *req, struct loop *loop, struct body_slice text, for
         form_refuse(req, loop, "the body is not valid JSON: %.*s",
                     near != NULL ? (int)(near - error.text) : JSON_ERROR_TEXT_LENGTH, error.text);
     }
+    /* cppcheck-suppress returnDanglingLifetime ; the tree does not point to `error` */
     return form_keep(req, tree);
 }

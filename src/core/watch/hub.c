@@ -44,11 +44,13 @@ struct subject {
     struct hub_part parts[]; /* One for each range. The bounds of a single range follow */
 };
 
+LIST_HEAD(subject_list, subject);
+
 struct hub {
     struct hub_options options;
     /* The parts of the subjects with one range, and of those with several. */
     struct ranges shared, unshared;
-    LIST_HEAD(, subject) subjects;
+    struct subject_list subjects;
     size_t n_watchers, n_readings;
     uint64_t position; /* The latest revision received from the feed */
     /* `asked`: the hub has asked its owner to start the feed. `begun`: the owner has reported, with

@@ -1,8 +1,10 @@
 /* Nodes that were removed: while they were away, or while they run. */
+#include "client/library/join.h"
 #include "lib/expect.h"
 #include "lib/temp_folder.h"
-#include "node/joining/joiner.h"
+#include "node/joining/remote_status.h"
 #include "unit/front/dns/ask.h"
+#include "unit/node/joining/joiner_fixture.h"
 
 #include <netinet/in.h>
 #include <stdatomic.h>
@@ -108,26 +110,22 @@ TEST_WITH(a_node_that_is_removed_while_it_runs_says_so_until_it_is_added_again, 
 }
 
 static struct remote_status moved;
-static atomic_uint n_asked;
-static atomic_bool goes_on, is_out;
+static atomic_bool is_held, goes_on;
 
-static uint64_t moved_cluster_id(void *context)
+static void moved_status_fill(void *context, struct replica_status *status)
 {
-    return moved.cluster_id;
+    status->cluster_id = moved.cluster_id;
 }
 
-/* The second question comes after the look at the leader's list, and before the request. */
-static bool moved_is_member(void *context)
-{
-    if (++n_asked == 2) {
-        WAIT_UNTIL(goes_on);
-    }
-    return false;
-}
+typeof(client_join) client_join_real __asm__("__real_client_join");
 
-static void moved_is_out(void *context)
+/* The request comes after the look at the leader's list. */
+WRAPPED(int, client_join, struct tierkv_client *client, const struct tierkv_node *node,
+        struct client_join join)
 {
-    is_out = true;
+    is_held = true;
+    WAIT_UNTIL(goes_on);
+    return client_join_real(client, node, join);
 }
 
 TEST_WITH(a_removal_that_overtakes_the_report_of_a_new_address_stands, NULL, cluster_teardown)
@@ -138,23 +136,28 @@ TEST_WITH(a_removal_that_overtakes_the_report_of_a_new_address_stands, NULL, clu
 
     assert_int_equal(remote_status_ask(NULL, cluster_address(cluster, 2), WAIT_MS_MAX, &moved),
                      NODE_CLIENT_ANSWERED);
-    const struct joiner_options options = {.endpoints = cluster_endpoints(cluster),
-                                           .node = {.name = moved.name,
-                                                    .http_address = cluster_address(cluster, 2),
-                                                    .raft_address = moved.raft_address,
-                                                    .incarnation = moved.incarnation},
-                                           .only_if_known = true,
-                                           .cluster_id = moved_cluster_id,
-                                           .is_member = moved_is_member,
-                                           .removal_found = moved_is_out};
-    assert_int_equal(joiner_start(&options, &joiner), 0);
-    WAIT_UNTIL(n_asked == 2);
+    char none[1] = "", endpoints[256];
+    snprintf(endpoints, sizeof(endpoints), "%s", cluster_endpoints(cluster));
+    const struct config config = {.initial_cluster = none, .join = endpoints};
+    struct replica replica = {.status_fill = moved_status_fill,
+                              .name = moved.name,
+                              .incarnation = moved.incarnation,
+                              .was_member = true};
+    struct joining joining = {.node_client.token_file = "",
+                              .config = &config,
+                              .replica = &replica,
+                              .http_address = cluster_address(cluster, 2),
+                              .raft_address = moved.raft_address,
+                              .etcd_address = ""};
+    snprintf(joining.endpoints, sizeof(joining.endpoints), "%s", endpoints);
+    assert_int_equal(joiner_start(&joining, &joiner), 0);
+    WAIT_UNTIL(is_held);
     expect(NODE(cluster, 0, .follow = true, .timeout_ms = WAIT_MS_MAX), "DELETE /members/n2", 200,
            "");
     goes_on = true;
     cluster_node_kill(cluster, 2);
     const size_t leader = cluster_wait_leader(cluster);
-    WAIT_UNTIL(is_out || has_member(cluster, leader, "n2"));
+    WAIT_UNTIL(replica.removals > 0 || has_member(cluster, leader, "n2"));
     joiner_stop(joiner);
     assert_false(has_member(cluster, leader, "n2"));
 

@@ -15,6 +15,8 @@
 struct replica {
     void (*status_fill)(void *context, struct replica_status *status);
     void *context;
+    const char *name;     /* NULL stands for "n5" */
+    uint64_t incarnation; /* 0 stands for 3 */
     bool was_member;
     atomic_uint refusals; /* The joiner has found the cluster too old */
     atomic_uint removals; /* The joiner has concluded that the node was removed */
@@ -32,7 +34,7 @@ WRAPPED(void, replica_status, const struct replica *replica, struct replica_stat
 
 WRAPPED(const char *, replica_name, const struct replica *replica)
 {
-    return "n5";
+    return replica->name != NULL ? replica->name : "n5";
 }
 
 WRAPPED(uint64_t, replica_raft_id, const struct replica *replica)
@@ -42,7 +44,7 @@ WRAPPED(uint64_t, replica_raft_id, const struct replica *replica)
 
 WRAPPED(uint64_t, replica_incarnation, const struct replica *replica)
 {
-    return 3;
+    return replica->incarnation != 0 ? replica->incarnation : 3;
 }
 
 WRAPPED(bool, replica_was_member, const struct replica *replica)
