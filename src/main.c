@@ -213,7 +213,7 @@ static int http_open(struct node *node)
         .audit = node->protection.audit,
         .trace = node->trace,
         .feed = program.feed,
-        .naming = replica_naming(node->replica),
+        .catalog = replica_catalog(node->replica),
         .replica = node->replica,
         .tiers = node->storage.tiers,
         .backups = program.backups,

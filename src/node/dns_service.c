@@ -35,7 +35,7 @@ static bool may_answer(struct dns_service *service)
 static bool index_renew(struct dns_service *service)
 {
     struct catalog catalog;
-    catalog_registry_read(replica_naming(service->replica), &catalog);
+    catalog_registry_read(replica_catalog(service->replica), &catalog);
     return dns_catalog_update(&service->index, catalog);
 }
 
@@ -83,7 +83,7 @@ int dns_service_open(struct dns_service *service, const char *listen, const char
         return -1;
     }
     service->listener = (struct catalog_listener){.fd = fd};
-    catalog_listener_add(replica_naming(replica), &service->listener);
+    catalog_listener_add(replica_catalog(replica), &service->listener);
     service->replica = replica;
     service->trusts_all = trusts_all;
     service->caught_up = false;
@@ -111,7 +111,7 @@ void dns_service_close(struct dns_service *service)
     service->grants = NULL;
     dns_catalog_free(&service->index);
     if (service->replica != NULL) {
-        catalog_listener_remove(replica_naming(service->replica), &service->listener);
+        catalog_listener_remove(replica_catalog(service->replica), &service->listener);
         close(service->listener.fd);
         service->replica = NULL;
     }

@@ -196,7 +196,7 @@ static const char *op_tell(enum command_type type, const struct command_op *op, 
                                                : "erase_range";
     case COMMAND_IMPORT:
         return import_tell(op, event);
-    case COMMAND_NAMING:
+    case COMMAND_CATALOG:
         return name_tell(op, event);
     case COMMAND_GRANT:
         return grant_tell(op, made, event);

@@ -3,7 +3,7 @@
 #include "api/access/issuers.h"
 
 #include "api/access/access.h"
-#include "api/access/form.h"
+#include "api/access/input.h"
 #include "api/access/issuer_warnings.h"
 #include "api/access/submit.h"
 #include "base/text.h"
@@ -65,8 +65,8 @@ void access_issuers_endpoint(h2o_req_t *req, struct loop *loop)
 
 void access_issuer_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
-    struct form_path form;
-    if (!form_path_read(req, loop, path, length, &form)) {
+    struct input_path form;
+    if (!input_path_read(req, loop, path, length, &form)) {
         return;
     }
     const struct grants_issuer *issuer = grants_issuer(loop_grants(loop), form.parts[0]);
@@ -104,7 +104,7 @@ json_t *issuers_add_trusts(const struct grants *grants, json_t *role)
 
 static bool is_short_text(const json_t *value)
 {
-    return form_string(value) != NULL && json_string_length(value) <= TEXT_BYTES_MAX;
+    return input_string(value) != NULL && json_string_length(value) <= TEXT_BYTES_MAX;
 }
 
 /* The settings as the table reads them. The stored settings are the body's own tree. */
@@ -182,8 +182,8 @@ static const char *settings_fault(const struct issuer_fields *given, const json_
     if (!body_strings_all(given->audit_claims, grants_name_valid)) {
         return "audit_claims must be " AUDIT_CLAIMS_ALLOWED;
     }
-    if (authority != NULL && (form_string(authority) == NULL ||
-                              strstr(form_string(authority), "-BEGIN CERTIFICATE-") == NULL)) {
+    if (authority != NULL && (input_string(authority) == NULL ||
+                              strstr(input_string(authority), "-BEGIN CERTIFICATE-") == NULL)) {
         return "authority must be certificates in PEM";
     }
     if (has_secret_key(keys)) {
@@ -220,8 +220,8 @@ static bool nested_check(h2o_req_t *req, struct loop *loop, const struct fields_
 {
     const struct body_member *nested = body_object_find(&body->object, "nested");
     if (nested != NULL && !(body_member_is_true(nested) && is_nested)) {
-        return form_refuse(req, loop,
-                           "nested can only be true, for a claim whose name begins with a slash");
+        return input_refuse(req, loop,
+                            "nested can only be true, for a claim whose name begins with a slash");
     }
     return true;
 }
@@ -239,10 +239,10 @@ static bool hidden_settings_keep(h2o_req_t *req, struct loop *loop, const char *
             continue;
         }
         if (issuer == NULL || json_object_get(issuer->settings, members[i]) == NULL) {
-            return form_refuse(req, loop, "%s is not stored, so it cannot be kept", members[i]);
+            return input_refuse(req, loop, "%s is not stored, so it cannot be kept", members[i]);
         }
         if (!issuer_claim_is(json_object_get(settings, "url"), issuer->url)) {
-            return form_refuse(
+            return input_refuse(
                 req, loop, "%s is not kept for another url: give it anew, or unset it", members[i]);
         }
         /* If the copy fails, true stays and is refused as a wrong value. */
@@ -256,8 +256,8 @@ void access_issuer_put_endpoint(const struct write_request *write)
 {
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
-    struct form_path form;
-    if (!form_path_read(req, loop, write->rest.base, write->rest.len, &form)) {
+    struct input_path form;
+    if (!input_path_read(req, loop, write->rest.base, write->rest.len, &form)) {
         return;
     }
     if (!issuer_name_fits(form.parts[0])) {
@@ -272,22 +272,22 @@ void access_issuer_put_endpoint(const struct write_request *write)
         return;
     }
     struct issuer_fields given = {0};
-    const struct fields_body *body = form_body(req, loop, issuer_fields, &given);
+    const struct fields_body *body = input_body(req, loop, issuer_fields, &given);
     if (body == NULL) {
         return;
     }
     if (given.url == NULL) {
-        form_refuse(req, loop, "url is needed: the claim iss of the provider's tokens");
+        input_refuse(req, loop, "url is needed: the claim iss of the provider's tokens");
         return;
     }
     json_t *settings =
-        form_tree(req, loop, (struct body_slice){req->entity.base, req->entity.len}, json_loadb);
+        input_tree(req, loop, (struct body_slice){req->entity.base, req->entity.len}, json_loadb);
     if (settings == NULL || !hidden_settings_keep(req, loop, form.parts[0], settings)) {
         return;
     }
     const char *fault = settings_fault(&given, settings);
     if (fault != NULL) {
-        form_refuse(req, loop, "%s", fault);
+        input_refuse(req, loop, "%s", fault);
         return;
     }
     const bool is_nested = given.name_claim != NULL && *given.name_claim == '/';
@@ -299,7 +299,7 @@ void access_issuer_put_endpoint(const struct write_request *write)
     }
     json_t *warnings = issuer_warnings_of_settings(loop_grants(loop), form.parts[0], settings);
     const struct access_submission submission = {
-        .warnings = form_keep(req, warnings),
+        .warnings = input_keep(req, warnings),
         .change = {.verb = GRANTS_ISSUER_SET,
                    .name = form.parts[0],
                    .settings = json_text(req, loop, settings)}};
@@ -310,8 +310,8 @@ void access_issuer_put_endpoint(const struct write_request *write)
 
 void access_issuer_remove_endpoint(const struct write_request *write)
 {
-    struct form_path form;
-    if (form_path_read(write->req, write->loop, write->rest.base, write->rest.len, &form)) {
+    struct input_path form;
+    if (input_path_read(write->req, write->loop, write->rest.base, write->rest.len, &form)) {
         const struct access_submission submission = {
             .change = {.verb = GRANTS_ISSUER_REMOVE, .name = form.parts[0]}};
         access_submit(write->req, write->loop, &submission);
@@ -387,15 +387,15 @@ static bool owner_check(h2o_req_t *req, struct loop *loop, const struct grants_c
         return true; /* The change itself fails. */
     }
     if (issuer_claims_are_common(issuer, claims)) {
-        return form_refuse(req, loop, COMMON_TRUST_TEXT);
+        return input_refuse(req, loop, COMMON_TRUST_TEXT);
     }
     if (forces || has_owner_claim(claims) || is_stored(issuer, change->name, claims)) {
         return true;
     }
-    return form_refuse(req, loop,
-                       "none of these claims is known to name you: add one, such as sub, "
-                       "repository or groups. If no other customer of the provider can get them, "
-                       "add --force (\"force\":true)");
+    return input_refuse(req, loop,
+                        "none of these claims is known to name you: add one, such as sub, "
+                        "repository or groups. If no other customer of the provider can get them, "
+                        "add --force (\"force\":true)");
 }
 
 struct trust_fields {
@@ -422,13 +422,13 @@ static void trust_change(const struct write_request *write, enum grants_verb ver
 {
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
-    struct form_path form;
-    if (!form_path_read(req, loop, write->rest.base, write->rest.len, &form)) {
+    struct input_path form;
+    if (!input_path_read(req, loop, write->rest.base, write->rest.len, &form)) {
         return;
     }
     struct trust_fields given = {0};
     const struct fields_body *body =
-        form_body(req, loop, verb == GRANTS_ROLE_TRUST ? trust_fields : distrust_fields, &given);
+        input_body(req, loop, verb == GRANTS_ROLE_TRUST ? trust_fields : distrust_fields, &given);
     if (body == NULL) {
         return;
     }
@@ -441,17 +441,17 @@ static void trust_change(const struct write_request *write, enum grants_verb ver
     json_t *claims = NULL;
     if (given.claims != NULL && body_member_is_object(given.claims)) {
         claims =
-            form_tree(req, loop, (struct body_slice){given.claims->value, given.claims->value_len},
-                      json_loadb);
+            input_tree(req, loop, (struct body_slice){given.claims->value, given.claims->value_len},
+                       json_loadb);
         if (claims == NULL) {
             return;
         }
     }
     if (!claims_are_valid(claims)) {
-        form_refuse(req, loop,
-                    "claims must have 1 to %d claims, each " TEXT_ALLOWED
-                    ", such as {\"groups\":\"shop\"}",
-                    CLAIMS_MAX);
+        input_refuse(req, loop,
+                     "claims must have 1 to %d claims, each " TEXT_ALLOWED
+                     ", such as {\"groups\":\"shop\"}",
+                     CLAIMS_MAX);
         return;
     }
     if (!nested_check(req, loop, body, has_nested_claim(claims))) {
@@ -464,7 +464,7 @@ static void trust_change(const struct write_request *write, enum grants_verb ver
         if (!owner_check(req, loop, &submission.change, claims, given.forces)) {
             return;
         }
-        submission.warnings = form_keep(req, issuer_warnings_of_trust(claims));
+        submission.warnings = input_keep(req, issuer_warnings_of_trust(claims));
     }
     submission.change.claims = json_text(req, loop, claims);
     if (submission.change.claims != NULL) {

@@ -162,14 +162,14 @@ bool role_json_read(h2o_req_t *req, struct loop *loop, struct grants_change *cha
     struct parsing parsing = {.pool = &req->pool,
                               .needs_rights = change->verb != GRANTS_ROLE_REVOKE};
     struct grant_fields given = {0};
-    struct fields_body *body = form_body(req, loop, fields, &given);
+    struct fields_body *body = input_body(req, loop, fields, &given);
     if (body == NULL) {
         return false;
     }
     if (!rights_read(given.allow, GRANTS_RIGHTS_ON_CLUSTER, &change->rights)) {
-        return form_refuse(req, loop,
-                           "allow must be a list of monitor, join and admin; rights on keys stand "
-                           "in grants");
+        return input_refuse(req, loop,
+                            "allow must be a list of monitor, join and admin; rights on keys stand "
+                            "in grants");
     }
     /* A change has an array of grants, even if that is empty. */
     h2o_vector_reserve(&req->pool, &parsing.grants, 1);

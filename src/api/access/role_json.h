@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_ACCESS_ROLE_JSON_H
 #define TIERKV_API_ACCESS_ROLE_JSON_H
 
-#include "api/access/form.h"
+#include "api/access/input.h"
 #include "state/grants/change.h"
 
 /* Parses the request's body into change->rights (rights on the cluster) and change->grants (rights

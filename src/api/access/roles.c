@@ -28,8 +28,8 @@ void access_roles_endpoint(h2o_req_t *req, struct loop *loop)
 
 void access_role_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
-    struct form_path form;
-    if (!form_path_read(req, loop, path, length, &form)) {
+    struct input_path form;
+    if (!input_path_read(req, loop, path, length, &form)) {
         return;
     }
     const char *name = form.parts[0];
@@ -48,8 +48,8 @@ static void role_change(const struct write_request *write, enum grants_verb verb
 {
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
-    struct form_path form;
-    if (!form_path_read(req, loop, write->rest.base, write->rest.len, &form)) {
+    struct input_path form;
+    if (!input_path_read(req, loop, write->rest.base, write->rest.len, &form)) {
         return;
     }
     struct access_submission submission = {.change = {.verb = verb, .name = form.parts[0]}};
@@ -98,7 +98,7 @@ void access_auth_put_endpoint(const struct write_request *write)
                                                 .allowed = "true or false"},
                                                {0}};
     bool is_enabled = false;
-    if (form_body(write->req, write->loop, fields, &is_enabled) != NULL) {
+    if (input_body(write->req, write->loop, fields, &is_enabled) != NULL) {
         const struct access_submission submission = {.change.verb = is_enabled ? GRANTS_ENABLE
                                                                                : GRANTS_DISABLE};
         access_submit(write->req, write->loop, &submission);

@@ -1,7 +1,7 @@
 /* Parses and validates the JSON body of PUT /rules/NAME. A field that is null counts as absent. */
 #include "api/access/rule_body.h"
 
-#include "api/access/form.h"
+#include "api/access/input.h"
 #include "document/json/exact.h"
 #include "document/schema/schema_source.h"
 #include "state/rules/change.h"
@@ -53,14 +53,14 @@ static bool schema_read(h2o_req_t *req, struct loop *loop, const struct body_mem
         return true;
     }
     if (rule->syntax == DOCUMENT_NONE) {
-        return form_refuse(req, loop, "a schema needs a format: " DOCUMENT_NAMES);
+        return input_refuse(req, loop, "a schema needs a format: " DOCUMENT_NAMES);
     }
     if (schema->kind != BODY_BOOLEAN && !body_member_is_object(schema)) {
-        return form_refuse(req, loop,
-                           "schema must be a JSON Schema itself: an object, true or false");
+        return input_refuse(req, loop,
+                            "schema must be a JSON Schema itself: an object, true or false");
     }
-    json_t *tree = form_tree(req, loop, (struct body_slice){schema->value, schema->value_len},
-                             json_exact_load);
+    json_t *tree = input_tree(req, loop, (struct body_slice){schema->value, schema->value_len},
+                              json_exact_load);
     if (tree == NULL) {
         return false;
     }
@@ -106,32 +106,32 @@ bool rule_body_read(h2o_req_t *req, struct loop *loop, const char *name, struct 
 {
     struct given given = {.name = name};
     struct rule *rule = &given.rule;
-    if (form_body(req, loop, fields, &given) == NULL) {
+    if (input_body(req, loop, fields, &given) == NULL) {
         return false;
     }
     if (strcmp(given.name, name) != 0) {
-        return form_refuse(req, loop, "name differs from the name in the path");
+        return input_refuse(req, loop, "name differs from the name in the path");
     }
     if (rule->prefix == NULL) {
-        return form_refuse(req, loop, "a rule needs a prefix; the empty one means all keys");
+        return input_refuse(req, loop, "a rule needs a prefix; the empty one means all keys");
     }
     rule->prefix_len = strlen(rule->prefix);
     rule->suffix_len = rule->suffix != NULL ? strlen(rule->suffix) : 0;
     rule->syntax = given.format != NULL ? document_syntax_named(given.format) : DOCUMENT_NONE;
     if (given.format != NULL && rule->syntax == DOCUMENT_NONE) {
-        return form_refuse(req, loop, "format must be " DOCUMENT_NAMES);
+        return input_refuse(req, loop, "format must be " DOCUMENT_NAMES);
     }
     if (!schema_read(req, loop, given.schema, rule)) {
         return false;
     }
     if (rule_kinds(rule) == 0) {
-        return form_refuse(req, loop,
-                           "the rule says nothing: give it a format, bytes, keys, "
-                           "write_bytes_per_second or secret");
+        return input_refuse(req, loop,
+                            "the rule says nothing: give it a format, bytes, keys, "
+                            "write_bytes_per_second or secret");
     }
     const char *reason = mismatch_reason(rule);
     if (reason != NULL) {
-        return form_refuse(req, loop, "%s", reason);
+        return input_refuse(req, loop, "%s", reason);
     }
     *ret_rule = *rule;
     return true;

@@ -7,7 +7,7 @@
  */
 #include "api/access/rules.h"
 
-#include "api/access/form.h"
+#include "api/access/input.h"
 #include "api/access/rule_body.h"
 #include "base/cluster_version_table.h"
 #include "base/text.h"

@@ -1,6 +1,6 @@
 /* The endpoints about the caller itself: /login, /logout, /whoami and /whoami/password. */
 #include "api/access/access.h"
-#include "api/access/form.h"
+#include "api/access/input.h"
 #include "api/access/sign_in.h"
 #include "api/access/submit.h"
 #include "base/clock.h"
@@ -74,7 +74,7 @@ void access_login_endpoint(const struct write_request *write)
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
     struct sign_in_fields given = {0};
-    const struct fields_body *body = form_body(req, loop, login_fields, &given);
+    const struct fields_body *body = input_body(req, loop, login_fields, &given);
     if (body == NULL) {
         return;
     }
@@ -96,7 +96,7 @@ void access_login_endpoint(const struct write_request *write)
             password_begin_check(request, given.user, given.password, login_checked);
         }
     } else {
-        form_refuse(req, loop, "send {\"user\":\"…\",\"password\":\"…\"}, or use curl -u");
+        input_refuse(req, loop, "send {\"user\":\"…\",\"password\":\"…\"}, or use curl -u");
     }
 }
 
@@ -107,7 +107,7 @@ void access_logout_endpoint(const struct write_request *write)
 {
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
-    if (form_body(req, loop, (const struct body_field[]){{0}}, NULL) == NULL) {
+    if (input_body(req, loop, (const struct body_field[]){{0}}, NULL) == NULL) {
         return;
     }
     const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
@@ -218,8 +218,8 @@ void access_own_password_endpoint(const struct write_request *write)
         return;
     }
     static const struct body_field fields[] = {
-        {FORM_PASSWORD_FIELD(struct access_submission), .is_required = true}, {0}};
-    if (form_body(req, loop, fields, &submission) != NULL) {
+        {INPUT_PASSWORD_FIELD(struct access_submission), .is_required = true}, {0}};
+    if (input_body(req, loop, fields, &submission) != NULL) {
         access_submit(req, loop, &submission);
     }
 }

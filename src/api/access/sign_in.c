@@ -249,7 +249,7 @@ static void verified(struct request *request, const struct sign_in *sign_in)
     struct signing *signing = request_runner_new(request, RUNNER_OWNER_BYTES(signing), call_ended);
     memcpy(signing->user, sign_in->user, sizeof(signing->user));
     signing->is_person = sign_in->input.code != NULL && !sign_in->lacks_user_info;
-    signing->claims = form_keep(request->req, json_incref(sign_in->claims));
+    signing->claims = input_keep(request->req, json_incref(sign_in->claims));
     if (sign_in->lacks_user_info) {
         signing->user_info_failure =
             h2o_strdup(&request->req->pool, sign_in->reason, SIZE_MAX).base;
@@ -282,15 +282,15 @@ void sign_in_begin(h2o_req_t *req, struct loop *loop, const struct fields_body *
         return;
     }
     struct sign_in_input input = given->input;
-    if (input.iss == NULL && form_has(body, "iss")) {
+    if (input.iss == NULL && input_has(body, "iss")) {
         input.iss = ""; /* null says that the provider's reply had no iss. */
     }
     if (input.issuer == NULL || input.code == NULL || input.code_verifier == NULL ||
         input.redirect_uri == NULL || input.nonce == NULL ||
         body->object.n != (input.iss != NULL ? 6 : 5)) {
-        form_refuse(req, loop,
-                    "send id_token alone, or issuer, code, code_verifier, redirect_uri and nonce, "
-                    "each as a text, and the iss of the provider's reply");
+        input_refuse(req, loop,
+                     "send id_token alone, or issuer, code, code_verifier, redirect_uri and nonce, "
+                     "each as a text, and the iss of the provider's reply");
         return;
     }
     job_begin(req, loop, &input, verified);

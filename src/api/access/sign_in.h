@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_ACCESS_SIGN_IN_H
 #define TIERKV_API_ACCESS_SIGN_IN_H
 
-#include "api/access/form.h"
+#include "api/access/input.h"
 #include "security/sign_in/sign_ins.h"
 
 /* The members of a body of POST /login. Those that are absent are NULL. */

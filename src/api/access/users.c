@@ -1,7 +1,7 @@
 /* The endpoints of /users, which manage users, their roles and their tokens. No response contains a
  * hash of a password or token. A token's secret appears only in the response that creates it. */
 #include "api/access/access.h"
-#include "api/access/form.h"
+#include "api/access/input.h"
 #include "api/access/submit.h"
 #include "base/clock.h"
 #include "runtime/expiry_time.h"
@@ -54,8 +54,8 @@ void access_users_endpoint(h2o_req_t *req, struct loop *loop)
 
 void access_user_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
-    struct form_path form;
-    if (!form_path_read(req, loop, path, length, &form)) {
+    struct input_path form;
+    if (!input_path_read(req, loop, path, length, &form)) {
         return;
     }
     const char *name = form.parts[0];
@@ -82,7 +82,7 @@ static bool roles_read(h2o_req_t *req, struct loop *loop, struct body_slice name
     const char **roles = h2o_mem_alloc_pool(&req->pool, (names.n + 1) * sizeof(*roles));
     for (size_t i = 0; i < names.n; i++, names.at += strlen(names.at) + 1) {
         if (!grants_name_valid(names.at, strlen(names.at))) {
-            return form_refuse(req, loop, "roles must be " ROLES_ALLOWED);
+            return input_refuse(req, loop, "roles must be " ROLES_ALLOWED);
         }
         roles[i] = names.at;
     }
@@ -97,8 +97,8 @@ static bool roles_read(h2o_req_t *req, struct loop *loop, struct body_slice name
 static bool submission_begin(const struct write_request *write, enum grants_verb verb,
                              struct access_submission *ret_submission)
 {
-    struct form_path *form = h2o_mem_alloc_pool(&write->req->pool, sizeof(*form));
-    if (!form_path_read(write->req, write->loop, write->rest.base, write->rest.len, form)) {
+    struct input_path *form = h2o_mem_alloc_pool(&write->req->pool, sizeof(*form));
+    if (!input_path_read(write->req, write->loop, write->rest.base, write->rest.len, form)) {
         return false;
     }
     *ret_submission = (struct access_submission){.change = {.verb = verb, .name = form->parts[0]},
@@ -124,7 +124,7 @@ static void path_submit(const struct write_request *write, enum grants_verb verb
 void access_user_put_endpoint(const struct write_request *write)
 {
     static const struct body_field fields[] = {
-        {FORM_PASSWORD_FIELD(struct user_fields), .is_nullable = true},
+        {INPUT_PASSWORD_FIELD(struct user_fields), .is_nullable = true},
         {BODY_FIELD("roles", BODY_AS_STRINGS, struct user_fields, roles), .allowed = ROLES_ALLOWED},
         {0}};
     h2o_req_t *req = write->req;
@@ -137,7 +137,7 @@ void access_user_put_endpoint(const struct write_request *write)
         return;
     }
     struct user_fields given = {0};
-    const struct fields_body *body = form_body(req, loop, fields, &given);
+    const struct fields_body *body = input_body(req, loop, fields, &given);
     if (body == NULL ||
         (given.roles.at != NULL && !roles_read(req, loop, given.roles, &submission.change))) {
         return;
@@ -145,7 +145,7 @@ void access_user_put_endpoint(const struct write_request *write)
     submission.password = given.password;
     /* null removes the password. */
     submission.change.password =
-        given.password.base == NULL && form_has(body, "password") ? "" : NULL;
+        given.password.base == NULL && input_has(body, "password") ? "" : NULL;
     access_submit(req, loop, &submission);
 }
 
@@ -205,17 +205,17 @@ void access_token_add_endpoint(const struct write_request *write)
     struct access_submission submission;
     struct token_fields given = {0};
     if (!submission_begin(write, GRANTS_TOKEN_ADD, &submission) ||
-        form_body(req, loop, fields, &given) == NULL) {
+        input_body(req, loop, fields, &given) == NULL) {
         return;
     }
     const h2o_iovec_t label = given.label;
     char *made = h2o_mem_alloc_pool(&req->pool, TOKEN_TEXT_BYTES);
     submission.is_random = given.secret.base == NULL;
     if (label.len > 0 && !grants_name_valid(label.base, label.len)) {
-        form_refuse(req, loop,
-                    "label must be a text of at most 128 bytes without control characters");
+        input_refuse(req, loop,
+                     "label must be a text of at most 128 bytes without control characters");
     } else if (!submission.is_random && !secret_valid(given.secret)) {
-        form_refuse(req, loop, "secret must have 32 to 255 characters of ASCII without blanks");
+        input_refuse(req, loop, "secret must have 32 to 255 characters of ASCII without blanks");
     } else if (submission.is_random && !token_make(made)) {
         respond_unavailable(req, loop, "out_of_memory", "there are no random numbers",
                             RESPOND_OUTCOME_NOT_APPLIED);

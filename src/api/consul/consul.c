@@ -46,14 +46,14 @@ bool consul_answer_error(h2o_req_t *req, struct loop *loop, int status, const ch
 
 /* These macros fill in a route of the service catalog. Their variadic arguments initialize a struct
  * catalog_route. */
-#define NAMING(methods_, rights_, ...)                                                             \
+#define CATALOG(methods_, rights_, ...)                                                            \
     .methods = (methods_), .rights = (rights_), .space = GRANT_SERVICES,                           \
     .own = &(const struct catalog_route)                                                           \
     {                                                                                              \
         __VA_ARGS__                                                                                \
     }
-#define READS(...)           NAMING("GET", GRANTS_RIGHT_READ, __VA_ARGS__)
-#define WRITES(methods, ...) NAMING(methods, GRANTS_RIGHT_WRITE, __VA_ARGS__, 0)
+#define READS(...)           CATALOG("GET", GRANTS_RIGHT_READ, __VA_ARGS__)
+#define WRITES(methods, ...) CATALOG(methods, GRANTS_RIGHT_WRITE, __VA_ARGS__, 0)
 
 /* clang-format off */
 static const struct route rows[] = {

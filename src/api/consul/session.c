@@ -120,7 +120,7 @@ static void sessions_send(struct runner *runner, const struct kv_lease *leases, 
 
 static void stamp_note(struct session *session)
 {
-    session->stamp = catalog_registry_stamp(session->loop->server->options.naming,
+    session->stamp = catalog_registry_stamp(session->loop->server->options.catalog,
                                             catalog_topic(CATALOG_OF_SESSIONS, ""));
 }
 
@@ -181,7 +181,7 @@ static void found(struct runner *runner)
     /* Restoring a backup can bring back a session whose end the client has already seen. This node
      * tracks changes of sessions only from revision `first` on. So treat every session as if it had
      * changed at `first`: a query with an older index then returns at once. */
-    const uint64_t first = catalog_registry_first(runner->loop->server->options.naming);
+    const uint64_t first = catalog_registry_first(runner->loop->server->options.catalog);
 
     if (!consul_call_failed(runner) &&
         !wait_if_unchanged(runner, changed > first ? changed : first)) {

@@ -81,8 +81,8 @@ void consul_agent_members_endpoint(h2o_req_t *req, struct loop *loop)
     }
     json_t *members = json_array();
     replica_status(loop->server->options.replica, &status);
-    if (loop->server->options.naming != NULL) {
-        catalog_registry_read(loop->server->options.naming, &catalog);
+    if (loop->server->options.catalog != NULL) {
+        catalog_registry_read(loop->server->options.catalog, &catalog);
     }
     for (size_t i = 0; i < status.n_members; i++) {
         const struct replica_member *member = &status.members[i];

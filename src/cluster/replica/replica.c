@@ -613,9 +613,9 @@ bool replica_was_member(const struct replica *replica)
     return replica->was_member;
 }
 
-struct catalog_registry *replica_naming(const struct replica *replica)
+struct catalog_registry *replica_catalog(const struct replica *replica)
 {
-    return state_naming(replica->state);
+    return state_catalog(replica->state);
 }
 
 struct published *replica_rules(const struct replica *replica)

@@ -121,7 +121,7 @@ int replica_history_restore(const struct history_restore *restore);
 
 /* Returns the services and their health, as this node has applied them: see state/catalog/registry.h.
  * Valid until replica_stop. */
-struct catalog_registry *replica_naming(const struct replica *replica);
+struct catalog_registry *replica_catalog(const struct replica *replica);
 
 /* Returns the users and roles: see grants/registry.h. Valid until replica_stop. */
 struct grants_registry *replica_grants(const struct replica *replica);

@@ -99,7 +99,7 @@ static void tasks_replace(struct checker *checker, size_t at, struct task **task
  * next turn tries again. */
 static void sync_tasks_with_catalog(struct checker *checker)
 {
-    struct catalog_registry *registry = replica_naming(checker->shared.replica);
+    struct catalog_registry *registry = replica_catalog(checker->shared.replica);
     const uint64_t stamp = catalog_registry_stamp(registry, catalog_topic(CATALOG_OF_CHECKS, ""));
     if (stamp == checker->stamp) {
         return;
@@ -176,7 +176,7 @@ static void members_turn(struct checker *checker)
     if (!status.leads || status.version != checker->shared.version) {
         return;
     }
-    catalog_registry_read(replica_naming(replica), &catalog);
+    catalog_registry_read(replica_catalog(replica), &catalog);
     struct replica_operation *operation =
         report_members(&catalog, &status, checker->turned_ms - checker->shared.inquiries.listens_ms,
                        checker->down_ms);

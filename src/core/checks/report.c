@@ -95,7 +95,7 @@ bool report_notes(struct replica *replica, struct inbox *inbox)
     bool has_written = false;
 
     struct catalog notes = notes_withdraw();
-    catalog_registry_read(replica_naming(replica), &catalog);
+    catalog_registry_read(replica_catalog(replica), &catalog);
     catalog_seek(&notes, CATALOG_CHECKS, NULL, NULL, &cursor);
     for (size_t n = WRITE_NOTES_MAX;
          n == WRITE_NOTES_MAX && (n = steps_fill(&cursor, &catalog, steps)) > 0;) {

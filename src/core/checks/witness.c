@@ -164,7 +164,7 @@ static void checks_take(struct witness *witness, const json_t *checks, json_t *a
     if (errands == NULL) {
         return;
     }
-    catalog_registry_read(replica_naming(witness->replica), &catalog);
+    catalog_registry_read(replica_catalog(witness->replica), &catalog);
     for (size_t i = 0; i < json_array_size(checks); i++) {
         json_t *entry = json_array_get(checks, i);
         const bool is_named = json_is_array(entry);

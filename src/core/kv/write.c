@@ -120,7 +120,7 @@ static struct replica_operation *operation_new(const struct kv_write *write,
         ops[n] = write_change(&changes[i]);
         are_plain = are_plain && is_plain(&ops[n]);
     }
-    struct replica_operation *operation = replica_command_new(is_catalog  ? COMMAND_NAMING
+    struct replica_operation *operation = replica_command_new(is_catalog  ? COMMAND_CATALOG
                                                               : are_plain ? COMMAND_WRITE
                                                                           : COMMAND_TXN,
                                                               ops, n);

@@ -70,7 +70,7 @@ struct replica_operation *kv_write_operation(const struct kv_write *write,
 /* Returns the index of the first guard in the command, for interpreting the operation's
  * `refused_at` and `counts`. The changes follow the guards. */
 size_t kv_write_first(const struct kv_origin *origin);
-/* Builds the operation for a change of the service catalog. COMMAND_NAMING describes the format of
+/* Builds the operation for a change of the service catalog. COMMAND_CATALOG describes the format of
  * `steps`. */
 struct replica_operation *kv_catalog_operation(const struct kv_change *steps, size_t n);
 

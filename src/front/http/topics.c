@@ -58,7 +58,7 @@ static void waiter_finish(struct topic_waiter *own, enum topic_end end)
 
 static uint64_t stamp_of(const struct topic_waiter *own)
 {
-    return catalog_registry_stamp(own->waiter.loop->server->options.naming, own->wait.topic);
+    return catalog_registry_stamp(own->waiter.loop->server->options.catalog, own->wait.topic);
 }
 
 static bool has_news(struct topic_waiter *own)
@@ -164,7 +164,7 @@ int topics_open(struct loop *loop)
     for (size_t i = 0; i < CATALOG_GROUPS; i++) {
         h2o_linklist_init_anchor(&topics->waiters[i]);
     }
-    if (loop->server->options.naming == NULL) {
+    if (loop->server->options.catalog == NULL) {
         return 0;
     }
     const int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -177,7 +177,7 @@ int topics_open(struct loop *loop)
         return -1;
     }
     topics->listener.fd = h2o_socket_get_fd(topics->socket);
-    catalog_listener_add(loop->server->options.naming, &topics->listener);
+    catalog_listener_add(loop->server->options.catalog, &topics->listener);
     return 0;
 }
 
@@ -185,7 +185,7 @@ void topics_close(struct loop *loop)
 {
     struct topics *topics = loop->topics;
     if (topics != NULL && topics->socket != NULL) {
-        catalog_listener_remove(loop->server->options.naming, &topics->listener);
+        catalog_listener_remove(loop->server->options.catalog, &topics->listener);
         h2o_socket_close(topics->socket);
     }
     free(topics);

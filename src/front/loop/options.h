@@ -88,8 +88,8 @@ struct front_server_options {
     struct tiers *tiers;     /* The storage engine; borrowed */
     /* Delivers applied changes to watches, through one queue for each loop; borrowed. */
     struct feed *feed;
-    struct catalog_registry *naming; /* The service catalog; borrowed, or NULL for none */
-    struct backups *backups;         /* The component that manages this node's backups; borrowed */
+    struct catalog_registry *catalog; /* The service catalog; borrowed, or NULL for none */
+    struct backups *backups;          /* The component that manages this node's backups; borrowed */
     /* Default price per GB and month of each tier, for /tiers/cost. */
     struct tiers_cost_tiers tier_prices;
     /* Default read latency of each tier in microseconds, for /tiers/cost. */

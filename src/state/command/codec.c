@@ -126,7 +126,7 @@ static bool op_of_txn(const struct command_op *op)
     return false;
 }
 
-static bool op_of_naming(const struct command_op *op)
+static bool op_of_catalog(const struct command_op *op)
 {
     if (op->type == COMMAND_OP_REQUEST) {
         return op_of_txn(op);
@@ -173,15 +173,15 @@ static bool op_valid(enum command_type type, const struct command_op *op)
     case COMMAND_TXN:
     case COMMAND_ERASE: /* order_accepts restricts the operations of ERASE further */
         return op_of_txn(op);
-    case COMMAND_NAMING:
+    case COMMAND_CATALOG:
     case COMMAND_GRANT:
     case COMMAND_RULE:
-        return op_of_naming(op);
+        return op_of_catalog(op);
     case COMMAND_LEASE_SET:
     case COMMAND_LEASE_END:
         return op->type == COMMAND_OP_REQUEST ? op_of_txn(op) : op_of_id(type, op);
     case COMMAND_DICTIONARY:
-        return op->type == COMMAND_OP_PUT && op_of_naming(op);
+        return op->type == COMMAND_OP_PUT && op_of_catalog(op);
     case COMMAND_IMPORT:
         return op_of_import(op);
     case COMMAND_EXPIRE:
@@ -231,7 +231,7 @@ static bool order_accepts(struct order *order, enum command_type type, const str
                                      is_last == (op->expires_ms != COMMAND_IMPORT_KEYS)
                                : op->type != COMMAND_OP_GUARD;
     }
-    if (type != COMMAND_TXN && type != COMMAND_NAMING && type != COMMAND_GRANT &&
+    if (type != COMMAND_TXN && type != COMMAND_CATALOG && type != COMMAND_GRANT &&
         type != COMMAND_ERASE && type != COMMAND_RULE) {
         return true;
     }
@@ -251,7 +251,7 @@ static bool op_count_valid(enum command_type type, size_t n_ops)
     switch (type) {
     case COMMAND_WRITE:
     case COMMAND_LEASE_LEFT:
-    case COMMAND_NAMING:
+    case COMMAND_CATALOG:
     case COMMAND_EXPIRE:
         return n_ops >= 1 && n_ops <= COMMAND_OPS_MAX;
     case COMMAND_TXN:

@@ -144,8 +144,8 @@ enum command_type {
     COMMAND_EXPIRE = 11,         /* Deletes expired keys */
     /* Marks the versions of keys before a revision as compacted, as etcd's Compact call does. */
     COMMAND_COMPACT = 12,
-    COMMAND_NAMING = 13, /* Changes services, their nodes and their checks atomically */
-    COMMAND_GRANT = 14,  /* Changes users and roles */
+    COMMAND_CATALOG = 13, /* Changes services, their nodes and their checks atomically */
+    COMMAND_GRANT = 14,   /* Changes users and roles */
     /* Records the cluster's clock, by which keys expire. Needs cluster version 3. */
     COMMAND_CLOCK = 16,
     /* Erases earlier versions of keys: see state_erasure. Needs cluster version 3. */

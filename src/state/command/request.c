@@ -30,7 +30,7 @@ size_t command_ops(const void *command)
 
 static bool may_have_request(const void *command)
 {
-    return type_of(command) == COMMAND_TXN || type_of(command) == COMMAND_NAMING ||
+    return type_of(command) == COMMAND_TXN || type_of(command) == COMMAND_CATALOG ||
            type_of(command) == COMMAND_GRANT || type_of(command) == COMMAND_ERASE ||
            type_of(command) == COMMAND_RULE;
 }

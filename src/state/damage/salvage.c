@@ -24,7 +24,7 @@ static const struct kind {
     {{STORE_ROW_ACCESS, GRANTS_ROW_ISSUER}, TIERS_SALVAGE_SPARE, "issuer", false},
     {{STORE_ROW_ACCESS, GRANTS_ROW_SWITCH}, TIERS_SALVAGE_VITAL, "switch of access control", false},
     {{STORE_ROW_RULE}, TIERS_SALVAGE_SPARE, "rule", false},
-    {{STORE_ROW_NAMING}, TIERS_SALVAGE_SPARE, "item of the catalog", false},
+    {{STORE_ROW_CATALOG}, TIERS_SALVAGE_SPARE, "item of the catalog", false},
     {{STORE_ROW_LEASE}, TIERS_SALVAGE_SPARE, "lease", true},
     {{STORE_ROW_ERASURE}, TIERS_SALVAGE_REPLACED, "erasure", true},
     {{STORE_ROW_LEASE_KEY}, TIERS_SALVAGE_REFERS, "key of a lease", true},

@@ -151,7 +151,7 @@ static int apply_new(struct state *state, const struct command_view *command,
         return 0;
     }
     switch (command->type) {
-    case COMMAND_NAMING:
+    case COMMAND_CATALOG:
         return catalog_rows_apply(&state->names, *command, ret_result);
     case COMMAND_RULE:
         return rule_rows_apply(&state->rules, *command, state->cluster_version, ret_result);
@@ -427,7 +427,7 @@ static int apply_command(struct state *state, struct command_view *command,
     case COMMAND_ERASE:
     case COMMAND_GRANT:
     case COMMAND_RULE:
-    case COMMAND_NAMING:
+    case COMMAND_CATALOG:
     case COMMAND_LEASE_SET:
     case COMMAND_LEASE_END:
     case COMMAND_TXN:

@@ -37,7 +37,7 @@ static unsigned char *lower_put(unsigned char *at, const char *text)
 
 size_t catalog_rows_key(const struct catalog_item *item, unsigned char key[TIERS_KEY_BYTES_MAX])
 {
-    key[0] = STORE_ROW_NAMING;
+    key[0] = STORE_ROW_CATALOG;
     key[1] = (unsigned char)item->kind;
     unsigned char *end = lower_put(key + 2, item->node);
     *end++ = '\0';
@@ -74,7 +74,7 @@ static int row_load(void *context, const struct tiers_row *row)
 
 int catalog_rows_load(struct store *store, struct catalog *catalog)
 {
-    static const char from = STORE_ROW_NAMING, to = STORE_ROW_NAMING + 1;
+    static const char from = STORE_ROW_CATALOG, to = STORE_ROW_CATALOG + 1;
     return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, row_load, catalog);
 }
 
@@ -253,7 +253,7 @@ static int catalog_store(struct catalog_rows *rows, struct catalog_txn *txn)
     return error;
 }
 
-/* Decodes one step of a COMMAND_NAMING, and runs it in `txn`. A refusal is reported in `result`. */
+/* Decodes one step of a COMMAND_CATALOG, and runs it in `txn`. A refusal is reported in `result`. */
 static int step_apply(struct catalog_rows *rows, struct catalog_txn *txn,
                       const struct command_op *op, struct state_result *result)
 {

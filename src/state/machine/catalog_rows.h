@@ -41,7 +41,7 @@ size_t catalog_rows_key(const struct catalog_item *item, unsigned char key[TIERS
 uint64_t catalog_rows_first_timer(uint64_t index);
 /* Prepares the timer ids for the log entry at `index`. Call it before applying the entry. */
 void catalog_rows_begin(struct catalog_rows *rows, uint64_t index);
-/* Applies a COMMAND_NAMING. If it is refused, ret_result->present holds an enum catalog_refusal. */
+/* Applies a COMMAND_CATALOG. If it is refused, ret_result->present holds an enum catalog_refusal. */
 int catalog_rows_apply(struct catalog_rows *rows, struct command_view command,
                        struct state_result *ret_result);
 /* Updates the catalog after the current command has created a lease, ended it, or stored its

@@ -49,7 +49,7 @@ static inline void effects_command(struct effects *effects, size_t command, enum
                                    uint64_t time_ms)
 {
     effects->is_unordered =
-        type == COMMAND_LEASE_END || type == COMMAND_NAMING || type == COMMAND_CLUSTER_RESET;
+        type == COMMAND_LEASE_END || type == COMMAND_CATALOG || type == COMMAND_CLUSTER_RESET;
     effects->time_ms = time_ms;
     effects->command = (uint32_t)command;
     effects->n_before = effects->n_changes;

@@ -195,7 +195,7 @@ static void dependents_add(struct preload *preload, const struct catalog_item *i
     }
 }
 
-/* Announces the rows that one operation on the service catalog (COMMAND_NAMING) may change. */
+/* Announces the rows that one operation on the service catalog (COMMAND_CATALOG) may change. */
 static void step_add(struct preload *preload, const struct catalog_rows *names,
                      const struct command_op *op)
 {
@@ -320,7 +320,7 @@ static void commands_add(struct preload *preload, const struct catalog_rows *nam
                 op_add(preload, &op);
             } else if (has_leases) {
                 lease_op_add(preload, names, &command, command_id_decode(op.key));
-            } else if (type == COMMAND_NAMING) {
+            } else if (type == COMMAND_CATALOG) {
                 step_add(preload, names, &op);
             } else if (type == COMMAND_IMPORT) {
                 import_op_add(preload, op);
@@ -330,7 +330,7 @@ static void commands_add(struct preload *preload, const struct catalog_rows *nam
                 needs_all_access |= access_rows_announce(preload->engine, &op);
             }
         }
-        if (type == COMMAND_NAMING || type == COMMAND_LEASE_END) {
+        if (type == COMMAND_CATALOG || type == COMMAND_LEASE_END) {
             lease_add(preload, catalog_rows_first_timer(index));
         } else if (type == COMMAND_ERASE) {
             /* Requests to erase earlier versions of keys are kept in a bounded table. A new request

@@ -208,7 +208,7 @@ int state_erasures(struct state *state, state_erasure_visit visit, void *context
     return erasure_rows_each(&state->store, visit, context);
 }
 
-struct catalog_registry *state_naming(const struct state *state)
+struct catalog_registry *state_catalog(const struct state *state)
 {
     return state->names.registry;
 }

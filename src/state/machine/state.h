@@ -318,7 +318,7 @@ const struct rules *state_rules(const struct state *state);
  * services. The handles are valid as long as the state. */
 struct grants_registry *state_grants(const struct state *state);
 struct published *state_rules_published(struct state *state);
-struct catalog_registry *state_naming(const struct state *state);
+struct catalog_registry *state_catalog(const struct state *state);
 
 /* The functions below let the leader list leases and expiring keys. Call them on the Raft loop, but
  * not while an entry is applied. A `visit` callback returns 0 to continue. The functions return the

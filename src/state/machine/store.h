@@ -78,7 +78,7 @@ enum store_row {
     STORE_ROW_ERASURE = 'E', /* Erasures of earlier versions: see erasure_rows.h */
     STORE_ROW_LEASE_KEY = 'K',
     STORE_ROW_LEASE = 'L',
-    STORE_ROW_NAMING = 'N',
+    STORE_ROW_CATALOG = 'N',
     STORE_ROW_REQUESTS = 'R', /* Saved results of requests: see deduplication.h */
     STORE_ROW_FORWARDED = 'F',
     STORE_ROW_FORGOTTEN = 'Q',

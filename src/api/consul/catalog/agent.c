@@ -38,8 +38,8 @@ const char *catalog_client_address(h2o_req_t *req)
 static bool has_registered(const struct loop *loop, const char *address)
 {
     struct catalog catalog = {0};
-    if (loop->server->options.naming != NULL) {
-        catalog_registry_read(loop->server->options.naming, &catalog);
+    if (loop->server->options.catalog != NULL) {
+        catalog_registry_read(loop->server->options.catalog, &catalog);
     }
     const struct catalog_item *node = catalog_find(&catalog, CATALOG_NODES, address, NULL);
     const bool found = node != NULL && (node->flags & CATALOG_OF_AGENT) != 0;

@@ -214,7 +214,7 @@ void catalog_endpoint(h2o_req_t *req, struct loop *loop, const struct route *rou
     struct catalog_call call = {
         .req = req, .loop = loop, .route = route->own, .builder.pool = &req->pool};
 
-    if (loop->server->options.naming == NULL) {
+    if (loop->server->options.catalog == NULL) {
         answer_text(req, loop, 404, "");
     } else {
         call_begin(&call, methods_allowed(req, route), path.base + route->path_length,

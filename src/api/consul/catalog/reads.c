@@ -318,7 +318,7 @@ void catalog_serve_read(h2o_req_t *req, struct loop *loop, struct catalog_query 
     *reading = (struct reading){
         .poll = {.read = catalog_read},
         .builder.pool = &req->pool,
-        .asked = {.registry = loop->server->options.naming, .query = query, .shape = shape},
+        .asked = {.registry = loop->server->options.catalog, .query = query, .shape = shape},
         .loop = loop,
         .caller = caller_of(req)};
     conditions_read(&reading->builder, req, &reading->asked.query);

@@ -87,7 +87,7 @@ static void verdict_send(struct health_request *verdict, h2o_req_t *req, struct 
                                       is_id ? CATALOG_OF_NODE_SERVICES : CATALOG_OF_INSTANCES,
                                   .name = is_id ? node : verdict->service,
                                   .id = is_id ? verdict->service : node};
-    catalog_registry_read(loop->server->options.naming, &verdict->catalog);
+    catalog_registry_read(loop->server->options.catalog, &verdict->catalog);
     struct services_reader reader;
     query.filter = services_filter(loop_grants(loop), &caller_of(req)->identity, &query, &reader);
     catalog_select(&verdict->catalog, &query, instance_judge, verdict);

@@ -250,7 +250,7 @@ static enum kv_step writing_decide(struct kv_call *call, const struct catalog *c
 static enum kv_step writing_begin(struct kv_call *call)
 {
     struct catalog catalog;
-    catalog_registry_read(runner_of(call)->loop->server->options.naming, &catalog);
+    catalog_registry_read(runner_of(call)->loop->server->options.catalog, &catalog);
     const enum kv_step step = writing_decide(call, &catalog);
     catalog_free(&catalog);
     return step;
@@ -299,7 +299,7 @@ void catalog_serve_write(h2o_req_t *req, struct loop *loop, const struct builder
 static void session_checks_verify(const struct runner *runner, struct builder *builder)
 {
     struct catalog catalog;
-    catalog_registry_read(runner->loop->server->options.naming, &catalog);
+    catalog_registry_read(runner->loop->server->options.catalog, &catalog);
     const struct access_check access = access_check_of(runner);
     const size_t step = access_check_session(&access, &catalog, builder);
     if (step != SIZE_MAX) {

@@ -37,12 +37,12 @@ static struct catalog_query query_of(size_t i)
 /* Both states give the same answers, and none changes without a new stamp of its topic. */
 static void answers_check(void)
 {
-    struct catalog_registry *registry = state_naming(states[0]);
+    struct catalog_registry *registry = state_catalog(states[0]);
     struct catalog other;
     const uint64_t before = revision;
     catalog_free(&catalog);
     revision = catalog_registry_read(registry, &catalog);
-    assert_int_equal(catalog_registry_read(state_naming(states[1]), &other), revision);
+    assert_int_equal(catalog_registry_read(state_catalog(states[1]), &other), revision);
     assert_int_equal(other.bytes, catalog.bytes);
     for (size_t i = 0; i < QUERIES; i++) {
         const struct catalog_query query = query_of(i);
@@ -206,9 +206,9 @@ static void probed_checks_wait_for_the_cluster_version(void)
                                     .key_len = 1,
                                     .value = bytes + 1,
                                     .value_len = catalog_item_size(&node)};
-    assert_int_equal(ops_apply(COMMAND_NAMING, &step, 1), STATE_REFUSED);
+    assert_int_equal(ops_apply(COMMAND_CATALOG, &step, 1), STATE_REFUSED);
     id_apply(COMMAND_CLUSTER_VERSION, 2);
-    assert_int_equal(ops_apply(COMMAND_NAMING, &step, 1), 0);
+    assert_int_equal(ops_apply(COMMAND_CATALOG, &step, 1), 0);
 }
 
 IN_FOLDER(rows_timers_and_topics_follow_every_change)
@@ -218,7 +218,7 @@ IN_FOLDER(rows_timers_and_topics_follow_every_change)
     engine_open(0);
     engine_open(1);
     const struct command_op early = step_choose(bytes[0]);
-    assert_int_equal(ops_apply(COMMAND_NAMING, &early, 1), STATE_TOO_EARLY);
+    assert_int_equal(ops_apply(COMMAND_CATALOG, &early, 1), STATE_TOO_EARLY);
     id_apply(COMMAND_CLUSTER_VERSION, 1);
     const uint64_t rounds = environment_number("TIERKV_ROUNDS", 1500);
     uint64_t accepted = 0;
@@ -229,12 +229,12 @@ IN_FOLDER(rows_timers_and_topics_follow_every_change)
             step_choose(bytes[0]),
             step_choose(bytes[1])};
         const size_t n = 2 + below(2);
-        const int status = ops_apply(COMMAND_NAMING, ops, n);
+        const int status = ops_apply(COMMAND_CATALOG, ops, n);
         accepted += status == 0;
         if (i % 10 == 0) { /* Raft may commit a command twice */
             disturb();
             const uint64_t before = revision;
-            assert_int_equal(ops_apply(COMMAND_NAMING, ops, n), status);
+            assert_int_equal(ops_apply(COMMAND_CATALOG, ops, n), status);
             assert_int_equal(revision, before);
         }
     }

@@ -79,7 +79,7 @@ static void apply_without_waiting(struct node *node, enum command_type type, siz
         state_apply_entry(node->state, node->index, entry, entry_bytes, &result, 1, &effects), 0);
     assert_in_range(faults() - before, 0, FAULTS_MAX);
     assert_int_equal(result.status, 0);
-    assert_int_equal(effects.n_changes, type == COMMAND_NAMING ? 0 : KEYS);
+    assert_int_equal(effects.n_changes, type == COMMAND_CATALOG ? 0 : KEYS);
     free(result.counts);
     free(command);
     free(entry);
@@ -145,7 +145,7 @@ static struct node *services_evicted(void)
 {
     struct node *node = node_new();
     services_set(80);
-    assert_int_equal(apply(node, COMMAND_NAMING, ops, KEYS).status, 0);
+    assert_int_equal(apply(node, COMMAND_CATALOG, ops, KEYS).status, 0);
     return node_evict(node);
 }
 
@@ -153,7 +153,7 @@ IN_FOLDER(registrations_find_their_rows)
 {
     struct node *node = services_evicted();
     services_set(81);
-    apply_without_waiting(node, COMMAND_NAMING, KEYS);
+    apply_without_waiting(node, COMMAND_CATALOG, KEYS);
 }
 
 IN_FOLDER(a_node_that_goes_finds_the_rows_of_its_services)
@@ -161,7 +161,7 @@ IN_FOLDER(a_node_that_goes_finds_the_rows_of_its_services)
     static const unsigned char verb = CATALOG_REMOVE;
     struct node *node = services_evicted();
     step_set(0, &verb, CATALOG_NODE, 0);
-    apply_without_waiting(node, COMMAND_NAMING, 1);
+    apply_without_waiting(node, COMMAND_CATALOG, 1);
 }
 
 IN_FOLDER(a_node_that_goes_finds_the_timers_of_its_checks)
@@ -173,10 +173,10 @@ IN_FOLDER(a_node_that_goes_finds_the_timers_of_its_checks)
         for (size_t i = 1; i < KEYS; i++) {
             step_set(i, &set, CATALOG_CHECK, check);
         }
-        assert_int_equal(apply(node, COMMAND_NAMING, ops, KEYS).status, 0);
+        assert_int_equal(apply(node, COMMAND_CATALOG, ops, KEYS).status, 0);
     }
     step_set(0, &verb, CATALOG_NODE, 0);
-    apply_without_waiting(node_evict(node), COMMAND_NAMING, 1);
+    apply_without_waiting(node_evict(node), COMMAND_CATALOG, 1);
 }
 
 /* Preloads and applies one entry, which has the change for each of `n` roles. Returns

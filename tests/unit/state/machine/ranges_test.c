@@ -252,7 +252,7 @@ static struct command_op step_make(enum catalog_verb verb, const struct catalog_
 static int step_apply(struct node *node, enum catalog_verb verb, struct catalog_item item)
 {
     unsigned char bytes[256];
-    return apply_one(node, COMMAND_NAMING, step_make(verb, &item, bytes)).status;
+    return apply_one(node, COMMAND_CATALOG, step_make(verb, &item, bytes)).status;
 }
 
 IN_FOLDER(the_sessions_that_end_with_a_node_share_one_limit)
@@ -291,7 +291,7 @@ IN_FOLDER(a_node_with_too_many_services_is_not_removed_at_once)
         snprintf(id, sizeof(id), "%u", i);
         ops[i % COMMAND_OPS_MAX] = step_make(CATALOG_SET, &service, steps[i % COMMAND_OPS_MAX]);
         if ((i + 1) % COMMAND_OPS_MAX == 0) {
-            assert_int_equal(apply(node, COMMAND_NAMING, ops, COMMAND_OPS_MAX).status, 0);
+            assert_int_equal(apply(node, COMMAND_CATALOG, ops, COMMAND_OPS_MAX).status, 0);
         }
     }
     const uint64_t revision = effects.revision;

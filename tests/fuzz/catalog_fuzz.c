@@ -105,7 +105,7 @@ static void line_apply(struct catalog_txn *txn, const uint8_t *line, size_t n)
             .value_len = step->value.n};
         struct catalog_item item;
         const bool is_valid = catalog_item_decode(op->value, op->value_len, &item);
-        assert(is_valid && command_size(COMMAND_NAMING, op, 1) > 0);
+        assert(is_valid && command_size(COMMAND_CATALOG, op, 1) > 0);
         (void)catalog_txn_step(txn, *(const unsigned char *)op->key, &item);
     }
     h2o_mem_clear_pool(&pool);

@@ -1,6 +1,6 @@
 /* Parses and validates the paths and JSON bodies of requests about users, roles and rules. Error
  * messages never quote a value of the body, because the value may be a password. */
-#include "api/access/form.h"
+#include "api/access/input.h"
 
 #include "base/utf8.h"
 #include "document/json/tree.h"
@@ -10,7 +10,7 @@
 
 #define BODY_BYTES_MAX (1u << 20)
 
-bool form_refuse(h2o_req_t *req, struct loop *loop, const char *format, ...)
+bool input_refuse(h2o_req_t *req, struct loop *loop, const char *format, ...)
 {
     char message[256];
     va_list arguments;
@@ -21,8 +21,8 @@ bool form_refuse(h2o_req_t *req, struct loop *loop, const char *format, ...)
     return false;
 }
 
-bool form_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t length,
-                    struct form_path *ret_path)
+bool input_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t length,
+                     struct input_path *ret_path)
 {
     ret_path->n = 0;
     for (size_t at = 0; at < length;) {
@@ -30,7 +30,7 @@ bool form_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t 
         const size_t n = (next != NULL ? (size_t)(next - path) : length) - at;
         char *part = h2o_mem_alloc_pool(&req->pool, n + 1);
         const long decoded = uri_decode(path + at, n, part);
-        if (ret_path->n == FORM_PARTS_MAX || decoded < 0 ||
+        if (ret_path->n == INPUT_PARTS_MAX || decoded < 0 ||
             !grants_name_valid(part, (size_t)decoded)) {
             respond_error(
                 req, loop, 400, "invalid_name",
@@ -51,15 +51,15 @@ static void json_dispose(void *pointer)
     json_decref(*(json_t **)pointer);
 }
 
-json_t *form_keep(h2o_req_t *req, json_t *json)
+json_t *input_keep(h2o_req_t *req, json_t *json)
 {
     json_t **kept = h2o_mem_alloc_shared(&req->pool, sizeof(*kept), json_dispose);
     *kept = json;
     return json;
 }
 
-struct fields_body *form_body(h2o_req_t *req, struct loop *loop, const struct body_field *fields,
-                              void *ret_struct)
+struct fields_body *input_body(h2o_req_t *req, struct loop *loop, const struct body_field *fields,
+                               void *ret_struct)
 {
     if (req->entity.len > BODY_BYTES_MAX) {
         respond_error(req, loop, 413, "body_too_large", "the body may have 1 MiB",
@@ -69,7 +69,7 @@ struct fields_body *form_body(h2o_req_t *req, struct loop *loop, const struct bo
     return fields_read(req, loop, fields, NULL, ret_struct);
 }
 
-json_t *form_tree(h2o_req_t *req, struct loop *loop, struct body_slice text, form_loader *load)
+json_t *input_tree(h2o_req_t *req, struct loop *loop, struct body_slice text, input_loader *load)
 {
     const size_t mark = utf8_mark_bytes(text.at, text.n);
     if (!json_tree_fits(text.at + mark, text.n - mark)) {
@@ -82,9 +82,9 @@ json_t *form_tree(h2o_req_t *req, struct loop *loop, struct body_slice text, for
                         JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_ANY, &error);
     if (tree == NULL) {
         const char *near = strstr(error.text, " near ");
-        form_refuse(req, loop, "the body is not valid JSON: %.*s",
-                    near != NULL ? (int)(near - error.text) : JSON_ERROR_TEXT_LENGTH, error.text);
+        input_refuse(req, loop, "the body is not valid JSON: %.*s",
+                     near != NULL ? (int)(near - error.text) : JSON_ERROR_TEXT_LENGTH, error.text);
     }
     /* cppcheck-suppress returnDanglingLifetime ; the tree does not point to `error` */
-    return form_keep(req, tree);
+    return input_keep(req, tree);
 }
