@@ -137,3 +137,6 @@ says '^OK' as web --user=root:first put other one
 says "https://$raft, https://$secure" as web member list
 says 'is healthy.*status 0' as web endpoint health --cluster
 kill "$!" && wait "$!"
+
+# The page for people who come from etcd, on clusters of its own.
+/usr/bin/python3 -u "$(dirname -- "$0")/from_etcd.py" "$STORY_TIERKVD"
