@@ -13,7 +13,7 @@ import sys
 import threading
 import time
 import unittest
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -21,8 +21,24 @@ from pathlib import Path
 from harness import HOST, PATIENT, ROOT, WAIT_S_MAX, Cluster, Node, Stage
 
 TIERKVD = sys.argv.pop(1)
+TIERKV = str(Path(TIERKVD).resolve().with_name("tierkv"))
+NODE = shutil.which("node") or "node"
 CLIENTS = ("a", "b", "c")
-EXPORTS = "export {campaign, follow, leaderLock, read, request, update, withLock};\n"
+EXPORTS = "export {campaign, follow, leaderLock, read, register, request, update, withLock};\n"
+
+
+def copy_recipes(stage: Stage) -> None:
+    blocks = re.findall(r"(?ms)^```js\n(.*?)^```$", (ROOT / "docs/guides/recipes.md").read_text())
+    stage.write("recipes.mjs", "\n".join([*blocks, EXPORTS]))
+    shutil.copy(Path(__file__).with_name("client.mjs"), stage.folder)
+
+
+def change_recipes(case: unittest.TestCase, stage: Stage, old: str, new: str) -> None:
+    """The change lasts until the case ends."""
+    code = (stage.folder / "recipes.mjs").read_text()
+    case.assertIn(old, code)
+    stage.write("recipes.mjs", code.replace(old, new))
+    case.addCleanup(stage.write, "recipes.mjs", code)
 
 
 class Relay:
@@ -61,9 +77,7 @@ class Recipes(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.stage = cls.enterClassContext(Stage("recipes"))
-        blocks = re.findall(r"(?ms)^```js\n(.*?)^```$", (ROOT / "docs/guides/recipes.md").read_text())
-        cls.stage.write("recipes.mjs", "\n".join([*blocks, EXPORTS]))
-        shutil.copy(Path(__file__).with_name("client.mjs"), cls.stage.folder)
+        copy_recipes(cls.stage)
         cls.cluster = Cluster(cls.stage, TIERKVD, *PATIENT)
 
     def setUp(self) -> None:
@@ -72,13 +86,18 @@ class Recipes(unittest.TestCase):
         self.survivor = self.cluster.followers()[0]
         self.survivor.api("DELETE", "/key?prefix=&all=true")
         (self.stage.folder / "stop").unlink(missing_ok=True)
+        for name in CLIENTS:
+            self.stage.write(f"{name}.log", "")
         self.lock_requests: Counter[str] = Counter()
+        # For each client and lease, the responses that granted or renewed it.
+        self.leases: defaultdict[str, Counter[bytes]] = defaultdict(Counter)
         # Gets the client's name before each response to a successful transaction. False loses the response.
         self.on_success: Callable[[str], bool] = lambda _: True
 
     def start(self, role: str, name: str) -> None:
         def passes(data: bytes) -> bool:
             self.lock_requests[name] += b'"wait":' in data
+            self.leases[name].update(re.findall(rb'"lease":"(\d+)","ttl"', data))
             return b'"succeeded":true' not in data or self.on_success(name)
 
         # The first client begins at a follower, and the others at the node that will be killed.
@@ -89,7 +108,7 @@ class Recipes(unittest.TestCase):
             self.addCleanup(relay.close)
         self.stage.write(f"{name}.log", "")
         self.stage.start(name, "env", f"TIERKV_ENDPOINTS={','.join(relay.address for relay in relays)}",
-                         shutil.which("node") or "node", "client.mjs", role, name)
+                         NODE, "client.mjs", role, name)
         self.addCleanup(self.end, name)
 
     def end(self, name: str) -> None:
@@ -145,6 +164,14 @@ class Recipes(unittest.TestCase):
             name for _, before_ns, _, name in self.reports() if before_ns > now_ns and name != other_than])
         return names[-1]
 
+    def abort(self, name: str) -> None:
+        self.stage.processes[name].send_signal(signal.SIGUSR2)
+        self.stage.wait(f"{name} stops", lambda: self.count(name, "stopped"))
+
+    def registered(self) -> dict[str, str]:
+        keys = self.survivor.api("GET", "/key?prefix=web/&level=consistent")["keys"]
+        return {row["key"]: row["value"] for row in keys}
+
     def test_each_increment_counts_once(self) -> None:
         self.lose_one_response_each()
         for name in CLIENTS:
@@ -154,10 +181,7 @@ class Recipes(unittest.TestCase):
 
     def test_pings_notice_a_frozen_node(self) -> None:
         # Without its timeout, only a PING can end a request that a frozen node has.
-        code = (self.stage.folder / "recipes.mjs").read_text()
-        self.assertIn("timeout(15_000)", code)
-        self.stage.write("recipes.mjs", code.replace("timeout(15_000)", "timeout(3_600_000)"))
-        self.addCleanup(self.stage.write, "recipes.mjs", code)
+        change_recipes(self, self.stage, "timeout(15_000)", "timeout(3_600_000)")
         for name in CLIENTS:
             self.start("incrementer", name)
         self.await_writes(*CLIENTS, more=3)
@@ -238,6 +262,83 @@ class Recipes(unittest.TestCase):
         asked = self.lock_requests[old]
         self.survivor.api("DELETE", "/key/leader")
         self.stage.wait("the old leader campaigns again", lambda: self.lock_requests[old] > asked)
+
+    def test_a_leader_that_resigns_hands_over_before_its_lease_ends(self) -> None:
+        change_recipes(self, self.stage, "wait: '10s'", "wait: '300ms'")
+        self.start("lastingCandidate", "a")
+        self.await_leader()
+        for name in "b", "c":
+            self.start("lastingCandidate", name)
+        self.stage.wait("both wait", lambda: self.lock_requests["b"] and self.lock_requests["c"])
+        self.abort("c")
+        self.abort("a")
+        self.assertEqual(self.await_leader(), "b")
+        reports = self.reports()
+        self.assertLess(max(before_ns for _, before_ns, _, name in reports if name == "a"),
+                        min(after_ns for _, _, after_ns, name in reports if name == "b"))
+
+    def test_a_key_is_registered_while_its_process_runs(self) -> None:
+        both = {"web/a": "address of a", "web/b": "address of b"}
+        self.start("lastingInstance", "a")
+        self.start("instance", "b")
+        self.stage.wait("both register", lambda: self.registered() == both)
+        self.stage.wait("b renews a lease", lambda: any(count > 2 for count in self.leases["b"].values()))
+        self.leader.kill()
+        paused = self.stage.processes["b"]
+        paused.send_signal(signal.SIGSTOP)
+        self.stage.wait("b's lease ends", lambda: list(self.registered()) == ["web/a"])
+        paused.send_signal(signal.SIGCONT)
+        self.stage.wait("b registers again", lambda: self.registered() == both)
+        self.abort("a")
+        self.assertNotIn("web/a", self.registered())
+
+
+class Security(unittest.TestCase):
+    """One node with TLS and users. The test itself asks without TLS, at the same port."""
+
+    def setUp(self) -> None:
+        self.stage = self.enterContext(Stage("recipes"))
+        copy_recipes(self.stage)
+        self.stage.run(TIERKV, "certificates", "init")
+        self.stage.run(TIERKV, "certificates", "node", "node", HOST)
+        cluster = Cluster(self.stage, TIERKVD, *PATIENT, "--tls-clients=optional", "--tls-peers=off",
+                          "--tls-certificate=certificates/node.pem", "--tls-key=certificates/node.key",
+                          "--tls-authority=certificates/ca.pem", names=["node"])
+        cluster.add_root()
+        self.node = cluster.nodes[0]
+        self.node.api("PUT", "/roles/app", {"grants": [{"prefix": "app/", "allow": ["read", "write"]}]})
+        self.node.api("PUT", "/users/app", {"roles": ["app"]})
+
+    def new_token(self) -> str:
+        """Replaces the client's file in one step, and returns the token's id."""
+        token = self.node.api("POST", "/users/app/tokens")
+        os.rename(self.stage.write("token.new", token["token"] + "\n"), self.stage.folder / "token")
+        return str(token["id"])
+
+    def start(self, authority: str) -> None:
+        self.stage.start("client", "env", f"TIERKV_ENDPOINTS={self.node.address}", "TIERKV_TOKEN_FILE=token",
+                         f"TIERKV_AUTHORITY={authority}", NODE, "client.mjs", "reporter")
+
+    def await_outcome(self, pattern: str) -> None:
+        seen = len(self.stage.log("client"))
+        self.stage.wait(pattern, lambda: re.search(pattern, "\n".join(self.stage.log("client")[seen:])))
+
+    def test_a_new_token_needs_no_restart(self) -> None:
+        first = self.new_token()
+        self.start("certificates/ca.pem")
+        self.await_outcome("written")
+        self.node.api("DELETE", f"/users/app/tokens/{first}")
+        self.await_outcome("unauthenticated")
+        self.new_token()
+        self.await_outcome("written")
+
+    def test_a_node_of_another_ca_gets_no_request(self) -> None:
+        change_recipes(self, self.stage, "Date.now() + 60_000", "Date.now() + 500")
+        self.stage.run("sh", "-c", 'mkdir other && cd other && "$0" certificates init', TIERKV)
+        self.new_token()
+        self.start("other/certificates/ca.pem")
+        self.await_outcome("CERT|SIGNATURE")
+        self.assertEqual(self.node.request("GET", "/key/app/counter")[0], 404)
 
 
 unittest.main()
