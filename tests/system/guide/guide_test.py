@@ -225,7 +225,6 @@ class Guide(unittest.TestCase):
         folder = self.folder / "unit"
         folder.mkdir()
         page = (GUIDES / "app-config.md").read_text()
-        self.assertIn((UNITS / "reload-nginx.sh").read_text().partition("\n\n")[2], page)
         template = re.findall(r"(?s)```nginx\n(.*?)```", page)[0]
         (folder / "nginx.conf.in").write_text(re.sub(r"(nginx\.pid|tmp);", rf"{folder}/\1;", template))
         first = unit_command("tierkv-render-first.service", folder) + " > /dev/null; echo $?"
@@ -259,6 +258,7 @@ class Guide(unittest.TestCase):
         prometheus = self.cluster.stage.free_address()
         page = page.replace("127.0.0.1:9090", prometheus)
         self.rights_give(page)
+        shutil.copy(GUIDES / re.findall(r"copy \[reload-nginx.sh]\((.*?)\)", page)[0], self.folder)
         revisions: dict[str, str] = {}
         for language, block in re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", page):
             if language != "sh":  # A file, whose first line has its name
