@@ -31,8 +31,8 @@ curl -s http://127.0.0.1:8091/metrics | grep ^tierkv_raft_leader
 - Names that end in `_total` are counters. The others are gauges, unless they are marked as histograms.
 - Peer metrics appear only on the leader, certificate metrics only with TLS, and quota metrics only with a
   [rule](../guides/rules.md).
-- *Heat* estimates how often a key was used recently. After each *window* of one second, the node adjusts the heat
-  that a key needs to enter a faster tier.
+- *Heat* estimates how often a key was used recently. After each *window* of one second, the node adjusts
+  the heat that a key needs to enter a faster tier.
 
 | metric | labels | meaning |
 |---|---|---|

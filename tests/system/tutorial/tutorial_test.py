@@ -1,7 +1,7 @@
 """Types the commands of docs/start.md into one Bash, and compares their standard output with the page.
 
-The README's node runs beside the tutorial's cluster, and then serves the README's etcdctl. Both get free ports.
-`deploy/up` is the real script, in a checkout whose programs are already built.
+The README's node runs beside the tutorial's cluster, and then serves the README's etcdctl. Both get free
+ports. `deploy/up` is the real script, in a checkout whose programs are already built.
 """
 import os
 import re
