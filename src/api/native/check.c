@@ -25,7 +25,7 @@ struct checking {
 
 struct query {
     struct parameter_text rule, replaces, next;
-    bool strict, more;
+    bool strict, typed, more;
 };
 
 #define AT(name) offsetof(struct query, name)
@@ -34,13 +34,15 @@ static const struct parameter
     schemas_list[] = {
         {"rule",     PARAMETER_TEXT, AT(rule),     1, RULE_NAME_BYTES_MAX, NULL},
         {"replaces", PARAMETER_TEXT, AT(replaces), 0, TIERS_LONG_KEY_BYTES_MAX, NULL},
-        {"strict",   PARAMETER_FLAG, AT(strict),   0, 0, NULL}},
+        {"strict",   PARAMETER_FLAG, AT(strict),   0, 0, NULL},
+        {"typed",    PARAMETER_FLAG, AT(typed),    0, 0, NULL}},
     quotas_list[] = {
         {"more",     PARAMETER_FLAG, AT(more),     0, 0, NULL},
         {"next",     PARAMETER_TEXT, AT(next),     0, CURSOR_TEXT_BYTES, NULL}};
 /* clang-format on */
 
-static const struct parameter_list of_schemas = {"rule, replaces and strict", schemas_list, 3},
+static const struct parameter_list of_schemas = {"rule, replaces, strict and typed", schemas_list,
+                                                 4},
                                    of_quotas = {"more and next", quotas_list, 2};
 
 /* ---- The response ---- */
@@ -122,6 +124,19 @@ static bool cursor_read(struct parameter_text text, struct undo_cursor *ret_curs
     return true;
 }
 
+/* Fails if a key is repeated. */
+static bool changes_sort(struct kv_rows *changes, struct body_error *ret_error)
+{
+    kv_rows_sort(changes);
+    for (size_t i = 1; i < changes->n; i++) {
+        if (kv_bytes_compare(changes->rows[i - 1].key, changes->rows[i].key) == 0) {
+            return body_refuse(ret_error, 400, "invalid_body",
+                               "a key is listed twice; send only its last change");
+        }
+    }
+    return true;
+}
+
 static bool given_read(h2o_req_t *req, struct kv_call *call, struct kv_undo *undo,
                        struct body_error *ret_error)
 {
@@ -146,9 +161,13 @@ static bool given_read(h2o_req_t *req, struct kv_call *call, struct kv_undo *und
     given->rule = (struct kv_bytes){query.rule.bytes, query.rule.n};
     given->replaced = (struct kv_bytes){query.replaces.bytes, query.replaces.n};
     given->is_strict = query.strict;
+    given->is_typed = query.typed;
     given->has_more = query.more;
-    return txn_body_read_changes(&call->arena, req->entity.base, req->entity.len,
-                                 given->is_for_quotas, &given->changes, ret_error);
+    if (!txn_body_read_changes(&call->arena, req->entity.base, req->entity.len,
+                               given->is_for_quotas, &given->changes, ret_error)) {
+        return false;
+    }
+    return changes_sort(&given->changes, ret_error);
 }
 
 static void check_begin(const struct write_request *write, bool is_for_quotas)

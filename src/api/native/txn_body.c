@@ -316,7 +316,8 @@ static bool checked_read(struct body_reader *reader, const struct body_object *o
                                                    {0}};
     static const struct body_field with_size[] = {
         {FIELD("key", BODY_AS_BYTES, key)},
-        {FIELD("size", BODY_AS_DIGITS, number), .max = UINT32_MAX},
+        {FIELD("size", BODY_AS_DIGITS, number), .max = UINT32_MAX,
+         .allowed = "a whole number from 0 to 4294967295"},
         {0}};
     struct items *items = context;
     struct element given = {0};

@@ -80,7 +80,9 @@ static bool settings_collect(const struct document_rule *rule, const struct docu
         if (setting == NULL) {
             return false;
         }
-        fields_type_apply(rule, key, setting);
+        if (!key->is_typed) {
+            fields_type_apply(rule, key, setting);
+        }
     }
     settings_sort(settings);
     return true;

@@ -24,6 +24,7 @@ struct document_key {
     const char *value;
     uint64_t flags;
     bool is_field; /* With a hint, the key is a field even if the schema does not name it */
+    bool is_typed; /* In a whole document, the field keeps the type that its hint gives it */
 };
 
 /* `tierkv import` splits a configuration file into one key for each field. It records how the field

@@ -372,6 +372,24 @@ TEST(a_schema_guards_the_settings_of_a_split_file)
            "sc/http/port at /http/port");
 }
 
+TEST(an_imported_field_must_have_the_right_type_in_its_file)
+{
+    static const char *const wrong[] = {"name: null", "name:",    "name: 1.10",
+                                        "name: [a]",  "name: {}", "port: \"81\""};
+
+    expect(
+        "echo '{\"properties\":{\"name\":{\"type\":\"string\"},\"port\":{\"type\":\"integer\"}}}' "
+        ">typed.json; t rule set ty/ --format yaml --schema typed.json",
+        0, "");
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(*wrong); i++) {
+        setenv("LINE", wrong[i], 1);
+        expect("echo \"$LINE\" >typed.yaml; t import typed.yaml --into ty/", 4,
+               "must have the type");
+    }
+    expect("echo '{name: \"1.10\", port: 81}' >typed.yaml; t import typed.yaml --into ty/", 0,
+           "2 keys, ");
+}
+
 TEST(a_folder_has_files_and_a_split_file_has_settings)
 {
     expect("echo '{\"type\":\"object\",\"properties\":{\"n\":{\"type\":\"integer\"},\"env\":{},"

@@ -65,6 +65,14 @@ TEST(changes_must_not_add_a_violation_to_a_document)
     expect(ROOT, "GET /key/a/port?raw", 200, "=80");
 }
 
+TEST(a_repeated_key_is_refused)
+{
+    expect(ROOT, "POST /check/schemas {'keys':[{'key':'k','value':'1'},{'key':'k'}]}", 400,
+           "~twice");
+    expect(ROOT, "POST /check/quotas {'keys':[{'key':'k'},{'key':'l'},{'key':'k'}]}", 400,
+           "~twice");
+}
+
 TEST(only_a_strict_check_counts_old_violations_and_unreadable_documents)
 {
     const char *part =

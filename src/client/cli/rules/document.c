@@ -138,7 +138,8 @@ static int check_rendered_file(struct cli *cli, const json_t *rule,
     struct server_check_schema check = {.form = form,
                                         .rule = row_text(rule, "name"),
                                         .replaced = cli->delete ? input->prefix : NULL,
-                                        .takes_all = *form->suffix != '\0'};
+                                        .takes_all = *form->suffix != '\0',
+                                        .is_typed = input->has_shapes};
     struct input_cursor cursor;
     for (input_cursor_open_span(&cursor, input, &reach->span); cursor.row != NULL;
          input_cursor_next(&cursor)) {

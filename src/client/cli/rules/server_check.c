@@ -112,8 +112,10 @@ int server_check_schema_finish(struct cli *cli, struct server_check_schema *chec
         tail = endpoint_key_target("&replaces=", check->replaced, strlen(check->replaced), "");
         check->body.failed |= tail == NULL;
     }
-    const int status = request_send(cli, "/check/schemas?strict&rule=", check->rule,
-                                    tail != NULL ? tail : "", &check->body, &answer);
+    const char *path =
+        check->is_typed ? "/check/schemas?strict&typed&rule=" : "/check/schemas?strict&rule=";
+    const int status =
+        request_send(cli, path, check->rule, tail != NULL ? tail : "", &check->body, &answer);
     free(tail);
     if (status == 0) {
         verdict_read(answer, check);

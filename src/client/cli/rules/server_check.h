@@ -15,6 +15,7 @@ struct server_check_schema {
     const char *rule;                 /* Its name */
     const char *replaced;             /* Stored keys with this prefix count as deleted; or NULL */
     bool takes_all; /* Each put with format flags is a field, even if the schema does not name it */
+    bool is_typed;  /* The puts come from a file, and their types there must fit the schema */
 
     /* The verdict. `fault` explains any but SERVER_CHECK_FITS. */
     enum { SERVER_CHECK_FITS, SERVER_CHECK_BREAKS, SERVER_CHECK_UNCHECKED } verdict;

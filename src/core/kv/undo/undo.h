@@ -94,14 +94,15 @@ enum undo_scope {
 
 /* Changes that a client wants to have checked. */
 struct undo_given {
-    /* Input. A delete has the mod_revision 0. For the quotas, a value is only a length. */
+    /* Input, sorted by key, with each key once. A delete has the mod_revision 0. For the quotas, a value is only a length. */
     struct kv_rows changes;
     bool is_for_quotas; /* Otherwise for the whole schemas */
     bool has_more;      /* Further steps follow, with greater keys */
     /* If not empty, only the schema of this rule is checked, and each put with a hint is a field. */
     struct kv_bytes rule;
-    struct kv_bytes
-        replaced; /* Unless `at` is NULL, stored keys with this prefix count as deleted */
+    /* Unless `at` is NULL, stored keys with this prefix count as deleted. */
+    struct kv_bytes replaced;
+    bool is_typed; /* The puts keep the types of their file, whatever the schema wants */
     /* A document also fails for a violation that it has already, or if it cannot be checked. */
     bool is_strict;
 

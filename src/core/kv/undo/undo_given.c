@@ -115,7 +115,6 @@ static enum kv_step begin(struct kv_call *call)
 void kv_undo_check(struct kv_call *call, struct kv_undo *undo)
 {
     undo->scope = UNDO_GIVEN;
-    kv_rows_sort(&undo->given.changes);
     call->context = undo;
     call->peeks = true;
     call->resume = begin;

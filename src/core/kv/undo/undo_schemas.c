@@ -155,17 +155,18 @@ static struct rule_document *document_new(struct kv_call *call, const struct kv_
     if (undo->scope == UNDO_PREFIX || undo->forces) {
         document->refusals = (struct rule_refusal **)&document->keys[rows->n];
     }
-    char *room = (char *)document + head;
+    char *at = (char *)document + head;
     for (; document->n < rows->n; document->n++) {
         const struct kv_row *row = &rows->rows[document->n];
         struct document_key *key = &document->keys[document->n];
         *key = key_of(row);
         key->is_field = undo->given.rule.n > 0 && row->mod_revision == UNDO_GIVEN_REVISION;
-        key->key = room;
-        room = mempcpy(room, row->key.at, row->key.n);
-        key->value = room;
+        key->is_typed = undo->given.is_typed && row->mod_revision == UNDO_GIVEN_REVISION;
+        key->key = at;
+        at = mempcpy(at, row->key.at, row->key.n);
+        key->value = at;
         if (row->value.n > 0) {
-            room = mempcpy(room, row->value.at, row->value.n);
+            at = mempcpy(at, row->value.at, row->value.n);
         }
     }
     return document;
