@@ -470,7 +470,8 @@ static inline int scenario_open(struct scenario *scenario)
     if (error == 0 && scenario->layout == SCENARIO_RUNS) {
         tiers_keep_begin(f->tiers);
     }
-    if (error == 0 && scenario_is_packed) {
+    /* A conversion gets room, or a demotion could take away all frames that it should convert. */
+    if (error == 0 && scenario_is_packed && scenario->kind != SCENARIO_CONVERSION) {
         f->tiers->budgets.warm_bytes = 64u << 10;
     }
     return error;
