@@ -128,7 +128,7 @@ static const char watch_details[] =
 #define DELIVERY_DETAILS                                                                           \
     "\n"                                                                                           \
     "After an empty prefix, an invalid key or a failed check, the old state stays and the exit\n"  \
-    "code is 1. Once --follow has a good state, it keeps running through these and outages.\n"
+    "code is 1. With --follow, no such error or outage ends it after its first delivery.\n"
 
 static const char sync_details[] =
     "DIR becomes a symbolic link, which tierkv switches to a new directory for each revision. A\n"
