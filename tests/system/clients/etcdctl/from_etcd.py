@@ -246,8 +246,7 @@ def follow_first_lines(stage: Stage) -> None:
     block = re.findall(r"(?s)```sh\n(.*?)```", PAGE)[0].replace("127.0.0.1:2379", etcd)
     server, put, get = (line.removesuffix(" &").split() for line in block.splitlines())
     stage.environment["TIERKV_ENDPOINTS"] = http
-    stage.start("node", *server, f"--http-listen={http}", f"--raft-listen={raft}", *PATIENT)
-    Node(stage, "node", [], {"http": http}).await_ready()
+    Node(stage, "node", [*server, *PATIENT], {"http": http, "raft": raft}).start()
     stage.run(*put)
     expect("the value", stage.run(*get, f"--timeout={WAIT_S_MAX}s").strip(), "hello")
 
