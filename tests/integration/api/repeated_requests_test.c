@@ -97,10 +97,10 @@ static const struct write {
 /* clang-format on */
 
 /* These are no commands of the log. A change of the membership goes on where its last request has
- * ended. The steps of an import have numbers of their own. */
-static const char *const unkept[] = {"/join",     "/observers",  "/leave",
-                                     "/members/", "/transfer",   "/login",
-                                     "/logout",   "/defragment", "/import"};
+ * ended. The steps of an import have numbers of their own. A check writes nothing. */
+static const char *const unkept[] = {"/join",     "/observers",     "/leave",       "/members/",
+                                     "/transfer", "/login",         "/logout",      "/defragment",
+                                     "/import",   "/check/schemas", "/check/quotas"};
 
 /* From malloc. */
 static char *quoted(const char *text)

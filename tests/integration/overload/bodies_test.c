@@ -44,8 +44,12 @@ TEST(a_body_with_very_many_values_is_refused)
     expect(WITH_BODY, "POST /v3/maintenance/hashkv", 400, "~too large");
     expect(WITH_BODY, "PUT /v1/session/create", 413, "~32768 objects");
     expect(WITH_BODY, "PUT /v1/agent/service/register", 413, "~32768 objects");
-    expect(WITH_BODY, "PUT /roles/one", 413, "~32768 objects");
     expect(WITH_BODY, "POST /v3/watch", 400, "~too large");
+    /* The native API reads its fields in place, and builds a tree only of a schema. */
+    expect(WITH_BODY, "PUT /roles/one", 400, "~unknown member");
+    list_write(body, "{\"prefix\":\"a/\",\"format\":\"json\",\"schema\":{\"enum\":[", "{}", 40000,
+               "]}}");
+    expect(WITH_BODY, "PUT /rules/one", 413, "~32768 objects");
 }
 
 TEST(the_largest_transaction_of_etcd_is_taken)

@@ -64,7 +64,7 @@ TEST(a_question_arrives_whole_or_not_at_all)
 /* Members of earlier releases read these bytes, which follow from member_rpc_codec.h. */
 TEST(frames_keep_their_layout)
 {
-    static struct replica_change change = {.join = {"n", "h", "r", "e", "v", 6, true},
+    static struct replica_change change = {.join = {"n", "h", "r", "e", "v", 6, true, false},
                                            .name = "o",
                                            .is_begun = true,
                                            .leader_id = 7,
