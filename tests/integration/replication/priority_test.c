@@ -79,6 +79,9 @@ TEST_WITH(the_highest_priority_leads_after_a_start_a_failover_and_its_return, NU
 TEST_WITH(a_transfer_stands_until_a_preferred_voter_returns, NULL, cluster_teardown)
 {
     struct cluster *cluster = cluster_with_priorities();
+    /* A voter that first catches up after a transfer counts as having returned. */
+    WAIT_UNTIL(has_priority(cluster, 2, "n1", 1) && has_priority(cluster, 2, "n2", 2));
+    cluster_expect_agreement(cluster);
     expect(NODE(cluster, 0, .follow = true), "POST /transfer {'id':'n1'}", 200, "");
     eventually(NODE(cluster, 0, .follow = true), "POST /transfer {'id':'n0'}", 200, "");
     WAIT_UNTIL(leads(cluster, 0));
