@@ -7,7 +7,7 @@
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/replica_private.h"
 
-#include "cluster/replica/messages/transport.h"
+#include "cluster/replica/messages/member_request.h"
 #include "tiers/hints.h"
 
 #include <string.h>
@@ -28,14 +28,6 @@
 /* A member asks for no hints if its data lags behind the cluster by more than one heartbeat
  * interval plus this time. Catching up is more urgent, and the member may lack the keys. */
 #define LAG_MS_MAX 5000
-
-static bool frame_post(struct replica *replica, enum messages_kind kind, raft_id to,
-                       uint64_t number, const void *payload, size_t bytes)
-{
-    return messages_words_send(&replica->driver,
-                               (struct messages_envelope){kind, to, replica->run, number, NULL},
-                               NULL, 0, payload, bytes);
-}
 
 /* ---- As the leader ---- */
 
@@ -103,7 +95,10 @@ static void hints_send(struct replica *replica, uint64_t now_ms)
             continue;
         }
         if (is_ready(replica, receiver) &&
-            frame_post(replica, MESSAGES_HINTS, receiver->id, bytes, batch, bytes)) {
+            messages_words_send(
+                &replica->driver,
+                (struct messages_envelope){MESSAGES_HINTS, receiver->id, replica->run, bytes, NULL},
+                NULL, 0, batch, bytes)) {
             receiver->waits = false;
         } else {
             /* The member misses this batch. Its next request will make the engine repeat the hints.
@@ -124,7 +119,9 @@ static void hints_ask(struct replica *replica, uint64_t now_ms)
         now_ms > current_ms + replica->options.heartbeat_ms + LAG_MS_MAX) {
         relay->ask_ms = 0;
     } else if (now_ms >= relay->ask_ms || leader != relay->asked) {
-        (void)frame_post(replica, MESSAGES_HINTS_WANTED, leader, relay->losses, NULL, 8);
+        member_request_send(
+            replica, leader,
+            (struct member_message){.kind = MESSAGES_HINTS_WANTED, .number = relay->losses});
         relay->asked = leader;
         relay->ask_ms = now_ms + ASK_AGAIN_MS;
     }

@@ -111,7 +111,6 @@ static struct replica *replica_new(const struct replica_options *options)
     moved_open(replica->moved);
     packer_open(replica->packer);
     replica->tiers = options->tiers;
-    forward_client_open(replica);
     forward_server_open(replica);
     replica->repair = repair_new(replica);
     replica->recent =

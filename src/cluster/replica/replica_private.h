@@ -59,6 +59,7 @@ struct replica {
     struct status status;         /* The status for other threads */
     struct driver driver;         /* Feeds libraft with events */
     struct read_lease read_lease; /* How long other threads may answer `default` reads */
+    uint64_t request_number;      /* Of the latest request to a member (member_request.h) */
     /* Writes that had to wait, for example for a lock, and may now continue (write/stage.h). */
     struct replica_queue released;
 

@@ -18,6 +18,7 @@
 #include "cluster/replica/health/catch_up.h"
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/lease/timekeeper.h"
+#include "cluster/replica/messages/member_request.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/truncate.h"
 #include "cluster/replica/write/pacer.h"
@@ -62,12 +63,12 @@ enum { REPLY_FLAGS, REPLY_WALL, REPLY_SKEW, REPLY_BALLOT, REPLY_WINNER, REPLY_WO
 
 /* ---- Encoding and decoding the 64-bit words of reports and replies ---- */
 
-static void words_send(struct replica *replica, enum messages_kind kind, raft_id to, uint64_t run,
-                       uint64_t number, const uint64_t *words, size_t n)
+static void reply_send(struct replica *replica, raft_id to, uint64_t run, uint64_t number,
+                       const uint64_t reply[static REPLY_WORDS])
 {
-    (void)messages_words_send(&replica->driver,
-                              (struct messages_envelope){kind, to, run, number, NULL}, words, n,
-                              NULL, 0);
+    (void)messages_words_send(
+        &replica->driver, (struct messages_envelope){MESSAGES_STATUS_REPLY, to, run, number, NULL},
+        reply, REPLY_WORDS, NULL, 0);
 }
 
 static uint64_t word_at(const unsigned char *frame, size_t i)
@@ -196,7 +197,7 @@ static void send_ballot(struct replica *replica, raft_id to, uint64_t winner)
 {
     const uint64_t reply[REPLY_WORDS] = {
         [REPLY_BALLOT] = replica->reports->census.ballot_index, [REPLY_WINNER] = winner};
-    words_send(replica, MESSAGES_STATUS_REPLY, to, 0, 0, reply, REPLY_WORDS);
+    reply_send(replica, to, 0, 0, reply);
 }
 
 /* Evaluates the reported states. Decides whether the leader's state is disputed, and notifies each
@@ -309,7 +310,7 @@ static void report_answer(struct replica *replica, raft_id from, uint64_t run, u
     if (atomic_load(&replica->status.in_wrong_cluster)) {
         reply[REPLY_FLAGS] |= FLAG_WRONG_CLUSTER;
     }
-    words_send(replica, MESSAGES_STATUS_REPLY, from, run, number, reply, REPLY_WORDS);
+    reply_send(replica, from, run, number, reply);
 }
 
 /* Updates the leader's own row in its table of reports, drops the rows of silent members, and
@@ -372,8 +373,9 @@ static void report_send(struct replica *replica)
                                           reports->vote.index,
                                           reports->vote.fingerprint,
                                           reports->told_flushed_index};
-    words_send(replica, MESSAGES_STATUS_REPORT, reports->leader, replica->run, clock_now_ms(),
-               words, REPORT_WORDS);
+    member_request_send(
+        replica, reports->leader,
+        (struct member_message){MESSAGES_STATUS_REPORT, clock_now_ms(), words, REPORT_WORDS});
 }
 
 static void reply_take(struct replica *replica, uint64_t sent_ms, const unsigned char *frame)

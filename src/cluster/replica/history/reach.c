@@ -44,10 +44,10 @@ static void drop_former_members(struct replica *replica)
 
 static void reach_ask(struct replica *replica, const struct history_reach *reach)
 {
-    history_sharing_send(
-        replica,
-        (struct messages_envelope){MESSAGES_REACH_WANTED, reach->id, replica->run, 0, NULL}, NULL,
-        0, NULL, 8);
+    if (!replica->sharing->has_ended) {
+        member_request_send(replica, reach->id,
+                            (struct member_message){.kind = MESSAGES_REACH_WANTED});
+    }
 }
 
 static void reach_await(struct replica *replica, struct history_reach *reach)

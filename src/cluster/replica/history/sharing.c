@@ -41,10 +41,10 @@ void history_sharing_receive(struct replica *replica, const struct messages_fram
         history_reach_tell(replica, frame);
     } else if (frame->kind == MESSAGES_PART_WANTED) {
         history_serve_receive(replica, frame);
-    } else if (frame->run == replica->run && frame->kind == MESSAGES_REACH) {
-        history_reach_receive(replica, frame);
-    } else if (frame->run == replica->run) {
+    } else if (frame->kind == MESSAGES_PART) {
         history_ask_receive(replica, frame);
+    } else if (frame->run == replica->run) {
+        history_reach_receive(replica, frame);
     }
 }
 

@@ -25,7 +25,7 @@
 #include "base/rate.h"
 #include "cluster/peer/window.h"
 #include "cluster/replica/history/codec.h"
-#include "cluster/replica/messages/transport.h"
+#include "cluster/replica/messages/member_request.h"
 #include "cluster/replica/status.h"
 #include "history/history.h"
 
@@ -95,7 +95,7 @@ enum history_need history_reach_need(struct replica *replica, raft_id id);
 /* ---- Sending a query to one member and fetching its answer: ask.c ---- */
 
 /* One request to another member. The owner embeds this struct in its own, and sets the fields above
- * `next`. */
+ * `open`. The others start zeroed. */
 struct history_asking {
     unsigned char *question; /* From history_question_encode; borrowed */
     size_t question_bytes;
@@ -106,11 +106,9 @@ struct history_asking {
     void (*done)(struct replica *replica, struct history_asking *asking, int status,
                  struct replica_operation *answer);
 
-    struct history_asking *next;
-    raft_id to;
-    uint64_t number, stamp, sent_ms, progress_ms;
-    unsigned char *answer;
-    size_t n, capacity, total;
+    struct member_request open;
+    struct member_parts answer;
+    uint64_t stamp, progress_ms;
 };
 
 /* Sends the question to the member `to`. asking->done is called later, never from within this call.
@@ -227,8 +225,7 @@ struct history_sharing {
     struct history_reach reaches[REPLICA_MEMBERS_MAX]; /* One for each other member (reach.c) */
     size_t n_reaches;
 
-    struct history_asking *askings; /* List of the requests in flight (ask.c) */
-    uint64_t number;                /* Sequence number of the last request sent */
+    struct member_requests askings; /* The requests in flight (ask.c) */
     struct window window;
     uint64_t received_bytes; /* Total size of all answer parts received */
 

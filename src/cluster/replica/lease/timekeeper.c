@@ -12,6 +12,7 @@
 #include "base/bytes.h"
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/lease/token_expiry.h"
+#include "cluster/replica/messages/member_request.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/write/stage.h"
 
@@ -99,15 +100,6 @@ uint64_t timekeeper_unix_ms(struct replica *replica)
 
 /* ---- Sending the time to the members, and receiving their answers ---- */
 
-static void question_send(struct replica *replica, raft_id to, uint64_t machine_ms)
-{
-    const uint64_t time_ms = time_of(replica, clocks_read());
-    (void)messages_words_send(
-        &replica->driver,
-        (struct messages_envelope){MESSAGES_CLOCK, to, replica->run, machine_ms, NULL}, &time_ms, 1,
-        NULL, 0);
-}
-
 static void answer_send(struct driver *driver, const struct messages_frame *question,
                         uint64_t time_ms)
 {
@@ -122,21 +114,24 @@ void timekeeper_answer_bare(struct driver *driver, const struct messages_frame *
     }
 }
 
+static bool has_data(struct replica *, const struct raft_server *server)
+{
+    return server->role != RAFT_SPARE;
+}
+
 static void members_tell(struct replica *replica, struct expiry_reading now)
 {
-    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
-    for (unsigned i = 0; i < configuration->n; i++) {
-        const struct raft_server *server = &configuration->servers[i];
-        if (server->id != replica->identity.raft_id && server->role != RAFT_SPARE) {
-            question_send(replica, server->id, now.machine_ms);
-        }
-    }
+    const uint64_t time_ms = time_of(replica, clocks_read());
+    member_request_send_all(
+        replica, (struct member_message){MESSAGES_CLOCK, now.machine_ms, &time_ms, 1}, has_data);
 }
 
 void timekeeper_tell(struct replica *replica, raft_id member)
 {
     if (timekeeper_is_ready(replica)) {
-        question_send(replica, member, machine_now_ms());
+        const uint64_t time_ms = time_of(replica, clocks_read());
+        member_request_send(replica, member,
+                            (struct member_message){MESSAGES_CLOCK, machine_now_ms(), &time_ms, 1});
     }
 }
 

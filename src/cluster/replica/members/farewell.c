@@ -6,18 +6,11 @@
 #include "cluster/replica/health/catch_up.h"
 #include "cluster/replica/members/change.h"
 #include "cluster/replica/messages/forward/client.h"
+#include "cluster/replica/messages/member_request.h"
 #include "cluster/replica/replica_private.h"
 
 /* A member that hears a leader this many election timeouts after the farewell was not removed. */
 #define STAYS_TIMEOUTS 2
-
-static void frame_send(struct replica *replica, enum messages_kind kind, raft_id to)
-{
-    /* The frame has no content, but the transport needs a payload. */
-    (void)messages_words_send(&replica->driver,
-                              (struct messages_envelope){kind, to, replica->run, 1, NULL}, NULL, 0,
-                              NULL, 1);
-}
 
 /* ---- On the leader ---- */
 
@@ -30,7 +23,8 @@ bool farewell_is_over(struct replica *replica, struct change *change, raft_id id
     if (change->farewell_to != id) {
         change->farewell_to = id;
         change->farewell_until_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
-        frame_send(replica, MESSAGES_FAREWELL, id);
+        member_request_send(replica, id,
+                            (struct member_message){.kind = MESSAGES_FAREWELL, .number = 1});
     }
     return replica_now_ms(replica) >= change->farewell_until_ms;
 }
@@ -67,7 +61,8 @@ void farewell_turn(struct replica *replica)
         return;
     }
     if (farewell->awaited_by != 0 && forward_client_is_idle(replica->client)) {
-        frame_send(replica, MESSAGES_FAREWELL_REPLY, farewell->awaited_by);
+        member_request_send(replica, farewell->awaited_by,
+                            (struct member_message){.kind = MESSAGES_FAREWELL_REPLY, .number = 1});
         farewell->awaited_by = 0;
     }
     const uint64_t stays_ms =

@@ -4,6 +4,7 @@
 #include "cluster/replica/health/catch_up.h"
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/members/change.h"
+#include "cluster/replica/messages/member_request.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/write/stage.h"
 
@@ -197,9 +198,7 @@ static void bid_send(struct replica *replica, raft_id leader, uint64_t now)
                                      [BID_STEADY_MS] = now - own->unsteady_ms,
                                      [BID_PRESENT_MS] = now - own->away_ms,
                                      [BID_CHOOSES] = is_chosen(replica, leader)};
-    (void)messages_words_send(
-        &replica->driver, (struct messages_envelope){MESSAGES_BID, leader, replica->run, 0, NULL},
-        bid, BID_WORDS, NULL, 0);
+    member_request_send(replica, leader, (struct member_message){MESSAGES_BID, 0, bid, BID_WORDS});
 }
 
 void priority_turn(struct replica *replica)

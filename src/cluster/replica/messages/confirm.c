@@ -10,6 +10,7 @@
 #include "cluster/replica/messages/confirm.h"
 
 #include "cluster/replica/history/history_feed.h"
+#include "cluster/replica/messages/member_request.h"
 #include "cluster/replica/replica_private.h"
 #include "cluster/replica/truncate.h"
 
@@ -49,14 +50,6 @@ static struct confirm_peer *peer_of(struct replica *replica, raft_id id)
     return unused;
 }
 
-static void frame_send(struct replica *replica, enum messages_kind kind, raft_id to,
-                       raft_index index)
-{
-    (void)messages_words_send(&replica->driver,
-                              (struct messages_envelope){kind, to, replica->run, index, NULL}, NULL,
-                              0, NULL, 8);
-}
-
 /* ---- Flushing this node's state, and confirming that to the members that ask ---- */
 
 void confirm_flush_want(struct replica *replica, raft_index index)
@@ -84,7 +77,9 @@ static void flush_and_confirm(struct replica *replica)
     for (struct confirm_peer *peer = confirm->peers; peer < confirm->peers + PEERS_N; peer++) {
         if (peer->wanted != 0 && peer->wanted <= durable) {
             peer->wanted = 0;
-            frame_send(replica, MESSAGES_CONFIRMED, peer->id, durable);
+            member_request_send(
+                replica, peer->id,
+                (struct member_message){.kind = MESSAGES_CONFIRMED, .number = durable});
         }
     }
     if (confirm->flush_to <= durable) {
@@ -147,9 +142,13 @@ static void write_return(struct replica *replica, struct replica_operation *oper
     queue_return(replica, operation, status);
 }
 
+static bool owes_confirmation(struct replica *replica, const struct raft_server *server)
+{
+    return lags(replica, server->id, replica->confirm->asked);
+}
+
 static void members_ask(struct replica *replica, raft_index index)
 {
-    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
     struct confirm *confirm = replica->confirm;
     const uint64_t now = replica_now_ms(replica);
     if (index <= confirm->asked && now - confirm->asked_ms < AGAIN_MS) {
@@ -157,12 +156,9 @@ static void members_ask(struct replica *replica, raft_index index)
     }
     confirm->asked = index;
     confirm->asked_ms = now;
-    for (unsigned i = 0; i < configuration->n; i++) {
-        const raft_id id = configuration->servers[i].id;
-        if (id != replica->driver.raft.id && lags(replica, id, index)) {
-            frame_send(replica, MESSAGES_WANTED, id, index);
-        }
-    }
+    member_request_send_all(replica,
+                            (struct member_message){.kind = MESSAGES_WANTED, .number = index},
+                            owes_confirmation);
 }
 
 static void waiting_serve(struct replica *replica)

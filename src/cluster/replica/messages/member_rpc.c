@@ -28,10 +28,9 @@
 #define INCOMING_MAX 64
 
 struct member_rpc_request {
-    struct member_rpc_request *next;
+    struct member_request open;
     struct replica_operation *operation;
-    uint64_t number, deadline_ms;
-    raft_id to;
+    uint64_t deadline_ms;
     raft_term term;
     bool is_declined; /* The receiver does not lead, and has dropped the change */
 };
@@ -89,11 +88,25 @@ static uint64_t patience_ms(const struct replica *replica)
 static bool has_room(const struct member_rpc *rpc, raft_id to)
 {
     size_t n = 0;
-    for (const struct member_rpc_request *request = rpc->requests; request != NULL;
-         request = request->next) {
+    const struct member_request *request;
+    TAILQ_FOREACH (request, &rpc->requests.queue, link) {
         n += request->to == to;
     }
     return n < REQUESTS_MAX;
+}
+
+static struct member_rpc_request *request_of(struct member_request *open)
+{
+    return container_of(open, struct member_rpc_request, open);
+}
+
+/* Closes and frees the request, and returns its operation. */
+static struct replica_operation *request_remove(struct member_rpc_request *request)
+{
+    struct replica_operation *operation = request->operation;
+    member_request_close(&request->open);
+    free(request);
+    return operation;
 }
 
 /* Sends the operation to the member `to`, and allows `wait_ms` for the reply. Returns 0, or a
@@ -101,38 +114,24 @@ static bool has_room(const struct member_rpc *rpc, raft_id to)
 static int request_send(struct replica *replica, struct replica_operation *operation, raft_id to,
                         uint64_t wait_ms)
 {
-    struct member_rpc *rpc = replica->rpc;
     struct member_rpc_request *request = NULL;
-    if (has_room(rpc, to)) {
+    if (has_room(replica->rpc, to)) {
         request = malloc(sizeof(*request));
     }
     if (request == NULL) {
         return REPLICA_BUSY;
     }
-    if (!messages_send(
-            &replica->driver,
-            (struct messages_envelope){MESSAGES_RPC_REQUEST, to, replica->run, ++rpc->number, NULL},
-            member_rpc_code, operation)) {
-        free(request);
+    *request = (struct member_rpc_request){.operation = operation,
+                                           .deadline_ms = replica_now_ms(replica) + wait_ms,
+                                           .term = replica->driver.raft.current_term};
+    member_request_open(replica, &replica->rpc->requests, &request->open, to);
+    if (!messages_send(&replica->driver,
+                       member_request_envelope(replica, &request->open, MESSAGES_RPC_REQUEST, to),
+                       member_rpc_code, operation)) {
+        request_remove(request);
         return operation->type == REPLICA_ASK ? REPLICA_UNREACHABLE : REPLICA_BUSY;
     }
-    *request = (struct member_rpc_request){.next = rpc->requests,
-                                           .operation = operation,
-                                           .number = rpc->number,
-                                           .deadline_ms = replica_now_ms(replica) + wait_ms,
-                                           .to = to,
-                                           .term = replica->driver.raft.current_term};
-    rpc->requests = request;
     return 0;
-}
-
-static struct replica_operation *request_remove(struct member_rpc_request **link)
-{
-    struct member_rpc_request *request = *link;
-    struct replica_operation *operation = request->operation;
-    *link = request->next;
-    free(request);
-    return operation;
 }
 
 void member_rpc_ask(struct replica *replica, struct replica_operation *operation)
@@ -185,70 +184,66 @@ void member_rpc_change_return(struct replica *replica, struct replica_operation 
     queue_return(replica, operation, status_overall(operation, status));
 }
 
-static void request_return(struct replica *replica, struct member_rpc_request **link, int status)
+static void request_return(struct replica *replica, struct member_rpc_request *request, int status)
 {
-    struct replica_operation *operation = request_remove(link);
+    struct replica_operation *operation = request_remove(request);
     queue_return(replica, operation, status_overall(operation, status));
 }
 
-static void request_give_up(struct replica *replica, struct member_rpc_request **link)
+static void request_give_up(struct replica *replica, struct member_request *open)
 {
-    request_return(replica, link,
-                   (*link)->operation->type == REPLICA_ASK ? REPLICA_UNREACHABLE
-                   : (*link)->is_declined                  ? REPLICA_NO_LEADER
+    struct member_rpc_request *request = request_of(open);
+    request_return(replica, request,
+                   request->operation->type == REPLICA_ASK ? REPLICA_UNREACHABLE
+                   : request->is_declined                  ? REPLICA_NO_LEADER
                                                            : REPLICA_UNKNOWN);
 }
 
 void member_rpc_reply_receive(struct replica *replica, const struct messages_frame *frame)
 {
-    struct member_rpc_request **link = &replica->rpc->requests;
-    while (*link != NULL && ((*link)->number != frame->number || (*link)->to != frame->from)) {
-        link = &(*link)->next;
-    }
-    if (*link == NULL || frame->run != replica->run ||
-        !member_rpc_reply_decode(frame, (*link)->operation)) {
+    struct member_request *open = member_request_find(replica, &replica->rpc->requests, frame);
+    if (open == NULL || !member_rpc_reply_decode(frame, request_of(open)->operation)) {
         return;
     }
-    const int status = (*link)->operation->status;
+    struct member_rpc_request *request = request_of(open);
+    const int status = request->operation->status;
     const bool is_elsewhere =
         status == REPLICA_NOT_LEADER || status == REPLICA_NO_LEADER || status == REPLICA_SHUTDOWN;
-    if (is_elsewhere && (*link)->operation->type != REPLICA_ASK) {
-        (*link)->is_declined = true;
+    if (is_elsewhere && request->operation->type != REPLICA_ASK) {
+        request->is_declined = true;
     } else if (is_elsewhere || status == REPLICA_STOPPED) {
-        request_give_up(replica, link);
+        request_give_up(replica, open);
     } else {
-        request_return(replica, link, status);
+        request_return(replica, request, status);
+    }
+}
+
+static void request_review(struct replica *replica, struct member_request *open)
+{
+    struct member_rpc_request *request = request_of(open);
+    const uint64_t now = replica_now_ms(replica);
+    const raft_id leader = leadership_leader(replica);
+    const bool is_replaced =
+        leader != open->to || replica->driver.raft.current_term != request->term;
+    if (request->operation->type != REPLICA_ASK && (is_replaced || request->is_declined) &&
+        request->deadline_ms > now + patience_ms(replica)) {
+        request->deadline_ms = now + patience_ms(replica);
+    }
+    if (request->is_declined && is_replaced && leader != 0) {
+        change_take(replica, request_remove(request));
+    } else if (now >= request->deadline_ms) {
+        request_give_up(replica, open);
     }
 }
 
 void member_rpc_turn(struct replica *replica)
 {
-    struct member_rpc_request **link = &replica->rpc->requests;
-    for (struct member_rpc_request *request; (request = *link) != NULL;) {
-        const uint64_t now = replica_now_ms(replica);
-        const raft_id leader = leadership_leader(replica);
-        const bool is_replaced =
-            leader != request->to || replica->driver.raft.current_term != request->term;
-        if (request->operation->type != REPLICA_ASK && (is_replaced || request->is_declined) &&
-            request->deadline_ms > now + patience_ms(replica)) {
-            request->deadline_ms = now + patience_ms(replica);
-        }
-        if (request->is_declined && is_replaced && leader != 0) {
-            change_take(replica, request_remove(link));
-            link = &replica->rpc->requests; /* change_take may have changed the list */
-        } else if (now >= request->deadline_ms) {
-            request_give_up(replica, link);
-        } else {
-            link = &request->next;
-        }
-    }
+    member_request_each(replica, &replica->rpc->requests, request_review);
 }
 
 void member_rpc_abandon(struct replica *replica)
 {
-    while (replica->rpc->requests != NULL) {
-        request_give_up(replica, &replica->rpc->requests);
-    }
+    member_request_each(replica, &replica->rpc->requests, request_give_up);
 }
 
 /* ---- Serving the requests of other members ---- */

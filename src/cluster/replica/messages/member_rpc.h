@@ -10,16 +10,15 @@
 #ifndef TIERKV_CLUSTER_REPLICA_MESSAGES_MEMBER_RPC_H
 #define TIERKV_CLUSTER_REPLICA_MESSAGES_MEMBER_RPC_H
 
-#include "cluster/replica/messages/transport.h"
+#include "cluster/replica/messages/member_request.h"
 
 struct replica;
 struct replica_operation;
 
 /* The open requests to and from other members. Only member_rpc.c writes the fields. */
 struct member_rpc {
-    struct member_rpc_request *requests; /* Open requests that this node has sent */
-    uint64_t number;                     /* The sequence number of the last request sent */
-    struct inbox *questions;             /* Received questions: see replica_questions() */
+    struct member_requests requests; /* Open requests that this node has sent */
+    struct inbox *questions;         /* Received questions: see replica_questions() */
     struct inbox *check_questions;
     size_t n_incoming; /* Received requests that have no reply yet */
 };

@@ -23,6 +23,7 @@
  * Waits are counted in timer ticks, so that a pause of this process does not make a member look
  * silent.
  */
+#include "base/container.h"
 #include "base/number.h"
 #include "cluster/replica/repair/private.h"
 #include "cluster/replica/replica_private.h"
@@ -49,9 +50,8 @@
 #define SILENCE_VALID_MS 5000
 
 struct repair_attempt {
-    struct repair_attempt *next;
+    struct member_request open;
     enum { ATTEMPT_DUE, ATTEMPT_ASKED, ATTEMPT_OWN, ATTEMPT_OVER } state;
-    uint64_t number;
     bool is_awaited;      /* A reader waits for the value, as of the last tick */
     uint64_t began_index; /* This node's applied log index when the attempt began */
     /* The highest applied log index among the members that have reported a different version of the
@@ -62,12 +62,15 @@ struct repair_attempt {
     uint64_t refused; /* Bit mask of the members that have refused; not asked again */
     unsigned round;
     unsigned ticks, stalled_ticks; /* Ticks since the last request, and since the last part */
-    uint64_t sent_ms;
-    /* Collects a value that arrives in several parts. Filled up to question.offset. */
-    unsigned char *parts;
+    struct member_parts parts;
     struct repair_lookup lookup;
     struct repair_question question;
 };
+
+static struct repair_attempt *attempt_of(struct member_request *open)
+{
+    return container_of(open, struct repair_attempt, open);
+}
 
 static uint64_t bit(unsigned member)
 {
@@ -91,9 +94,10 @@ static void update_members(struct repair *repair)
             continue;
         }
         asking->members[i] = (struct repair_member){.id = id};
-        for (struct repair_attempt *each = asking->attempts; each != NULL; each = each->next) {
-            each->asked &= ~bit(i);
-            each->refused &= ~bit(i);
+        struct member_request *each;
+        TAILQ_FOREACH (each, &asking->attempts.queue, link) {
+            attempt_of(each)->asked &= ~bit(i);
+            attempt_of(each)->refused &= ~bit(i);
         }
     }
 }
@@ -148,7 +152,7 @@ static void attempt_move_on(struct repair *repair, struct repair_attempt *attemp
 static bool goes_before(const struct repair_attempt *attempt, const struct repair_attempt *other)
 {
     return attempt->is_awaited != other->is_awaited ? attempt->is_awaited
-                                                    : attempt->number < other->number;
+                                                    : attempt->open.number < other->open.number;
 }
 
 /* Returns the size of the part to request next, or 0 if the attempt has to wait.
@@ -162,13 +166,15 @@ static uint32_t part_bytes(const struct repair *repair, const struct repair_atte
     const struct repair_asking *asking = &repair->asking;
     const size_t window = window_bytes(&asking->window, replica_now_ms(repair->replica));
     const size_t further = number_min(window / 2, REPAIR_PART_BYTES_MAX);
-    if (attempt->question.offset == 0) {
-        return (uint32_t)number_min(number_max(window / asking->n, PART_BYTES_MIN),
+    if (attempt->parts.n == 0) {
+        return (uint32_t)number_min(number_max(window / asking->attempts.n, PART_BYTES_MIN),
                                     REPAIR_PART_BYTES_MAX);
     }
     size_t taken = further;
-    for (const struct repair_attempt *each = asking->attempts; each != NULL; each = each->next) {
-        taken += each->question.offset > 0 && goes_before(each, attempt) ? further : 0;
+    struct member_request *each;
+    TAILQ_FOREACH (each, &asking->attempts.queue, link) {
+        taken +=
+            attempt_of(each)->parts.n > 0 && goes_before(attempt_of(each), attempt) ? further : 0;
     }
     return taken <= window ? (uint32_t)further : 0;
 }
@@ -180,18 +186,19 @@ static void question_send(struct repair *repair, struct repair_attempt *attempt)
     struct repair_member *member = &asking->members[attempt->member];
     struct repair_question *question = &attempt->question;
     const uint64_t now_ms = replica_now_ms(repair->replica);
+    question->offset = (uint32_t)attempt->parts.n;
     const uint32_t left = question->value.value_len - question->offset;
     if ((question->part_bytes_max = part_bytes(repair, attempt)) == 0) {
         return;
     }
-    repair_send(repair,
-                (struct messages_envelope){MESSAGES_VALUE_WANTED, member->id, repair->replica->run,
-                                           attempt->number, NULL},
-                repair_question_code, question);
+    repair_send(
+        repair,
+        member_request_envelope(repair->replica, &attempt->open, MESSAGES_VALUE_WANTED, member->id),
+        repair_question_code, question);
     asking->allowance_bytes -= REPAIR_QUESTION_COST_BYTES +
                                (left < question->part_bytes_max ? left : question->part_bytes_max);
     member->quiet_ticks = now_ms - member->asked_ms < SILENCE_VALID_MS ? member->quiet_ticks : 0;
-    member->asked_ms = attempt->sent_ms = now_ms;
+    member->asked_ms = now_ms;
     member->owes = true;
     attempt->asked |= bit(attempt->member);
     attempt->ticks = 0;
@@ -199,34 +206,26 @@ static void question_send(struct repair *repair, struct repair_attempt *attempt)
 }
 
 /* Stores a received part, and after the last part gives the value to the engine. Returns false if
- * the part or the value is unusable; the attempt then starts again at offset 0. */
+ * the part or the value is unusable. */
 static bool part_take(struct repair *repair, struct repair_attempt *attempt,
                       const struct repair_answer *answer)
 {
-    struct repair_question *question = &attempt->question;
-    const uint32_t value_len = question->value.value_len;
-    const void *value = answer->part;
-    question->offset = 0;
-    if (answer->part_bytes > value_len - answer->offset ||
-        (answer->part_bytes == 0 && value_len > 0)) {
+    struct member_parts *parts = &attempt->parts;
+    if (!member_request_part_add(repair->replica, parts, answer->part, answer->part_bytes,
+                                 &repair->asking.window,
+                                 replica_now_ms(repair->replica) - attempt->open.sent_ms)) {
         return false;
     }
-    if (answer->part_bytes < value_len) {
-        if (attempt->parts == NULL && (attempt->parts = malloc(value_len)) == NULL) {
-            return false;
-        }
-        memcpy(attempt->parts + answer->offset, answer->part, answer->part_bytes);
-        value = attempt->parts;
-    }
-    if (answer->offset + answer->part_bytes < value_len) {
-        question->offset = answer->offset + answer->part_bytes;
+    if (parts->n < parts->total) {
         attempt->stalled_ticks = 0;
         attempt->state = ATTEMPT_DUE;
         return true;
     }
-    if (tiers_repair_put(repair->replica->tiers, &question->value, value, value_len) != 0) {
+    if (tiers_repair_put(repair->replica->tiers, &attempt->question.value, parts->bytes,
+                         parts->n) != 0) {
         return false;
     }
+    member_request_parts_clear(parts);
     repair->asking.n_received++;
     attempt->state = ATTEMPT_OVER;
     return true;
@@ -237,23 +236,17 @@ static bool part_take(struct repair *repair, struct repair_attempt *attempt,
 static void answer_take(struct repair *repair, struct repair_attempt *attempt, unsigned member,
                         const struct repair_answer *answer)
 {
-    const uint64_t now_ms = replica_now_ms(repair->replica);
     bool refuses = answer->verdict != REPAIR_LATER;
     if (answer->verdict == REPAIR_PART) {
-        if (answer->offset != attempt->question.offset) {
+        if (answer->offset != attempt->parts.n) {
             return; /* Another member has already delivered this part */
-        }
-        if (answer->offset > 0) {
-            /* Measure the network's speed only with the later parts, because the time of the first
-             * part includes the member's disk read. */
-            window_arrived(&repair->asking.window, answer->part_bytes, now_ms - attempt->sent_ms,
-                           now_ms);
         }
         attempt->member = member;
         if (part_take(repair, attempt, answer)) {
-            repair->asking.members[member].answered_ms = now_ms;
+            repair->asking.members[member].answered_ms = replica_now_ms(repair->replica);
             return;
         }
+        member_request_parts_clear(&attempt->parts);
     } else if (answer->verdict == REPAIR_OTHER) {
         /* In the first round, a member that lags behind does not count as refusing. It gets some
          * time to apply the wanted version. */
@@ -268,13 +261,13 @@ static void answer_take(struct repair *repair, struct repair_attempt *attempt, u
     }
 }
 
-void repair_ask_receive(struct repair *repair, raft_id from, uint64_t number,
+void repair_ask_receive(struct repair *repair, const struct messages_frame *frame,
                         const struct repair_answer *answer)
 {
     struct repair_asking *asking = &repair->asking;
     unsigned member = 0;
     while (member < REPAIR_MEMBERS_MAX &&
-           ((asking->others & bit(member)) == 0 || asking->members[member].id != from)) {
+           ((asking->others & bit(member)) == 0 || asking->members[member].id != frame->from)) {
         member++;
     }
     if (member == REPAIR_MEMBERS_MAX) {
@@ -282,24 +275,29 @@ void repair_ask_receive(struct repair *repair, raft_id from, uint64_t number,
     }
     asking->members[member].owes = false;
     asking->members[member].quiet_ticks = 0;
-    for (struct repair_attempt *each = asking->attempts; each != NULL; each = each->next) {
-        if (each->number == number && each->state <= ATTEMPT_ASKED) {
-            answer_take(repair, each, member, answer);
-        }
+    struct member_request *open = member_request_find(repair->replica, &asking->attempts, frame);
+    if (open != NULL && attempt_of(open)->state <= ATTEMPT_ASKED) {
+        answer_take(repair, attempt_of(open), member, answer);
     }
 }
 
-/* Checks the timeouts of an attempt that waits for an answer. Moves on to the next member or round,
- * or stops asking. */
-static void attempt_tick(struct repair *repair, struct repair_attempt *attempt)
+/* Checks the timeouts of an attempt, if it waits for an answer. Moves on to the next member or
+ * round, or stops asking. */
+static void attempt_tick(struct replica *replica, struct member_request *open)
 {
+    struct repair *repair = replica->repair;
     struct repair_asking *asking = &repair->asking;
+    struct repair_attempt *attempt = attempt_of(open);
+    attempt->is_awaited = tiers_repair_is_awaited(replica->tiers, &attempt->question.value);
+    if (attempt->state != ATTEMPT_ASKED) {
+        return;
+    }
     const uint64_t left = asking->others & ~attempt->refused;
     attempt->stalled_ticks++;
     if (++attempt->ticks < SLOW_TICKS) {
         return;
     }
-    const unsigned silences = attempt->question.value.is_retry || attempt->question.offset > 0
+    const unsigned silences = attempt->question.value.is_retry || attempt->parts.n > 0
                                   ? STALLED_SILENCES
                                   : STALLED_SILENCES_FIRST;
     const bool has_asked_all = (left & ~attempt->asked) == 0;
@@ -366,64 +364,67 @@ static bool attempt_run(struct repair *repair, struct repair_attempt *attempt)
 
 /* ---- Starting, parking and ending attempts ---- */
 
-/* Removes an attempt from the active list. Frees it if it is over, and otherwise parks it. */
-static void attempt_leave(struct repair *repair, struct repair_attempt **link)
+/* Ends a parked attempt. It is reported as failed, but if the engine sees that the key has a newer
+ * version, it does not count the value as lost. */
+static void parked_end(struct replica *replica, struct member_request *open)
 {
-    struct repair_asking *asking = &repair->asking;
-    struct repair_attempt *attempt = *link;
-    *link = attempt->next;
-    asking->n--;
+    tiers_repair_fail(replica->tiers, &attempt_of(open)->question.value);
+    member_request_close(open);
+    free(attempt_of(open));
+}
+
+/* Ends a parked attempt if this node has caught up with the member that was ahead. */
+static void parked_review(struct replica *replica, struct member_request *open)
+{
+    struct repair_asking *asking = &replica->repair->asking;
+    if (attempt_of(open)->ahead_index <= replica->driver.applied) {
+        parked_end(replica, open);
+    } else {
+        asking->parked_index = number_min(asking->parked_index, attempt_of(open)->ahead_index);
+    }
+}
+
+/* Removes an attempt from the active list. Frees it if it is over, and otherwise parks it. */
+static void attempt_leave(struct replica *replica, struct member_request *open)
+{
+    struct repair_asking *asking = &replica->repair->asking;
+    struct repair_attempt *attempt = attempt_of(open);
     asking->held_bytes -= attempt->question.value.value_len;
     asking->may_take = true;
-    repair_lookup_end(repair, &attempt->lookup);
-    free(attempt->parts);
+    repair_lookup_end(replica->repair, &attempt->lookup);
+    member_request_parts_clear(&attempt->parts);
     if (attempt->state == ATTEMPT_OVER) {
+        member_request_close(open);
         free(attempt);
         return;
     }
-    if (asking->parked == NULL || attempt->ahead_index < asking->parked_index) {
+    if (asking->parked.n == 0 || attempt->ahead_index < asking->parked_index) {
         asking->parked_index = attempt->ahead_index;
     }
-    attempt->next = asking->parked;
-    asking->parked = attempt;
+    member_request_move(open, &asking->parked);
 }
 
-/* Ends the parked attempts that waited for a log index up to applied_index. They are reported as
- * failed, but the engine sees that their keys have newer versions, and does not count the values as
- * lost. */
-static void parked_end(struct repair *repair, uint64_t applied_index)
+static void attempt_advance(struct replica *replica, struct member_request *open)
 {
-    struct repair_asking *asking = &repair->asking;
-    struct repair_attempt **link = &asking->parked;
-    asking->parked_index = UINT64_MAX;
-    for (struct repair_attempt *attempt; (attempt = *link) != NULL;) {
-        if (attempt->ahead_index <= applied_index) {
-            tiers_repair_fail(repair->replica->tiers, &attempt->question.value);
-            *link = attempt->next;
-            free(attempt);
-            continue;
-        }
-        if (attempt->ahead_index < asking->parked_index) {
-            asking->parked_index = attempt->ahead_index;
-        }
-        link = &attempt->next;
+    if (attempt_run(replica->repair, attempt_of(open))) {
+        attempt_leave(replica, open);
     }
 }
 
-/* Takes a damaged value from the engine, and adds an attempt for it at *link. Returns false if a
+/* Takes a damaged value from the engine, and begins an attempt for it. Returns false if a
  * limit is reached or no value is due. The last quarter of the limits is reserved for values that
  * readers wait for. */
-static bool attempt_begin(struct repair *repair, struct repair_attempt **link)
+static bool attempt_begin(struct repair *repair)
 {
     struct repair_asking *asking = &repair->asking;
     struct tiers_damaged value;
-    if (!asking->may_take || asking->n == ATTEMPTS_MAX ||
+    if (!asking->may_take || asking->attempts.n == ATTEMPTS_MAX ||
         asking->held_bytes >= REPAIR_HELD_BYTES_MAX || asking->allowance_bytes <= 0) {
         return false;
     }
     struct tiers *tiers = repair->replica->tiers;
-    const bool is_crowded =
-        asking->n >= ATTEMPTS_MAX / 4 * 3 || asking->held_bytes >= REPAIR_HELD_BYTES_MAX / 4 * 3;
+    const bool is_crowded = asking->attempts.n >= ATTEMPTS_MAX / 4 * 3 ||
+                            asking->held_bytes >= REPAIR_HELD_BYTES_MAX / 4 * 3;
     int error;
     if (is_crowded) {
         error = tiers_repair_take_awaited(tiers, &value);
@@ -439,12 +440,11 @@ static bool attempt_begin(struct repair *repair, struct repair_attempt **link)
         tiers_repair_postpone(tiers, &value, "free memory");
         return false;
     }
-    *attempt = (struct repair_attempt){.number = ++asking->number,
-                                       .is_awaited = tiers_repair_is_awaited(tiers, &value),
+    *attempt = (struct repair_attempt){.is_awaited = tiers_repair_is_awaited(tiers, &value),
                                        .began_index = repair->replica->driver.applied,
+                                       .parts.total = value.value_len,
                                        .question.value = value};
-    *link = attempt;
-    asking->n++;
+    member_request_open(repair->replica, &asking->attempts, &attempt->open, 0);
     asking->held_bytes += value.value_len;
     attempt_move_on(repair, attempt);
     if (attempt->state == ATTEMPT_OWN) {
@@ -452,28 +452,24 @@ static bool attempt_begin(struct repair *repair, struct repair_attempt **link)
          * for the loop. */
         asking->allowance_bytes -= REPAIR_QUESTION_COST_BYTES + value.value_len;
     }
+    attempt_advance(repair->replica, &attempt->open);
     return true;
 }
 
 void repair_ask_turn(struct repair *repair)
 {
     struct repair_asking *asking = &repair->asking;
-    if (asking->parked != NULL && asking->parked_index <= repair->replica->driver.applied) {
-        parked_end(repair, repair->replica->driver.applied);
+    if (asking->parked.n > 0 && asking->parked_index <= repair->replica->driver.applied) {
+        asking->parked_index = UINT64_MAX;
+        member_request_each(repair->replica, &asking->parked, parked_review);
     }
-    if (asking->attempts == NULL && !asking->may_take) {
+    if (asking->attempts.n == 0 && !asking->may_take) {
         return;
     }
     update_members(repair);
-    struct repair_attempt **link = &asking->attempts;
-    for (size_t n_begun = 0; *link != NULL || attempt_begin(repair, link);) {
-        const bool is_new = (*link)->number == asking->number;
-        if (attempt_run(repair, *link)) {
-            attempt_leave(repair, link);
-        } else {
-            link = &(*link)->next;
-        }
-        if (is_new && ++n_begun > ATTEMPTS_MAX) {
+    member_request_each(repair->replica, &asking->attempts, attempt_advance);
+    for (size_t n_begun = 0; attempt_begin(repair); n_begun++) {
+        if (n_begun == ATTEMPTS_MAX) {
             /* Yield, so that the loop can handle messages and timers. */
             replica_loop_wake(repair->replica);
             break;
@@ -489,18 +485,11 @@ void repair_ask_tick(struct repair *repair)
         struct repair_member *member = &asking->members[i];
         member->quiet_ticks += member->owes && member->quiet_ticks < silent_ticks(repair);
     }
-    for (struct repair_attempt *each = asking->attempts; each != NULL; each = each->next) {
-        each->is_awaited = tiers_repair_is_awaited(repair->replica->tiers, &each->question.value);
-        if (each->state == ATTEMPT_ASKED) {
-            attempt_tick(repair, each);
-        }
-    }
+    member_request_each(repair->replica, &asking->attempts, attempt_tick);
 }
 
 void repair_ask_abandon(struct repair *repair)
 {
-    while (repair->asking.attempts != NULL) {
-        attempt_leave(repair, &repair->asking.attempts);
-    }
-    parked_end(repair, UINT64_MAX);
+    member_request_each(repair->replica, &repair->asking.attempts, attempt_leave);
+    member_request_each(repair->replica, &repair->asking.parked, parked_end);
 }

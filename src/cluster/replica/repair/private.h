@@ -4,6 +4,7 @@
 #define TIERKV_CLUSTER_REPLICA_REPAIR_PRIVATE_H
 
 #include "cluster/peer/window.h"
+#include "cluster/replica/messages/member_request.h"
 #include "cluster/replica/repair/message.h"
 #include "cluster/replica/repair/repair.h"
 
@@ -42,13 +43,12 @@ struct repair_member {
 };
 
 struct repair_asking {
-    struct repair_attempt *attempts; /* List of the repairs in progress */
-    size_t n, held_bytes;
+    struct member_requests attempts; /* The repairs in progress */
+    size_t held_bytes;
     /* Repairs that wait until this node has applied more of the log. */
-    struct repair_attempt *parked;
+    struct member_requests parked;
     uint64_t parked_index; /* The lowest log index that a parked repair waits for */
     bool may_take;         /* The engine may have another damaged value to repair */
-    uint64_t number;       /* Sequence number of the last repair that was started */
     int64_t allowance_bytes;
     struct window window;
     struct repair_member members[REPAIR_MEMBERS_MAX]; /* In the order of Raft's configuration */
@@ -90,7 +90,7 @@ bool repair_lookup_run(struct repair *repair, struct repair_lookup *lookup,
 void repair_lookup_end(struct repair *repair, struct repair_lookup *lookup);
 void repair_lookups_close(struct repair *repair);
 
-void repair_ask_receive(struct repair *repair, raft_id from, uint64_t number,
+void repair_ask_receive(struct repair *repair, const struct messages_frame *frame,
                         const struct repair_answer *answer);
 void repair_ask_turn(struct repair *repair);
 void repair_ask_tick(struct repair *repair);

@@ -91,7 +91,7 @@ void repair_receive(struct replica *replica, const struct messages_frame *frame)
         }
     } else if (frame->run == replica->run &&
                coder_read(repair_answer_code, &answer, frame->payload, frame->bytes)) {
-        repair_ask_receive(repair, frame->from, frame->number, &answer);
+        repair_ask_receive(repair, frame, &answer);
     }
 }
 

@@ -17,6 +17,7 @@
 #include "cluster/replica/messages/forward/client.h"
 
 #include "base/bytes.h"
+#include "base/container.h"
 #include "cluster/replica/health/agreement.h"
 #include "cluster/replica/leadership.h"
 #include "cluster/replica/operation_return.h"
@@ -44,16 +45,26 @@
 #define MIXED_BYTES_MAX 2048
 
 struct request {
-    struct request *next;
+    struct member_request open;
     struct replica_operation *operation;
-    uint64_t number;
-    uint64_t began_ms, sent_ms;
+    uint64_t began_ms;
     /* How long this request and the messages before it would take on a slow link. */
     uint64_t travel_ms;
     bool added;           /* This node has added a request id as the command's first operation */
     bool may_be_in_log;   /* An earlier attempt may be in the leader's log */
     bool is_unrepeatable; /* A write without an id: it must not reach the log twice */
 };
+
+static struct request *request_of(struct member_request *open)
+{
+    return container_of(open, struct request, open);
+}
+
+/* Returns the first request of the list, or NULL if it is empty. */
+static struct request *first_of(const struct member_requests *list)
+{
+    return list->n > 0 ? request_of(TAILQ_FIRST(&list->queue)) : NULL;
+}
 
 /* Whether the operation needs a log entry: it is a write, and not a dry run. */
 static bool is_proposed(const struct replica_operation *operation)
@@ -78,45 +89,14 @@ static bool is_late(const struct replica *replica, const struct request *request
                wait_ms(request, request->began_ms);
 }
 
-static void requests_open(struct forward_request_list *requests)
-{
-    requests->first = NULL;
-    requests->end = &requests->first;
-}
-
-static void request_append(struct forward_request_list *requests, struct request *request)
-{
-    request->next = NULL;
-    *requests->end = request;
-    requests->end = &request->next;
-}
-
 /* Queues a request for sending. Reads and lease renewals go before writes, which may be large. */
-static void request_wait(struct forward_request_list *waiting, struct request *request)
+static void request_wait(struct forward_client *client, struct request *request)
 {
-    if (request->operation->type == REPLICA_WRITE || waiting->first == NULL) {
-        request_append(waiting, request);
-        return;
+    if (request->operation->type == REPLICA_WRITE) {
+        member_request_move(&request->open, &client->waiting);
+    } else {
+        member_request_move_first(&request->open, &client->waiting);
     }
-    request->next = waiting->first;
-    waiting->first = request;
-}
-
-static struct request *request_remove(struct forward_request_list *requests, struct request **link)
-{
-    struct request *request = *link;
-    *link = request->next;
-    if (*link == NULL) {
-        requests->end = link;
-    }
-    return request;
-}
-
-void forward_client_open(struct replica *replica)
-{
-    requests_open(&replica->client->waiting);
-    requests_open(&replica->client->sent);
-    requests_open(&replica->client->answered);
 }
 
 void forward_client_close(struct replica *replica)
@@ -129,6 +109,7 @@ void forward_client_close(struct replica *replica)
 static void request_return(struct replica *replica, struct request *request, int status)
 {
     struct replica_operation *operation = request->operation;
+    member_request_close(&request->open);
     free(request);
     queue_leave(&replica->queue, operation, OPERATION_FORWARDED);
     if (status != REPLICA_OVER_QUOTA) {
@@ -145,7 +126,8 @@ static bool request_id_add(struct replica *replica, struct request *request)
 {
     struct replica_operation *operation = request->operation;
     unsigned char id[COMMAND_REQUEST_BYTES];
-    bytes_little_endian_put(id, replica->run + request->number * UINT64_C(0x9e3779b97f4a7c15), 8);
+    bytes_little_endian_put(id, replica->run + request->open.number * UINT64_C(0x9e3779b97f4a7c15),
+                            8);
     bytes_little_endian_put(id + 8, replica->run, 8);
     size_t bytes;
     void *command = command_with_request(operation->command, operation->command_bytes, id, &bytes);
@@ -176,19 +158,21 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
         return false;
     }
     request->operation = operation;
-    request->number = ++client->number;
+    /* A former leader may still respond, so any member may. */
+    member_request_open(replica, &client->waiting, &request->open, 0);
     request->began_ms = replica_now_ms(replica);
     request->may_be_in_log = write && open;
     /* Add a request id, unless the write waits for a lock. Such a write is proposed several times,
      * and with an id each attempt would get the first result, "the lock is held". */
     if (write && operation->wait_ms == 0 && command_takes_request(operation->command) &&
         !request_id_add(replica, request)) {
+        member_request_close(&request->open);
         free(request);
         return false;
     }
     request->is_unrepeatable = write && !command_has_request(operation->command);
     queue_enter(&replica->queue, operation, OPERATION_FORWARDED);
-    request_wait(&client->waiting, request);
+    request_wait(client, request);
     return true;
 }
 
@@ -204,7 +188,7 @@ static void request_repeat(struct replica *replica, struct request *request)
     } else if (late) {
         request_return(replica, request, REPLICA_NO_LEADER);
     } else {
-        request_wait(&replica->client->waiting, request);
+        request_wait(replica->client, request);
     }
 }
 
@@ -214,38 +198,30 @@ static bool is_under_way(struct replica *replica, const struct request *request)
 {
     return request->operation->type == REPLICA_WRITE &&
            !is_late(replica, request, request->travel_ms) &&
-           wire_is_unbroken(replica->wire, replica->client->leader, request->sent_ms);
+           wire_is_unbroken(replica->wire, replica->client->leader, request->open.sent_ms);
 }
 
-/* Repeats requests without a response: all of them, or those that are due. */
-static void sent_repeat(struct replica *replica, bool all)
+/* Repeats a request that was sent, but has no usable response. */
+static void sent_repeat(struct replica *replica, struct member_request *open)
 {
-    struct forward_request_list *sent = &replica->client->sent;
-    struct request **link = &sent->first;
-    uint64_t retry_ms = replica->options.election_timeout_ms;
-    while (*link != NULL) {
-        struct request *request = *link;
-        if (!all && (replica_now_ms(replica) - request->sent_ms <
-                         retry_ms + wait_ms(request, request->sent_ms) ||
-                     is_under_way(replica, request))) {
-            link = &request->next;
-            continue;
-        }
-        request_remove(sent, link);
-        request->may_be_in_log = is_proposed(request->operation);
-        request_repeat(replica, request);
+    struct request *request = request_of(open);
+    request->may_be_in_log = is_proposed(request->operation);
+    request_repeat(replica, request);
+}
+
+static void sent_repeat_if_due(struct replica *replica, struct member_request *open)
+{
+    const struct request *request = request_of(open);
+    const uint64_t retry_ms =
+        replica->options.election_timeout_ms + wait_ms(request, open->sent_ms);
+    if (replica_now_ms(replica) - open->sent_ms >= retry_ms && !is_under_way(replica, request)) {
+        sent_repeat(replica, open);
     }
 }
 
-static void waiting_expire(struct replica *replica)
+static void waiting_expire(struct replica *replica, struct member_request *open)
 {
-    struct forward_request_list waiting = replica->client->waiting;
-    requests_open(&replica->client->waiting);
-    while (waiting.first != NULL) {
-        struct request *request = waiting.first;
-        waiting.first = request->next;
-        request_repeat(replica, request);
-    }
+    request_repeat(replica, request_of(open));
 }
 
 static bool batch_takes(const struct forward_client *client, const struct request *request)
@@ -253,7 +229,7 @@ static bool batch_takes(const struct forward_client *client, const struct reques
     const struct replica_operation *operation = request->operation;
     return !messages_batch_is_full(&client->batch) &&
            (operation->type != REPLICA_WRITE ||
-            client->waiting.first->operation->type == REPLICA_WRITE ||
+            first_of(&client->waiting)->operation->type == REPLICA_WRITE ||
             client->batch.bytes + operation->command_bytes <= MIXED_BYTES_MAX);
 }
 
@@ -263,17 +239,19 @@ static bool requests_send(struct replica *replica)
 {
     struct forward_client *client = replica->client;
     uint64_t now = replica_now_ms(replica);
-    const struct request *last = NULL;
+    struct member_request *open;
     messages_batch_begin(&client->batch, MESSAGES_REQUESTS, replica->run);
-    for (const struct request *request = client->waiting.first;
-         request != NULL && batch_takes(client, request) &&
-         forward_request_encode(&client->batch, request->number, request->operation,
-                                wait_ms(request, now));
-         request = request->next) {
-        last = request;
+    TAILQ_FOREACH (open, &client->waiting.queue, link) {
+        const struct request *request = request_of(open);
+        if (!batch_takes(client, request) ||
+            !forward_request_encode(&client->batch, open->number, request->operation,
+                                    wait_ms(request, now))) {
+            break;
+        }
     }
+    const size_t n = client->batch.n;
     const bool leads = client->leader == replica->identity.raft_id;
-    if (last == NULL ||
+    if (n == 0 ||
         (!leads && !messages_batch_send(&client->batch, &replica->driver, client->leader))) {
         return false;
     }
@@ -281,14 +259,13 @@ static bool requests_send(struct replica *replica)
     if (!leads) {
         peer = driver_peer(&replica->driver, client->leader);
     }
-    struct request *request;
-    do {
-        assert(client->waiting.first != NULL);
-        request = request_remove(&client->waiting, &client->waiting.first);
-        request->sent_ms = now;
+    for (size_t i = 0; i < n; i++) {
+        struct request *request = first_of(&client->waiting);
+        assert(request != NULL);
+        request->open.sent_ms = now;
         request->travel_ms = peer != NULL ? peer->queued_bytes / NARROW_BYTES_PER_MS : 0;
-        request_append(&client->sent, request);
-    } while (request != last);
+        member_request_move(&request->open, &client->sent);
+    }
     return true;
 }
 
@@ -297,10 +274,9 @@ static bool requests_send(struct replica *replica)
  * indexes are committed, so that wait is short. */
 static void answered_return(struct replica *replica)
 {
-    struct forward_request_list *answered = &replica->client->answered;
-    while (answered->first != NULL &&
-           answered->first->operation->index <= replica->driver.applied) {
-        struct request *request = request_remove(answered, &answered->first);
+    struct request *request;
+    while ((request = first_of(&replica->client->answered)) != NULL &&
+           request->operation->index <= replica->driver.applied) {
         struct replica_operation *operation = request->operation;
         if (operation->type != REPLICA_READ_INDEX || operation->status != 0 ||
             agreement_allows_read(replica, operation->index, operation->present)) {
@@ -319,24 +295,24 @@ bool forward_client_turn(struct replica *replica)
 {
     struct forward_client *client = replica->client;
     answered_return(replica);
-    if (client->waiting.first == NULL && client->sent.first == NULL) {
+    if (client->waiting.n == 0 && client->sent.n == 0) {
         return false;
     }
     raft_id leader = leadership_leader(replica);
     uint64_t now = replica_now_ms(replica);
     if (leader != client->leader || replica->driver.raft.current_term != client->term) {
-        sent_repeat(replica, true);
+        member_request_each(replica, &client->sent, sent_repeat);
         client->leader = leader;
         client->term = replica->driver.raft.current_term;
         client->again_ms = 0;
-        waiting_expire(replica);
+        member_request_each(replica, &client->waiting, waiting_expire);
     }
     if (now - client->looked_ms >= AGAIN_MS) {
         client->looked_ms = now;
-        sent_repeat(replica, false);
-        waiting_expire(replica);
+        member_request_each(replica, &client->sent, sent_repeat_if_due);
+        member_request_each(replica, &client->waiting, waiting_expire);
     }
-    while (leader != 0 && now >= client->again_ms && client->waiting.first != NULL) {
+    while (leader != 0 && now >= client->again_ms && client->waiting.n > 0) {
         if (!requests_send(replica)) {
             client->again_ms = now + AGAIN_MS;
         } else if (leader == replica->identity.raft_id) {
@@ -348,8 +324,7 @@ bool forward_client_turn(struct replica *replica)
 
 bool forward_client_is_idle(const struct forward_client *client)
 {
-    return client->waiting.first == NULL && client->sent.first == NULL &&
-           client->answered.first == NULL;
+    return client->waiting.n == 0 && client->sent.n == 0 && client->answered.n == 0;
 }
 
 /* ---- Handling the leader's responses ---- */
@@ -402,39 +377,30 @@ static bool request_id_refused(struct replica *replica, struct request *request)
 void forward_client_receive(struct replica *replica, const struct messages_frame *frame)
 {
     struct forward_client *client = replica->client;
-    struct request **link = &client->sent.first;
-    while (*link != NULL && (*link)->number != frame->number) {
-        link = &(*link)->next;
-    }
-    if (*link == NULL || frame->run != replica->run) {
-        /* Ignore a second response to a repeated request, or a response to a request from before
-         * this node's last start. */
+    struct member_request *open = member_request_find(replica, &client->sent, frame);
+    if (open == NULL) {
         return;
     }
-    struct request *request = request_remove(&client->sent, link);
+    struct request *request = request_of(open);
     if (!forward_response_decode(frame->payload, frame->bytes, request->added,
                                  request->operation)) {
-        request->may_be_in_log = is_proposed(request->operation);
-        request_repeat(replica, request);
-        return;
-    }
-    if (request->operation->index == 0) {
+        sent_repeat(replica, open);
+    } else if (request->operation->index == 0) {
         request_refused(replica, request);
     } else if (request->operation->type == REPLICA_LEASE_RENEW ||
                request->operation->type == REPLICA_LEASE_GET) {
         request_return(replica, request, request->operation->status);
     } else if (!request_id_refused(replica, request)) {
-        request_append(&client->answered, request);
+        member_request_move(open, &client->answered);
     }
 }
 
 void forward_client_abandon(struct replica *replica, int status)
 {
     struct forward_client *client = replica->client;
-    struct forward_request_list *all[] = {&client->waiting, &client->sent, &client->answered};
+    const struct member_requests *all[] = {&client->waiting, &client->sent, &client->answered};
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
-        while (all[i]->first != NULL) {
-            struct request *request = request_remove(all[i], &all[i]->first);
+        for (struct request *request; (request = first_of(all[i])) != NULL;) {
             bool open = is_proposed(request->operation) && (request->may_be_in_log || i > 0);
             request_return(replica, request, open ? REPLICA_UNKNOWN : status);
         }

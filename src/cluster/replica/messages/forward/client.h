@@ -3,31 +3,23 @@
 #ifndef TIERKV_CLUSTER_REPLICA_MESSAGES_FORWARD_CLIENT_H
 #define TIERKV_CLUSTER_REPLICA_MESSAGES_FORWARD_CLIENT_H
 
-#include "cluster/replica/messages/transport.h"
+#include "cluster/replica/messages/member_request.h"
 
 struct replica;
 struct replica_operation;
-struct request;
 
-struct forward_request_list {
-    struct request *first, **end;
-};
-
-/* The requests that this node is forwarding. Only client.c writes the fields. */
+/* The requests that this node is forwarding. Starts zeroed. Only client.c writes the fields. */
 struct forward_client {
-    struct forward_request_list waiting; /* Requests that are yet to be sent */
-    struct forward_request_list sent;    /* Requests without a response, oldest first */
-    struct forward_request_list
-        answered;    /* Answered requests whose log index is not applied here yet */
-    uint64_t number; /* The sequence number of the latest request */
-    raft_id leader;  /* The leader that was last asked; `term` is its term */
+    struct member_requests waiting;  /* Requests that are yet to be sent */
+    struct member_requests sent;     /* Requests without a response, oldest first */
+    struct member_requests answered; /* Answered requests whose log index is not applied here yet */
+    raft_id leader;                  /* The leader that was last asked; `term` is its term */
     raft_term term;
     uint64_t again_ms;  /* When to ask again after the leader could not answer */
     uint64_t looked_ms; /* When the requests were last checked for timeouts */
     struct messages_batch batch;
 };
 
-void forward_client_open(struct replica *replica);
 void forward_client_close(struct replica *replica);
 /* Takes over an operation that has failed on this node with `status`, to forward it to the leader.
  * Returns false if it cannot be forwarded; `status` is then final. */
