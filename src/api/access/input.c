@@ -4,22 +4,11 @@
 
 #include "base/utf8.h"
 #include "document/json/tree.h"
+#include "front/http/endpoint.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 
 #define BODY_BYTES_MAX (1u << 20)
-
-bool input_refuse(h2o_req_t *req, struct loop *loop, const char *format, ...)
-{
-    char message[256];
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(message, sizeof(message), format, arguments);
-    va_end(arguments);
-    respond_error(req, loop, 400, "invalid_body", message, RESPOND_OUTCOME_NOT_APPLIED);
-    return false;
-}
 
 bool input_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t length,
                      struct input_path *ret_path)
@@ -28,19 +17,15 @@ bool input_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t
     for (size_t at = 0; at < length;) {
         const char *next = memchr(path + at, '/', length - at);
         const size_t n = (next != NULL ? (size_t)(next - path) : length) - at;
-        char *part = h2o_mem_alloc_pool(&req->pool, n + 1);
-        const long decoded = uri_decode(path + at, n, part);
-        if (ret_path->n == INPUT_PARTS_MAX || decoded < 0 ||
-            !grants_name_valid(part, (size_t)decoded)) {
-            respond_error(
-                req, loop, 400, "invalid_name",
+        const h2o_iovec_t part = endpoint_path_decode(req, path + at, n);
+        if (ret_path->n == INPUT_PARTS_MAX || part.base == NULL ||
+            !grants_name_valid(part.base, part.len)) {
+            return endpoint_refuse(
+                req, loop, 400, "invalid_name", "%s",
                 "a name has 1 to 128 bytes of UTF-8 without control characters; write a / "
-                "in it as %2F",
-                RESPOND_OUTCOME_NOT_APPLIED);
-            return false;
+                "in it as %2F");
         }
-        part[decoded] = '\0';
-        ret_path->parts[ret_path->n++] = part;
+        ret_path->parts[ret_path->n++] = part.base;
         at += n + 1;
     }
     return true;

@@ -5,6 +5,7 @@
 #define TIERKV_API_ACCESS_INPUT_H
 
 #include "front/http/authenticate.h"
+#include "front/http/endpoint.h"
 #include "front/http/fields.h"
 #include "front/http/respond.h"
 #include "security/password.h"
@@ -34,8 +35,7 @@ static_assert(PASSWORD_BYTES_MAX == 1024, "the message names the limit");
 typedef json_t *input_loader(const char *text, size_t n, size_t flags, json_error_t *ret_error);
 json_t *input_tree(h2o_req_t *req, struct loop *loop, struct body_slice text, input_loader *load);
 /* Answers 400 "invalid_body", and returns false. */
-bool input_refuse(h2o_req_t *req, struct loop *loop, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+#define input_refuse(req, loop, ...) endpoint_refuse(req, loop, 400, "invalid_body", __VA_ARGS__)
 
 /* Releases `json` when the request ends, and returns it. */
 json_t *input_keep(h2o_req_t *req, json_t *json);

@@ -6,21 +6,21 @@
 
 #include <string.h>
 
-/* Returns the JSON of the built-in role root, which exists even if nobody has added it. */
-static json_t *root_write(void)
+/* The built-in role root exists even if nobody has added it. */
+static const struct grants_role root = {.item.name = (char[]){GRANTS_ROOT}};
+
+static json_t *role_write(const struct grants *grants, const struct grants_role *role)
 {
-    return json_pack("{ss s[s] s[]}", "name", GRANTS_ROOT, "allow",
-                     grants_right_name(GRANTS_RIGHT_ADMIN), "grants");
+    return issuers_add_trusts(grants, role_json_write(role));
 }
 
 void access_roles_endpoint(h2o_req_t *req, struct loop *loop)
 {
     const struct grants *grants = loop_grants(loop);
-    json_t *roles = json_pack("[o]", issuers_add_trusts(grants, root_write()));
+    json_t *roles = json_pack("[o]", role_write(grants, &root));
     for (size_t i = 0; i < grants->roles.n; i++) {
         if (strcmp(grants->roles.items[i]->name, GRANTS_ROOT) != 0) {
-            json_array_append_new(
-                roles, issuers_add_trusts(grants, role_json_write(grants_role_at(grants, i))));
+            json_array_append_new(roles, role_write(grants, grants_role_at(grants, i)));
         }
     }
     respond_object(req, loop, json_pack("{so}", "roles", roles), JSON_COMPACT);
@@ -34,13 +34,12 @@ void access_role_get_endpoint(h2o_req_t *req, struct loop *loop, const char *pat
     }
     const char *name = form.parts[0];
     const struct grants *grants = loop_grants(loop);
-    const struct grants_role *role = grants_role(grants, name);
-    if (strcmp(name, GRANTS_ROOT) == 0) {
-        respond_object(req, loop, issuers_add_trusts(grants, root_write()), JSON_COMPACT);
-    } else if (role == NULL) {
+    const struct grants_role *role =
+        strcmp(name, GRANTS_ROOT) == 0 ? &root : grants_role(grants, name);
+    if (role == NULL) {
         access_refuse(req, loop, GRANTS_NO_ROLE);
     } else {
-        respond_object(req, loop, issuers_add_trusts(grants, role_json_write(role)), JSON_COMPACT);
+        respond_object(req, loop, role_write(grants, role), JSON_COMPACT);
     }
 }
 

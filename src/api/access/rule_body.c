@@ -4,6 +4,7 @@
 #include "api/access/input.h"
 #include "document/json/exact.h"
 #include "document/schema/schema_source.h"
+#include "front/http/endpoint.h"
 #include "state/rules/change.h"
 
 #include <stdlib.h>
@@ -73,10 +74,8 @@ static bool schema_read(h2o_req_t *req, struct loop *loop, const struct body_mem
     const h2o_iovec_t copy = h2o_strdup(&req->pool, text, SIZE_MAX);
     free(text);
     if (copy.len > RULE_BYTES_MAX) {
-        respond_error(req, loop, 413, "body_too_large",
-                      "a schema may have 64 KiB without its white space and annotations",
-                      RESPOND_OUTCOME_NOT_APPLIED);
-        return false;
+        return endpoint_refuse(req, loop, 413, "body_too_large",
+                               "a schema may have 64 KiB without its white space and annotations");
     }
     rule->schema = copy.base;
     return true;

@@ -11,8 +11,10 @@
 #include "api/access/rule_body.h"
 #include "base/cluster_version_table.h"
 #include "base/text.h"
+#include "document/json/writer.h"
 #include "document/schema/secrecy.h"
 #include "front/http/call_error.h"
+#include "front/http/endpoint.h"
 #include "front/http/parameters.h"
 #include "front/loop/runner.h"
 #include "front/rules/rule_rate.h"
@@ -33,8 +35,7 @@ static const struct grants_scope whole_cluster = {.shape = GRANTS_SCOPE_CLUSTER}
 /* The usual text of RULES_OF_ADMIN advises another name, which does not help a DELETE. */
 static const char *refusal_text(const h2o_req_t *req, enum rules_refusal refusal)
 {
-    if (refusal == RULES_OF_ADMIN &&
-        h2o_memis(req->method.base, req->method.len, H2O_STRLIT("DELETE"))) {
+    if (refusal == RULES_OF_ADMIN && endpoint_method_is(req, "DELETE")) {
         return "the rule is an administrator's: only an administrator can remove it";
     }
     return rules_refusal_text(refusal);
@@ -64,15 +65,13 @@ static void refuse(h2o_req_t *req, struct loop *loop, enum rules_refusal refusal
 static bool name_read(h2o_req_t *req, struct loop *loop, h2o_iovec_t path,
                       char ret_name[static RULE_NAME_BYTES_MAX + 1])
 {
-    char *decoded = h2o_mem_alloc_pool(&req->pool, path.len + 1);
-    const long n = uri_decode(path.base, path.len, decoded);
-    if (n < 0 || !rule_name_is_valid(decoded, (size_t)n)) {
-        respond_error(req, loop, 400, "invalid_name",
-                      "a rule's name has 1 to 255 bytes of UTF-8 without control characters",
-                      RESPOND_OUTCOME_NOT_APPLIED);
-        return false;
+    const h2o_iovec_t name = endpoint_path_decode(req, path.base, path.len);
+    if (name.base == NULL || !rule_name_is_valid(name.base, name.len)) {
+        return endpoint_refuse(
+            req, loop, 400, "invalid_name",
+            "a rule's name has 1 to 255 bytes of UTF-8 without control characters");
     }
-    *(char *)mempcpy(ret_name, decoded, (size_t)n) = '\0';
+    memcpy(ret_name, name.base, name.len + 1);
     return true;
 }
 
@@ -139,10 +138,8 @@ static void rule_write(struct text *text, const struct rule *rule,
                        const struct replica_quotas *quotas, bool with_schema)
 {
     json_t *object = rule_json(rule);
-    const int error =
-        json_object_set_new(object, "version", json_integer((json_int_t)rule->version));
     char *fields = NULL;
-    if (error == 0) {
+    if (json_object_set_new(object, "version", json_integer((json_int_t)rule->version)) == 0) {
         fields = json_dumps(object, JSON_COMPACT);
     }
     json_decref(object);
@@ -150,14 +147,13 @@ static void rule_write(struct text *text, const struct rule *rule,
         text->failed = true;
         return;
     }
-    text_add(text, fields, strlen(fields) - 1);
+    json_put_raw(text, NULL, fields, strlen(fields) - 1);
     free(fields);
     usage_write(text, rule, quotas);
     if (rule->schema != NULL && !with_schema) {
         text_add_string(text, ",\"has_schema\":true");
     } else if (rule->schema != NULL) {
-        text_add_string(text, ",\"schema\":");
-        text_add_string(text, rule->schema);
+        json_put_raw(text, "schema", rule->schema, strlen(rule->schema));
     }
     text_add_string(text, "}");
 }
@@ -177,28 +173,20 @@ void rules_endpoint(h2o_req_t *req, struct loop *loop)
 {
     static const struct parameter known[] = {{"schemas", PARAMETER_FLAG, 0, 0, 0, NULL}};
     static const struct parameter_list parameters = {"schemas", known, 1};
-    char error_text[URI_ERROR_BYTES];
     bool with_schemas = true;
-    if (req->query_at != SIZE_MAX &&
-        !parameters_parse(&parameters, req->path.base + req->query_at + 1,
-                          req->path.len - req->query_at - 1, &with_schemas, sizeof(with_schemas),
-                          NULL, error_text)) {
-        respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NOT_APPLIED);
+    if (!endpoint_query_read(req, loop, &parameters, &with_schemas, sizeof(with_schemas), NULL)) {
         return;
     }
     const struct rules *rules = loop_rules(loop);
     struct text text = {0};
-    char head[NUMBER_TEXT_BYTES];
-    const char *separator = "";
     struct replica_quotas quotas;
     replica_quotas(loop->server->options.replica, &quotas);
-    snprintf(head, sizeof(head), "{\"version\":%" PRIu64 ",\"rules\":[", rules->version);
-    text_add_string(&text, head);
+    json_object_begin(&text, NULL);
+    json_put_u64(&text, "version", rules->version);
+    json_array_begin(&text, "rules");
     for (size_t i = 0; i < rules->n; i++) {
         if (is_visible(req, loop, rules->items[i])) {
-            text_add_string(&text, separator);
             rule_write(&text, rules->items[i], &quotas, with_schemas);
-            separator = ",";
         }
     }
     rules_release(quotas.rules);
@@ -352,10 +340,8 @@ static bool rate_allows(struct changing *changing)
     char *text = h2o_mem_alloc_pool(&req->pool, NUMBER_TEXT_BYTES);
     const int n = snprintf(text, NUMBER_TEXT_BYTES, "%u", wait_s);
     respond_header(req, &H2O_TOKEN_RETRY_AFTER->buf, text, (size_t)n);
-    respond_error(req, loop, 429, "quota_exceeded",
-                  "the team has reached its rate limit for changes of rules",
-                  RESPOND_OUTCOME_NOT_APPLIED);
-    return false;
+    return endpoint_refuse(req, loop, 429, "quota_exceeded",
+                           "the team has reached its rate limit for changes of rules");
 }
 
 /* Allocates the state for a change, adds the request's conditions, and checks the caller's right
@@ -363,16 +349,16 @@ static bool rate_allows(struct changing *changing)
 static struct changing *changing_new(const struct write_request *write,
                                      const struct rules_change *change)
 {
-    struct request *request = request_new(write->req, write->loop);
-    if (request == NULL) {
+    struct changing *changing =
+        endpoint_runner_new(write->req, write->loop, RUNNER_OWNER_BYTES(changing), changed);
+    if (changing == NULL) {
         return NULL;
     }
-    struct changing *changing = request_runner_new(request, RUNNER_OWNER_BYTES(changing), changed);
     changing->change = *change;
     changing->change.match = condition_of(&write->match);
     changing->change.none_match = condition_of(&write->none_match);
     changing->is_dry = write->query.dry_run;
-    request->runner = &changing->runner;
+    changing->runner.request->runner = &changing->runner;
     return team_find(changing) && rate_allows(changing) ? changing : NULL;
 }
 

@@ -4,6 +4,7 @@
 #include "api/access/sign_in.h"
 #include "api/access/submit.h"
 #include "base/clock.h"
+#include "front/http/endpoint.h"
 #include "front/loop/credentials.h"
 #include "front/loop/newcomer.h"
 #include "front/loop/passwords.h"
@@ -78,9 +79,8 @@ void access_login_endpoint(const struct write_request *write)
     if (body == NULL) {
         return;
     }
-    const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
     const h2o_iovec_t header =
-        at != -1 && body->object.n == 0 ? req->headers.entries[at].value : (h2o_iovec_t){0};
+        body->object.n == 0 ? parts_header(req, "authorization") : (h2o_iovec_t){0};
     const h2o_iovec_t token = credentials_bearer_read(header);
     if (newcomer_is(loop)) {
         respond_unavailable(req, loop, "no_leader", NEWCOMER_TEXT, RESPOND_OUTCOME_NOT_APPLIED);
@@ -110,9 +110,7 @@ void access_logout_endpoint(const struct write_request *write)
     if (input_body(req, loop, (const struct body_field[]){{0}}, NULL) == NULL) {
         return;
     }
-    const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
-    const h2o_iovec_t token =
-        credentials_bearer_read(at != -1 ? req->headers.entries[at].value : (h2o_iovec_t){0});
+    const h2o_iovec_t token = credentials_bearer_read(parts_header(req, "authorization"));
     if (!token_is_login(token.base, token.len)) {
         respond_error(req, loop, 400, "no_session",
                       "only a session token can sign out. Send it as Authorization: Bearer TOKEN, "
@@ -131,10 +129,7 @@ void access_logout_endpoint(const struct write_request *write)
     if (identity.kind == GRANTS_IDENTITY_WRONG) {
         login_answer(req, loop, NULL, 0);
     } else if (!grants_identity_holds(grants, &identity)) {
-        respond_object(req, loop,
-                       json_pack("{sI sb}", "version", (json_int_t)grants->version, "enabled",
-                                 grants->enabled),
-                       JSON_COMPACT);
+        access_auth_get_endpoint(req, loop);
     } else {
         const char *name = h2o_strdup(&req->pool, identity.name, SIZE_MAX).base;
         const struct grants_change change = {
@@ -176,12 +171,8 @@ void access_whoami_endpoint(h2o_req_t *req, struct loop *loop)
     const struct grants_identity *identity = &caller_of(req)->identity;
     const struct grants *grants = loop_grants(loop);
     const struct grants_user *user = grants_identity_user(grants, identity);
-    json_t *roles;
-    if (grants_identity_is_founder(grants, identity)) {
-        roles = json_pack("[s]", GRANTS_ROOT);
-    } else {
-        roles = json_array();
-    }
+    json_t *roles =
+        json_pack("[s*]", grants_identity_is_founder(grants, identity) ? GRANTS_ROOT : NULL);
     for (size_t i = 0; user != NULL && i < user->n_roles; i++) {
         json_array_append_new(roles, json_string(user->roles[i]));
     }

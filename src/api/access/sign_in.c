@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "front/http/call_error.h"
+#include "front/http/endpoint.h"
 #include "front/loop/id_tokens.h"
 #include "front/loop/runner.h"
 #include "runtime/metrics.h"
@@ -360,13 +361,8 @@ void access_login_get_endpoint(h2o_req_t *req, struct loop *loop)
     static const struct parameter parameters[] = {
         {.name = "issuer", .kind = PARAMETER_TEXT, .min = 1, .max = ISSUER_NAME_BYTES_MAX}};
     static const struct parameter_list list = {"issuer", parameters, 1};
-    const size_t at = req->query_at != SIZE_MAX ? req->query_at + 1 : req->path.len;
     struct parameter_text name = {0};
-    char error_text[URI_ERROR_BYTES];
-    if (!parameters_parse_texts(&list, req->path.base + at, req->path.len - at,
-                                h2o_mem_alloc_pool(&req->pool, req->path.len), &name, sizeof(name),
-                                NULL, error_text)) {
-        respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NOT_APPLIED);
+    if (!endpoint_query_read(req, loop, &list, &name, sizeof(name), NULL)) {
         return;
     }
     if (name.n == 0) {

@@ -9,6 +9,7 @@
 
 #include "base/new_name.h"
 #include "front/http/call_error.h"
+#include "front/http/endpoint.h"
 #include "front/http/respond.h"
 #include "front/loop/passwords.h"
 #include "front/loop/runner.h"
@@ -203,20 +204,19 @@ void access_submit(h2o_req_t *req, struct loop *loop, const struct access_submis
                       RESPOND_OUTCOME_NOT_APPLIED);
         return;
     }
-    struct request *request = request_new(req, loop);
-    if (request == NULL) {
+    struct changing *changing =
+        endpoint_runner_new(req, loop, RUNNER_OWNER_BYTES(changing), token_find);
+    if (changing == NULL) {
         return;
     }
-    struct changing *changing =
-        request_runner_new(request, RUNNER_OWNER_BYTES(changing), token_find);
     changing->submission = *submission;
     if (submission->token_id != NULL) {
         changing->runner.call.freshness.level = KV_CONFIRMED;
         kv_catch_up(&changing->runner.call);
         runner_run(&changing->runner);
     } else if (submission->password.len > 0) {
-        request->runner = &changing->runner;
-        password_begin_hash(request, submission->password, hashed);
+        changing->runner.request->runner = &changing->runner;
+        password_begin_hash(changing->runner.request, submission->password, hashed);
     } else {
         change_submit(changing);
     }

@@ -58,8 +58,7 @@ void access_user_get_endpoint(h2o_req_t *req, struct loop *loop, const char *pat
     if (!input_path_read(req, loop, path, length, &form)) {
         return;
     }
-    const char *name = form.parts[0];
-    const struct grants_user *user = grants_user(loop_grants(loop), name);
+    const struct grants_user *user = grants_user(loop_grants(loop), form.parts[0]);
     if (user == NULL) {
         access_refuse(req, loop, GRANTS_NO_USER);
     } else {

@@ -4,6 +4,7 @@
 
 #include "api/consul/answer.h"
 #include "front/http/caller.h"
+#include "front/http/endpoint.h"
 #include "front/loop/caller.h"
 #include "state/catalog/item.h"
 
@@ -42,7 +43,7 @@ void acl_self_endpoint(h2o_req_t *req, struct loop *loop)
     const struct grants *grants = loop_grants(loop);
     if (grants->users.n == 0) {
         answer_text(req, loop, 401, DISABLED);
-    } else if (!h2o_memis(req->method.base, req->method.len, H2O_STRLIT("GET"))) {
+    } else if (!endpoint_method_is(req, "GET")) {
         answer_not_allowed(req, loop, "GET");
     } else if (identity->kind == GRANTS_IDENTITY_NONE || identity->kind == GRANTS_IDENTITY_WRONG) {
         /* The caller has no valid credentials. Such a request reaches this endpoint while the
@@ -67,9 +68,7 @@ bool acl_answer_error(h2o_req_t *req, struct loop *loop, const char *code, const
                     "Permission denied: anonymous token lacks the right for this; send a token in "
                     "X-Consul-Token");
     } else if (is_unknown || strcmp(code, "forbidden") == 0) {
-        char text[512];
-        snprintf(text, sizeof(text), "Permission denied: %s", message);
-        answer_text(req, loop, 403, text);
+        answer_refuse(req, loop, 403, "Permission denied: %s", message);
     } else {
         return false;
     }

@@ -3,19 +3,16 @@
 
 #include "api/consul/query.h"
 #include "document/json/text.h"
+#include "front/http/endpoint.h"
 #include "front/http/respond.h"
 #include "front/loop/buffers.h"
 #include "front/loop/damage.h"
 #include "runtime/metrics.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-static bool is_head(const h2o_req_t *req)
-{
-    return h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
-}
 
 /* Adds a response header, and keeps the letter case of `name`, which Consul's clients expect. */
 static void header_add(h2o_req_t *req, const char *name, const char *value, size_t value_len)
@@ -43,18 +40,27 @@ void answer_text(h2o_req_t *req, struct loop *loop, int status, const char *text
         h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
                        H2O_STRLIT("text/plain; charset=utf-8"));
     }
-    respond_body(req, copy.base, copy.len, is_head(req));
+    respond_body(req, copy.base, copy.len, endpoint_method_is(req, "HEAD"));
+}
+
+bool answer_refuse(h2o_req_t *req, struct loop *loop, int status, const char *format, ...)
+{
+    char text[512];
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    answer_text(req, loop, status, text);
+    return false;
 }
 
 void answer_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow)
 {
-    char text[64];
-
-    snprintf(text, sizeof(text), "method %.*s not allowed",
-             req->method.len < 32 ? (int)req->method.len : 32, req->method.base);
     h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("allow"), 0, NULL, allow,
                           strlen(allow));
-    answer_text(req, loop, 405, text);
+    answer_refuse(req, loop, 405, "method %.*s not allowed",
+                  req->method.len < 32 ? (int)req->method.len : 32, req->method.base);
 }
 
 void answer_tiers_error(h2o_req_t *req, struct loop *loop, int error)
@@ -67,13 +73,6 @@ void answer_tiers_error(h2o_req_t *req, struct loop *loop, int error)
     }
     metrics_add(METRIC_REFUSED_BUSY, error == TIERS_BUSY);
     answer_text(req, loop, 500, cause != NULL ? cause : tiers_strerror(error));
-}
-
-/* Sends the response for a REPLICA_* error of the Raft layer. "Not the leader" is reported as "no
- * leader" instead of as a redirect, because Consul's clients follow no redirects. */
-void answer_replica_error(struct request *request, int error)
-{
-    respond_replica_error(request, error == REPLICA_NOT_LEADER ? REPLICA_NO_LEADER : error, true);
 }
 
 void answer_bool(h2o_req_t *req, struct loop *loop, bool value)
@@ -92,21 +91,13 @@ void answer_add_index(h2o_req_t *req, struct loop *loop, uint64_t index)
     loop_view_renew(loop);
     number_add(req, "X-Consul-Index", index > 0 ? index : 1);
     number_add(req, "X-Consul-LastContact", age_ms < UINT32_MAX ? age_ms : UINT32_MAX);
-    if (loop->view.leader_len > 0) {
-        header_add(req, "X-Consul-KnownLeader", H2O_STRLIT("true"));
-    } else {
-        header_add(req, "X-Consul-KnownLeader", H2O_STRLIT("false"));
-    }
+    const char *is_known = loop->view.leader_len > 0 ? "true" : "false";
+    header_add(req, "X-Consul-KnownLeader", is_known, strlen(is_known));
 }
 
 void answer_add_filtered(h2o_req_t *req)
 {
     header_add(req, "X-Consul-Results-Filtered-By-ACLs", H2O_STRLIT("true"));
-}
-
-static void bytes_free(void *pointer)
-{
-    free(*(char **)pointer);
 }
 
 static void line_begin(struct text *json, size_t depth)
@@ -149,27 +140,40 @@ static void json_indent(struct text *json)
     *json = indented;
 }
 
-void answer_json(h2o_req_t *req, struct loop *loop, struct text *json)
+bool answer_is_pretty(const h2o_req_t *req, size_t bytes)
 {
-    answer_json_status(req, loop, 200, json);
+    return bytes <= CONSUL_PRETTY_BYTES_MAX && query_has(req, "pretty");
 }
 
-void answer_json_status(h2o_req_t *req, struct loop *loop, int status, struct text *json)
+void answer_json(h2o_req_t *req, struct loop *loop, int status, struct text *json)
 {
-    char **hook = h2o_mem_alloc_shared(&req->pool, sizeof(*hook), bytes_free);
 
-    if (!json->failed && json->n <= CONSUL_PRETTY_BYTES_MAX && query_has(req, "pretty")) {
+    if (!json->failed && answer_is_pretty(req, json->n)) {
         json_indent(json);
     }
-    *hook = json->bytes;
+    *endpoint_text_new(req) = *json;
     if (json->failed) {
         answer_text(req, loop, 500, "out of memory");
         return;
     }
-    respond_begin(req, loop, status);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("application/json"));
-    respond_body(req, json->bytes, json->n, is_head(req));
+    endpoint_send(req, loop, status, ENDPOINT_JSON, json->bytes, json->n);
+}
+
+void answer_blob(h2o_req_t *req, struct loop *loop, const char *before, struct blob *blob,
+                 const char *after)
+{
+    if (!answer_is_pretty(req, blob->bytes)) {
+        endpoint_send_blob(req, loop, h2o_iovec_init(before, strlen(before)), blob,
+                           h2o_iovec_init(after, strlen(after)));
+        return;
+    }
+    struct text json = {0};
+    text_add_string(&json, before);
+    for (size_t i = 0; i < blob->n_parts; i++) {
+        text_add(&json, blob->parts[i].bytes, blob->parts[i].n);
+    }
+    text_add_string(&json, after);
+    answer_json(req, loop, 200, &json);
 }
 
 void answer_value(h2o_req_t *req, struct loop *loop, json_t *value)
@@ -179,12 +183,7 @@ void answer_value(h2o_req_t *req, struct loop *loop, json_t *value)
     json.failed = json.bytes == NULL;
     json.n = json.failed ? 0 : strlen(json.bytes);
     json_decref(value);
-    answer_json(req, loop, &json);
-}
-
-bool answer_has_room(struct loop *loop, size_t bytes)
-{
-    return bytes < BUFFERS_LARGE_BYTES || buffers_admit(loop, bytes);
+    answer_json(req, loop, 200, &json);
 }
 
 void answer_too_large(h2o_req_t *req, struct loop *loop)

@@ -4,7 +4,7 @@
 #define TIERKV_API_CONSUL_ANSWER_H
 
 #include "base/text.h"
-#include "front/loop/request.h"
+#include "front/http/endpoint.h"
 
 #include <jansson.h>
 
@@ -13,11 +13,12 @@
 
 /* Sends an error; the text is copied. "" sends no body. */
 void answer_text(h2o_req_t *req, struct loop *loop, int status, const char *text);
+/* Like answer_text(), for a text of less than 512 bytes. Always returns false. */
+bool answer_refuse(h2o_req_t *req, struct loop *loop, int status, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
 void answer_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow);
-/* These two functions send an error response. The first takes a TIERS_* code of the storage engine,
- * and the second a REPLICA_* code of the Raft layer. */
+/* Sends the response for a TIERS_* error of the storage engine. */
 void answer_tiers_error(h2o_req_t *req, struct loop *loop, int error);
-void answer_replica_error(struct request *request, int error);
 /* Sends 200 with the JSON body true or false. */
 void answer_bool(h2o_req_t *req, struct loop *loop, bool value);
 
@@ -27,14 +28,15 @@ void answer_add_index(h2o_req_t *req, struct loop *loop, uint64_t index);
 /* Adds the header which says that results may be missing because the client may not read them. Add
  * it whether or not results were in fact omitted, or the header would reveal that they exist. */
 void answer_add_filtered(h2o_req_t *req);
-/* Sends 200 with a JSON body. Takes ownership of json->bytes. */
-void answer_json(h2o_req_t *req, struct loop *loop, struct text *json);
-void answer_json_status(h2o_req_t *req, struct loop *loop, int status, struct text *json);
+/* Whether a JSON body of this size is indented, for ?pretty. */
+bool answer_is_pretty(const h2o_req_t *req, size_t bytes);
+/* Sends a JSON body. Takes ownership of json->bytes. */
+void answer_json(h2o_req_t *req, struct loop *loop, int status, struct text *json);
+/* Sends 200 with the JSON body that consists of `before`, the blob and `after`. */
+void answer_blob(h2o_req_t *req, struct loop *loop, const char *before, struct blob *blob,
+                 const char *after);
 /* Sends 200 with `value` as JSON, and releases the value. Sends "out of memory" if it is NULL. */
 void answer_value(h2o_req_t *req, struct loop *loop, json_t *value);
-/* Whether the node's memory budget has room for a response of this size. If the response is large
- * and fits, this function also charges it to the budget. */
-bool answer_has_room(struct loop *loop, size_t bytes);
 void answer_too_large(h2o_req_t *req, struct loop *loop);
 
 #endif

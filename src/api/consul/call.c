@@ -9,7 +9,7 @@
 #include "api/consul/answer.h"
 #include "base/clock.h"
 #include "front/http/call_error.h"
-#include "front/http/gzip.h"
+#include "front/http/endpoint.h"
 #include "front/http/respond.h"
 #include "front/http/watcher_listing.h"
 #include "front/watch/watching.h"
@@ -23,12 +23,11 @@ void *consul_call_new(h2o_req_t *req, struct loop *loop, const struct query_read
                                            [URI_LEVEL_CONSISTENT] = KV_CONFIRMED,
                                            [URI_LEVEL_STALE] = KV_STALE};
     static const struct query_read usual;
-    struct request *request = request_new(req, loop);
+    struct runner *runner = endpoint_runner_new(req, loop, bytes, done);
 
-    if (request == NULL) {
+    if (runner == NULL) {
         return NULL;
     }
-    struct runner *runner = request_runner_new(request, bytes, done);
     options = options != NULL ? options : &usual;
     runner->call.freshness = (struct kv_freshness){
         .level = levels[options->level],
@@ -76,7 +75,9 @@ bool consul_call_failed(struct runner *runner)
     if (call->error == KV_TIERS) {
         answer_tiers_error(request_take(request), runner->loop, call->cause);
     } else if (call->error == KV_REPLICA) {
-        answer_replica_error(request, call->cause);
+        /* Consul's clients follow no redirects, so "not the leader" becomes "no leader". */
+        respond_replica_error(
+            request, call->cause == REPLICA_NOT_LEADER ? REPLICA_NO_LEADER : call->cause, true);
     } else if (call->error == KV_ANSWER_TOO_LARGE) {
         answer_too_large(request_take(request), runner->loop);
     } else if (call->error == KV_FUTURE_REVISION) {
@@ -97,20 +98,8 @@ void consul_call_answer(struct runner *runner, const char *before, struct blob *
     kv_call_answered(&runner->call);
     if (blob == NULL) {
         answer_text(req, loop, 500, "out of memory");
-    } else if (blob->bytes <= CONSUL_PRETTY_BYTES_MAX && query_has(req, "pretty")) {
-        struct text json = {0};
-        text_add_string(&json, before);
-        for (size_t i = 0; i < blob->n_parts; i++) {
-            text_add(&json, blob->parts[i].bytes, blob->parts[i].n);
-        }
-        text_add_string(&json, after);
-        answer_json(req, loop, &json);
     } else {
-        respond_begin(req, loop, 200);
-        h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                       H2O_STRLIT("application/json"));
-        gzip_respond(req, loop, h2o_iovec_init(before, strlen(before)), blob,
-                     h2o_iovec_init(after, strlen(after)), false);
+        answer_blob(req, loop, before, blob, after);
     }
     blob_release(blob);
 }

@@ -13,6 +13,7 @@
 #include "api/consul/txn.h"
 #include "base/text.h"
 #include "core/kv/lease/lease_rule.h"
+#include "front/http/endpoint.h"
 #include "front/http/query.h"
 
 #include <string.h>
@@ -124,8 +125,7 @@ static bool request_admit(h2o_req_t *req, struct loop *loop, const struct route 
     }
     const char *refusal = scope_request_refusal(req);
     if (refusal != NULL) {
-        answer_text(req, loop, 400, refusal);
-        return false;
+        return answer_refuse(req, loop, 400, "%s", refusal);
     }
     const bool only_reads =
         route->rights != GRANTS_RIGHT_WRITE && route_method_is_in(req->method, "GET, HEAD");
@@ -150,10 +150,7 @@ static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *rout
 static h2o_iovec_t token_find(h2o_req_t *req)
 {
     const h2o_iovec_t token = query_value(req, "token");
-    const ssize_t at = token.len == 0
-                           ? h2o_find_header_by_str(&req->headers, H2O_STRLIT("x-consul-token"), -1)
-                           : -1;
-    return at != -1 ? req->headers.entries[at].value : token;
+    return token.len > 0 ? token : parts_header(req, "x-consul-token");
 }
 
 static void unknown(h2o_req_t *req, struct loop *loop)

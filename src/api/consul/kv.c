@@ -5,6 +5,7 @@
 #include "api/consul/answer.h"
 #include "api/consul/call.h"
 #include "api/consul/entry.h"
+#include "front/http/endpoint.h"
 #include "front/http/respond.h"
 
 #include <stdio.h>
@@ -16,22 +17,11 @@ struct get {
     uint64_t index;
 };
 
-static void record_release(void *pointer)
-{
-    tiers_record_release(*(const struct tiers_record **)pointer);
-}
-
 /* Sends the bare value, for ?raw, without copying it. The record is released with the request. */
 static void raw_send(h2o_req_t *req, struct loop *loop, const struct tiers_record *record)
 {
-    const struct tiers_record **hook =
-        h2o_mem_alloc_shared(&req->pool, sizeof(*hook), record_release);
-
-    *hook = record;
-    respond_begin(req, loop, 200);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("text/plain"));
-    respond_body(req, tiers_record_value(record), record->value_len, false);
+    endpoint_record_keep(req, record);
+    endpoint_send(req, loop, 200, "text/plain", tiers_record_value(record), record->value_len);
 }
 
 static void entry_send(h2o_req_t *req, struct loop *loop, const struct tiers_record *record)
@@ -43,7 +33,7 @@ static void entry_send(h2o_req_t *req, struct loop *loop, const struct tiers_rec
     entry_write(&json, &entry);
     text_add_string(&json, "]");
     tiers_record_release(record);
-    answer_json(req, loop, &json);
+    answer_json(req, loop, 200, &json);
 }
 
 /* Sends the response to a GET once the read of the key has completed. */
@@ -79,7 +69,7 @@ static void found(struct runner *runner)
     }
 }
 
-void consul_kv_get(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
+static void key_get(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
 {
     struct query_read options;
     struct get *get;
@@ -93,11 +83,6 @@ void consul_kv_get(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
 }
 
 /* ---- Validating a request, and dispatching it by its HTTP method ---- */
-
-static bool method_is(const h2o_req_t *req, const char *name)
-{
-    return h2o_memis(req->method.base, req->method.len, name, strlen(name));
-}
 
 /* Returns the name of a query parameter that only the native API supports, or NULL if the request
  * has none. Consul ignores unknown parameters, but these are refused, because the client relies on
@@ -116,31 +101,27 @@ static const char *native_parameter(const h2o_req_t *req)
 
 void kv_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
-    char *bytes = h2o_mem_alloc_pool(&req->pool, length + 1);
-    long decoded = uri_decode(path, length, bytes);
-    h2o_iovec_t key = h2o_iovec_init(bytes, decoded > 0 ? (size_t)decoded : 0);
-    bool gets = method_is(req, "GET");
+    const h2o_iovec_t key = endpoint_path_decode(req, path, length);
+    bool gets = endpoint_method_is(req, "GET");
     bool lists = gets && (query_has(req, "recurse") || query_has(req, "keys"));
-    bool deletes = method_is(req, "DELETE");
+    bool deletes = endpoint_method_is(req, "DELETE");
     const char *native = native_parameter(req);
 
-    if (!gets && !deletes && !method_is(req, "PUT")) {
+    if (!gets && !deletes && !endpoint_method_is(req, "PUT")) {
         answer_not_allowed(req, loop, "GET,PUT,DELETE");
     } else if (native != NULL) {
-        char text[96];
-        snprintf(text, sizeof(text), "Consul's API has no parameter %s: use it with /key/KEY",
-                 native);
-        answer_text(req, loop, 400, text);
-    } else if (decoded < 0) {
+        answer_refuse(req, loop, 400, "Consul's API has no parameter %s: use it with /key/KEY",
+                      native);
+    } else if (key.base == NULL) {
         answer_text(req, loop, 400, "Invalid URL escape in key name");
-    } else if (decoded > TIERS_LONG_KEY_BYTES_MAX) {
+    } else if (key.len > TIERS_LONG_KEY_BYTES_MAX) {
         answer_text(req, loop, 400, "Key name is longer than 2048 bytes");
-    } else if (decoded == 0 && !lists && !(deletes && query_has(req, "recurse"))) {
+    } else if (key.len == 0 && !lists && !(deletes && query_has(req, "recurse"))) {
         answer_text(req, loop, 400, "Missing key name");
     } else if (lists) {
         consul_kv_list(req, loop, key);
     } else if (gets) {
-        consul_kv_get(req, loop, key);
+        key_get(req, loop, key);
     } else if (deletes) {
         consul_kv_delete(req, loop, key);
     } else {

@@ -10,7 +10,6 @@ void kv_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t len
 
 /* The handlers to which kv_endpoint() dispatches. The key or prefix is already decoded, and lives
  * in the request's pool. */
-void consul_kv_get(h2o_req_t *req, struct loop *loop, h2o_iovec_t key);
 void consul_kv_list(h2o_req_t *req, struct loop *loop, h2o_iovec_t prefix);
 void consul_kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key);
 void consul_kv_delete(h2o_req_t *req, struct loop *loop, h2o_iovec_t key);

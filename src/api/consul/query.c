@@ -4,6 +4,7 @@
 #include "api/consul/answer.h"
 #include "base/duration.h"
 #include "document/json/text.h"
+#include "front/http/endpoint.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,11 +31,11 @@ static bool is_named(const char *text, size_t n, const char *name)
 /* Like query_next(), but the value is still percent-encoded. */
 static h2o_iovec_t raw_next(const h2o_req_t *req, const char *name, size_t *place)
 {
-    const char *end = req->path.base + req->path.len;
-    const char *query = req->query_at != SIZE_MAX ? req->path.base + req->query_at + 1 : end;
+    const h2o_iovec_t query = parts_query(req);
+    const char *end = query.base + query.len;
 
-    while (*place < (size_t)(end - query)) {
-        const char *at = query + *place;
+    while (*place < query.len) {
+        const char *at = query.base + *place;
         const char *next = memchr(at, '&', (size_t)(end - at));
         next = next != NULL ? next : end;
         const char *equals = memchr(at, '=', (size_t)(next - at));
@@ -76,14 +77,12 @@ h2o_iovec_t query_value(h2o_req_t *req, const char *name)
 bool query_number(h2o_req_t *req, struct loop *loop, const char *name, uint64_t *ret_number)
 {
     h2o_iovec_t value = query_value(req, name);
-    char text[160];
 
     if (value.base == NULL || json_number_read(value.base, value.len, ret_number)) {
         return true;
     }
-    snprintf(text, sizeof(text), "Invalid %s: parsing \"%.64s\": invalid syntax", name, value.base);
-    answer_text(req, loop, 400, text);
-    return false;
+    return answer_refuse(req, loop, 400, "Invalid %s: parsing \"%.64s\": invalid syntax", name,
+                         value.base);
 }
 
 static bool names_own_datacenter(h2o_req_t *req, struct loop *loop, const char *parameter)
@@ -98,8 +97,7 @@ bool query_check(h2o_req_t *req, struct loop *loop)
     if (names_own_datacenter(req, loop, "dc") && names_own_datacenter(req, loop, "datacenter")) {
         return true;
     }
-    answer_text(req, loop, 500, "No path to datacenter");
-    return false;
+    return answer_refuse(req, loop, 500, "No path to datacenter");
 }
 
 /* Parses ?index. Some clients send -1 in their first request, which counts as no index. */
@@ -111,8 +109,7 @@ static bool index_read(h2o_req_t *req, struct loop *loop, uint64_t *ret_index)
         json_number_read(value.base, value.len, ret_index)) {
         return true;
     }
-    answer_text(req, loop, 400, "Invalid index");
-    return false;
+    return answer_refuse(req, loop, 400, "Invalid index");
 }
 
 static bool wait_read(h2o_req_t *req, struct loop *loop, uint64_t *ret_ms)
@@ -121,8 +118,7 @@ static bool wait_read(h2o_req_t *req, struct loop *loop, uint64_t *ret_ms)
     uint64_t ms = 0;
 
     if (value.len > 0 && !duration_parse(DURATION_GO, value.base, &ms)) {
-        answer_text(req, loop, 400, "Invalid wait time");
-        return false;
+        return answer_refuse(req, loop, 400, "Invalid wait time");
     }
     ms = ms == 0 ? WAIT_MS : ms < WAIT_MS_MAX ? ms : WAIT_MS_MAX;
     *ret_ms = ms + (uint64_t)random() % (ms / WAIT_SPREAD + 1);
@@ -136,8 +132,7 @@ static bool max_stale_read(h2o_req_t *req, struct loop *loop, uint64_t *ret_ms)
     if (value.len == 0 || duration_parse(DURATION_GO, value.base, ret_ms)) {
         return true;
     }
-    answer_text(req, loop, 400, "Invalid max_stale value");
-    return false;
+    return answer_refuse(req, loop, 400, "Invalid max_stale value");
 }
 
 bool query_read_options(h2o_req_t *req, struct loop *loop, struct query_read *ret_options)
@@ -148,9 +143,8 @@ bool query_read_options(h2o_req_t *req, struct loop *loop, struct query_read *re
                                                 : is_consistent ? URI_LEVEL_CONSISTENT
                                                                 : URI_LEVEL_DEFAULT};
     if (is_stale && is_consistent) {
-        answer_text(req, loop, 400,
-                    "Cannot specify ?stale with ?consistent, conflicting semantics.");
-        return false;
+        return answer_refuse(req, loop, 400,
+                             "Cannot specify ?stale with ?consistent, conflicting semantics.");
     }
     return query_check(req, loop) && index_read(req, loop, &ret_options->index) &&
            wait_read(req, loop, &ret_options->wait_ms) &&

@@ -2,6 +2,7 @@
 #include "api/consul/scope.h"
 
 #include "api/consul/query.h"
+#include "front/http/endpoint.h"
 
 #include <string.h>
 
@@ -49,12 +50,7 @@ static bool is_chosen(const struct scope *scope, h2o_req_t *req)
             return true;
         }
     }
-    if (scope->header == NULL) {
-        return false;
-    }
-    const ssize_t at =
-        h2o_find_header_by_str(&req->headers, scope->header, strlen(scope->header), -1);
-    return at != -1 && is_foreign(scope, req->headers.entries[at].value);
+    return scope->header != NULL && is_foreign(scope, parts_header(req, scope->header));
 }
 
 const char *scope_request_refusal(h2o_req_t *req)

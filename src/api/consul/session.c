@@ -19,6 +19,7 @@
 #include "api/consul/session_id.h"
 #include "base/clock.h"
 #include "document/json/writer.h"
+#include "front/http/endpoint.h"
 #include "front/http/topics.h"
 
 #include <inttypes.h>
@@ -167,10 +168,9 @@ static bool wait_if_unchanged(struct runner *runner, uint64_t changed)
 static void not_found(struct runner *runner)
 {
     const struct session *session = session_of(&runner->call);
-    char text[128];
 
-    snprintf(text, sizeof(text), "Session id '%.64s' not found", session->id);
-    answer_text(request_take(runner->request), runner->loop, 404, text);
+    answer_refuse(request_take(runner->request), runner->loop, 404, "Session id '%.64s' not found",
+                  session->id);
 }
 
 static void found(struct runner *runner)
@@ -347,17 +347,16 @@ static void session_destroy(struct runner *runner)
 static struct session *session_new(h2o_req_t *req, struct loop *loop, const char *rest,
                                    size_t length, const char *missing)
 {
-    char *argument = h2o_mem_alloc_pool(&req->pool, length + 1);
-    const long decoded = uri_decode(rest, length, argument);
+    const h2o_iovec_t argument = endpoint_path_decode(req, rest, length);
 
-    if (missing != NULL && decoded <= 0) {
+    if (missing != NULL && argument.len == 0) {
         answer_text(req, loop, 400, missing);
         return NULL;
     }
-    argument[decoded] = '\0';
     struct session *session = h2o_mem_alloc_shared(&req->pool, sizeof(*session), session_disposed);
-    *session = (struct session){
-        .loop = loop, .id = argument, .lease = session_id_read(argument, strlen(argument))};
+    *session = (struct session){.loop = loop,
+                                .id = argument.base,
+                                .lease = session_id_read(argument.base, strlen(argument.base))};
     return session;
 }
 

@@ -61,7 +61,7 @@ static void fail(struct runner *runner)
     }
     text_add_string(&json, "]}");
     kv_call_answered(&runner->call);
-    answer_json_status(request_take(runner->request), runner->loop, 409, &json);
+    answer_json(request_take(runner->request), runner->loop, 409, &json);
 }
 
 static void done(struct runner *runner)

@@ -178,11 +178,9 @@ static enum kv_error answer(struct kv_call *call)
 
 static void session_refuse(struct runner *runner)
 {
-    char text[128];
 
-    snprintf(text, sizeof(text), "invalid session \"%.64s\"",
-             container_of(runner, struct put, runner)->session.base);
-    answer_text(request_take(runner->request), runner->loop, 500, text);
+    answer_refuse(request_take(runner->request), runner->loop, 500, "invalid session \"%.64s\"",
+                  container_of(runner, struct put, runner)->session.base);
 }
 
 /* Responds to an acquire that failed because the key is locked or in its lock delay. If the session
@@ -257,16 +255,13 @@ static bool write_may(h2o_req_t *req, struct loop *loop, unsigned right, struct 
 static bool value_fits(h2o_req_t *req, struct loop *loop)
 {
     uint64_t bytes_max = loop->server->options.max_value_bytes;
-    char text[128];
 
     if (req->entity.len <= bytes_max) {
         return true;
     }
-    snprintf(text, sizeof(text),
-             "Request body(%s%zu bytes) too large, max size: %" PRIu64 " bytes.",
-             guard_body_at_least(req), req->entity.len, bytes_max);
-    answer_text(req, loop, 413, text);
-    return false;
+    return answer_refuse(req, loop, 413,
+                         "Request body(%s%zu bytes) too large, max size: %" PRIu64 " bytes.",
+                         guard_body_at_least(req), req->entity.len, bytes_max);
 }
 
 void consul_kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)

@@ -5,6 +5,7 @@
 #include "api/etcd/json_endpoint.h"
 #include "api/etcd/rights.h"
 #include "api/etcd/websocket_streams.h"
+#include "front/http/endpoint.h"
 #include "front/http/h2o/guard_body.h"
 #include "front/http/probe_checks.h"
 #include "front/http/respond.h"
@@ -40,18 +41,9 @@ bool etcd_has_path(const char *path, size_t length)
            h2o_memis(path, length, H2O_STRLIT("/health")) || probe_checks_is_single(path, length);
 }
 
-static void answer_plain(h2o_req_t *req, struct loop *loop, int status, const char *type,
-                         const char *text)
-{
-    respond_begin(req, loop, status);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL, type, strlen(type));
-    respond_body(req, text, strlen(text),
-                 h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
-}
-
 static void answer_text(h2o_req_t *req, struct loop *loop, int status, const char *text)
 {
-    answer_plain(req, loop, status, "text/plain; charset=utf-8", text);
+    endpoint_send(req, loop, status, "text/plain; charset=utf-8", text, strlen(text));
 }
 
 void etcd_unknown(h2o_req_t *req, struct loop *loop)
@@ -61,10 +53,10 @@ void etcd_unknown(h2o_req_t *req, struct loop *loop)
 
 static void health_answer(h2o_req_t *req, struct loop *loop)
 {
-    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
+    const h2o_iovec_t query = parts_query(req);
     const char *body;
-    const int status = probe_checks_health(loop->server->options.replica, req->path.base + at,
-                                           req->path.len - at, &body);
+    const int status =
+        probe_checks_health(loop->server->options.replica, query.base, query.len, &body);
 
     answer_text(req, loop, status, body);
 }
@@ -82,20 +74,16 @@ static void check_answer(h2o_req_t *req, struct loop *loop, const char *path, si
 /* Serves /version. The cluster's version is the server's with the patch number set to 0. */
 static void version_answer(h2o_req_t *req, struct loop *loop)
 {
-    enum { TEXT_BYTES = 80 };
     const char *version = loop->server->options.etcd_version;
-    char *text = h2o_mem_alloc_pool(&req->pool, TEXT_BYTES);
 
-    snprintf(text, TEXT_BYTES, "{\"etcdserver\":\"%s\",\"etcdcluster\":\"%.*s.0\"}", version,
-             (int)(strrchr(version, '.') - version), version);
-    answer_plain(req, loop, 200, "application/json", text);
+    endpoint_print(req, loop, 200, "{\"etcdserver\":\"%s\",\"etcdcluster\":\"%.*s.0\"}", version,
+                   (int)(strrchr(version, '.') - version), version);
 }
 
 void etcd_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
     size_t prefix = etcd_prefix_length(path, length);
-    bool is_get = h2o_memis(req->method.base, req->method.len, H2O_STRLIT("GET")) ||
-                  h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
+    bool is_get = endpoint_method_is(req, "GET") || endpoint_method_is(req, "HEAD");
 
     if (prefix == 0) {
         if (!is_get) {
@@ -117,7 +105,7 @@ void etcd_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t l
         if (method->route == NULL || !route_fits(method->route, path + prefix, length - prefix)) {
             continue;
         }
-        if (!h2o_memis(req->method.base, req->method.len, H2O_STRLIT("POST"))) {
+        if (!endpoint_method_is(req, "POST")) {
             answer_text(req, loop, 405, "Method Not Allowed\n");
         } else {
             json_endpoint_serve(req, loop, method);
@@ -151,7 +139,7 @@ bool etcd_answer_error(h2o_req_t *req, struct loop *loop, int status, const char
         {"forbidden", ETCD_DENIED},
         {"too_many_logins", ETCD_LOGINS_SLOWED},
     };
-    size_t length = req->query_at == SIZE_MAX ? req->path.len : req->query_at;
+    size_t length = parts_path(req).len;
     bool stream = length > 6 && memcmp(req->path.base + length - 6, "/watch", 6) == 0;
 
     if (!etcd_has_path(req->path.base, length)) {

@@ -9,6 +9,7 @@
 
 #include "api/etcd/election.h"
 #include "api/etcd/json_read.h"
+#include "front/http/endpoint.h"
 #include "front/http/gzip.h"
 #include "front/http/h2o/guard_body.h"
 #include "front/http/respond.h"
@@ -31,29 +32,13 @@ struct run {
 
 /* ---- Encoding and sending the response ---- */
 
-static void text_free(void *pointer)
-{
-    free(((struct text *)pointer)->bytes);
-}
-
-/* Allocates an empty text buffer that is freed with the request's memory pool. */
-static struct text *text_new(h2o_req_t *req)
-{
-    struct text *text = h2o_mem_alloc_shared(&req->pool, sizeof(*text), text_free);
-
-    *text = (struct text){0};
-    return text;
-}
-
 static void error_send(h2o_req_t *req, struct loop *loop, int status, int code, const char *message,
                        bool stream)
 {
-    struct text *text = text_new(req);
+    struct text *text = endpoint_text_new(req);
 
     json_write_error(text, code, message, stream);
-    respond_begin(req, loop, status);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("application/json"));
+    endpoint_begin(req, loop, status, ENDPOINT_JSON);
     respond_body(req, text->bytes, text->failed ? 0 : text->n, false);
 }
 
@@ -107,9 +92,7 @@ static void answer_send(struct run *run, size_t head_bytes)
         blob = blob_retain(blob);
     }
     kv_call_answered(call);
-    respond_begin(req, loop, 200);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("application/json"));
+    endpoint_begin(req, loop, 200, ENDPOINT_JSON);
     if (run->method->json_repeats) {
         send_stream(req, out);
     } else if (blob == NULL) {
@@ -210,8 +193,6 @@ static void call_run(h2o_req_t *req, struct loop *loop, const struct etcd_method
     size_t body_max = options->max_body_bytes > 2 * options->max_value_bytes
                           ? options->max_body_bytes
                           : 2 * options->max_value_bytes;
-    struct request *request;
-    struct run *run;
 
     if (guard_body_may_be_cut(req)) {
         respond_error(req, loop, 413, "body_too_large",
@@ -224,13 +205,12 @@ static void call_run(h2o_req_t *req, struct loop *loop, const struct etcd_method
                                    etcd_error_text(ETCD_TOO_LARGE), method->json_repeats);
         return;
     }
-    request = request_new(req, loop);
-    if (request == NULL) {
+    struct run *run = endpoint_runner_new(req, loop, RUNNER_OWNER_BYTES(run), done);
+    if (run == NULL) {
         return;
     }
-    run = request_runner_new(request, RUNNER_OWNER_BYTES(run), done);
     etcd_call_open(&run->runner.call);
-    run->out = text_new(req);
+    run->out = endpoint_text_new(req);
     run->method = method;
     if (method->request == &etcd_election_requests[ELECTION_LOCK] ||
         method->request == &etcd_election_requests[ELECTION_CAMPAIGN]) {
@@ -244,7 +224,7 @@ static void answer_at_once(h2o_req_t *req, struct loop *loop, const struct etcd_
     struct json_reader reader = {0};
     struct etcd_answer answer = {0};
     union etcd_request request;
-    struct text *text = text_new(req);
+    struct text *text = endpoint_text_new(req);
     size_t used;
 
     if (method->request != NULL) {

@@ -5,6 +5,7 @@
 #include "api/etcd/call.h"
 #include "api/etcd/etcd.h"
 #include "front/http/caller.h"
+#include "front/http/endpoint.h"
 #include "front/http/query.h"
 #include "front/http/websocket.h"
 #include "front/loop/credentials.h"
@@ -102,13 +103,6 @@ size_t etcd_prefix_length(const char *path, size_t length)
 
 /* ---- Tokens ---- */
 
-static h2o_iovec_t header_of(const h2o_req_t *req, const char *name)
-{
-    const ssize_t at = h2o_find_header_by_str(&req->headers, name, strlen(name), -1);
-
-    return at >= 0 ? req->headers.entries[at].value : h2o_iovec_init("", 0);
-}
-
 /* Removes the first item from a list in an HTTP header, and returns the item without surrounding
  * white space. */
 static h2o_iovec_t item_take(h2o_iovec_t *list, char separator)
@@ -128,14 +122,14 @@ static h2o_iovec_t item_take(h2o_iovec_t *list, char separator)
 static h2o_iovec_t socket_token(const h2o_req_t *req)
 {
     static const char name[] = "token=";
-    h2o_iovec_t offers = header_of(req, "sec-websocket-protocol"),
-                cookies = header_of(req, "cookie");
+    h2o_iovec_t offers = parts_header(req, "sec-websocket-protocol"),
+                cookies = parts_header(req, "cookie");
     const h2o_iovec_t first = item_take(&offers, ',');
 
     if (h2o_memis(first.base, first.len, H2O_STRLIT("Bearer"))) {
         return item_take(&offers, ',');
     }
-    while (cookies.len > 0 && header_of(req, "authorization").len == 0) {
+    while (cookies.len > 0 && parts_header(req, "authorization").len == 0) {
         const h2o_iovec_t cookie = item_take(&cookies, ';');
         if (cookie.len >= strlen(name) && memcmp(cookie.base, name, strlen(name)) == 0) {
             return h2o_iovec_init(cookie.base + strlen(name), cookie.len - strlen(name));
@@ -146,7 +140,7 @@ static h2o_iovec_t socket_token(const h2o_req_t *req)
 
 static h2o_iovec_t token_find(h2o_req_t *req)
 {
-    const h2o_iovec_t token = header_of(req, "grpc-metadata-token");
+    const h2o_iovec_t token = parts_header(req, "grpc-metadata-token");
 
     return token.len == 0 && websocket_is_wanted(req) ? socket_token(req) : token;
 }
@@ -155,7 +149,7 @@ h2o_iovec_t etcd_token_of(h2o_req_t *req)
 {
     const h2o_iovec_t token = token_find(req);
 
-    return token.len > 0 ? token : credentials_bearer_read(header_of(req, "authorization"));
+    return token.len > 0 ? token : credentials_bearer_read(parts_header(req, "authorization"));
 }
 
 static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *, h2o_iovec_t path)

@@ -12,6 +12,7 @@
 #include "api/etcd/watch.h"
 
 #include "api/etcd/json_endpoint.h"
+#include "front/http/endpoint.h"
 #include "front/http/respond.h"
 #include "front/http/waiter.h"
 #include "front/http/watcher_listing.h"
@@ -223,9 +224,7 @@ static void stream_begin(struct stream *stream)
     struct waiter *waiter = &stream->waiter;
     h2o_req_t *req = waiter->req;
 
-    respond_begin(req, waiter->loop, 200);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("application/json"));
+    endpoint_begin(req, waiter->loop, 200, ENDPOINT_JSON);
     stream->generator.proceed = message_sent;
     respond_stream(req, &stream->generator);
     stream->answers = true;

@@ -5,8 +5,8 @@
 #include "api/native/keys.h"
 #include "api/native/value_answer.h"
 #include "front/http/call_error.h"
+#include "front/http/endpoint.h"
 #include "front/http/forward.h"
-#include "front/http/gzip.h"
 #include "front/http/respond.h"
 
 #include <inttypes.h>
@@ -16,15 +16,14 @@ void *native_call_new(h2o_req_t *req, struct loop *loop, const struct uri_query 
                       size_t bytes, runner_done *done)
 {
     static const struct uri_query usual;
-    struct request *request = request_new(req, loop);
+    struct runner *runner = endpoint_runner_new(req, loop, bytes, done);
 
-    if (request == NULL) {
+    if (runner == NULL) {
         return NULL;
     }
-    struct runner *runner = request_runner_new(request, bytes, done);
     query = query != NULL ? query : &usual;
     runner->call.redirects = !forward_wanted(req, loop);
-    runner->call.peeks = query->peek || native_method_is(req, "HEAD");
+    runner->call.peeks = query->peek || endpoint_method_is(req, "HEAD");
     runner->call.freshness = native_freshness(query);
     return runner;
 }
@@ -33,7 +32,6 @@ bool native_call_failed(struct runner *runner, bool is_write)
 {
     const struct kv_call *call = &runner->call;
     struct request *request = runner->request;
-    char message[192];
 
     /* A stale read reports this node's log index and the age of its state in response headers. Add
      * them only once: a request that had to wait for memory for its response gets here a second
@@ -48,9 +46,8 @@ bool native_call_failed(struct runner *runner, bool is_write)
         value_answer_error(request_take(request), runner->loop, call->cause);
         break;
     case KV_FUTURE_REVISION:
-        snprintf(message, sizeof(message), "the store is at revision %" PRIu64, call->revision);
-        respond_error(request_take(request), runner->loop, 400, "future_revision", message,
-                      RESPOND_OUTCOME_NOT_APPLIED);
+        endpoint_refuse(request_take(request), runner->loop, 400, "future_revision",
+                        "the store is at revision %" PRIu64, call->revision);
         break;
     case KV_FUTURE_TIME:
         respond_error(request_take(request), runner->loop, 400, "future_time",
@@ -64,19 +61,16 @@ bool native_call_failed(struct runner *runner, bool is_write)
                                call->oldest);
         break;
     case KV_AMBIGUOUS_TIME:
-        snprintf(message, sizeof(message),
-                 "the cluster's clock was set back, so that time may mean revision %" PRIu64
-                 " or %" PRIu64 ": name a revision instead",
-                 call->oldest, call->revision);
-        respond_error(request_take(request), runner->loop, 409, "ambiguous_time", message,
-                      RESPOND_OUTCOME_NOT_APPLIED);
+        endpoint_refuse(request_take(request), runner->loop, 409, "ambiguous_time",
+                        "the cluster's clock was set back, so that time may mean revision %" PRIu64
+                        " or %" PRIu64 ": name a revision instead",
+                        call->oldest, call->revision);
         break;
     case KV_AMBIGUOUS_AGE:
-        snprintf(message, sizeof(message),
-                 "the cluster's clock was set %" PRIu64 "s ago: name a shorter age, or a revision",
-                 call->oldest / 1000);
-        respond_error(request_take(request), runner->loop, 409, "ambiguous_time", message,
-                      RESPOND_OUTCOME_NOT_APPLIED);
+        endpoint_refuse(request_take(request), runner->loop, 409, "ambiguous_time",
+                        "the cluster's clock was set %" PRIu64
+                        "s ago: name a shorter age, or a revision",
+                        call->oldest / 1000);
         break;
     case KV_COMPACTED:
         if (call->cause != 0) {
@@ -105,10 +99,7 @@ void native_call_answer(struct runner *runner, h2o_iovec_t before, struct blob *
         respond_unavailable(req, loop, "out_of_memory", "out of memory", RESPOND_OUTCOME_UNKNOWN);
         return;
     }
-    respond_begin(req, loop, 200);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("application/json"));
-    gzip_respond(req, loop, before, blob, after, native_method_is(req, "HEAD"));
+    endpoint_send_blob(req, loop, before, blob, after);
     blob_release(blob);
 }
 
@@ -117,9 +108,7 @@ void native_call_answer_headers(struct runner *runner)
     h2o_req_t *req = request_take(runner->request);
 
     kv_call_answered(&runner->call);
-    respond_begin(req, runner->loop, 200);
-    respond_header(req, &H2O_TOKEN_CONTENT_TYPE->buf, H2O_STRLIT("application/json"));
-    respond_body(req, NULL, SIZE_MAX, true);
+    endpoint_send(req, runner->loop, 200, ENDPOINT_JSON, NULL, SIZE_MAX);
 }
 
 void native_call_answer_key(struct runner *runner, const struct uri_query *query,
@@ -132,6 +121,6 @@ void native_call_answer_key(struct runner *runner, const struct uri_query *query
     runner->call.record = NULL;
     value_answer(
         req, runner->loop,
-        &(struct value_asked){*query, native_method_is(req, "HEAD"), key.at, key.n, reservation},
+        &(struct value_asked){*query, endpoint_method_is(req, "HEAD"), key.at, key.n, reservation},
         record != NULL ? 0 : TIERS_NOT_FOUND, record);
 }

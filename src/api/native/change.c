@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "core/kv/saved_result.h"
 #include "document/json/text.h"
+#include "front/http/endpoint.h"
 #include "front/http/respond.h"
 #include "front/rules/write_gate.h"
 #include "runtime/expiry_time.h"
@@ -84,9 +85,7 @@ bool change_read(const struct write_request *write, struct change *ret_change)
     }
     const char *wrong = query_fault(query);
     if (wrong != NULL) {
-        respond_error(write->req, write->loop, 400, "invalid_query", wrong,
-                      RESPOND_OUTCOME_NOT_APPLIED);
-        return false;
+        return endpoint_refuse(write->req, write->loop, 400, "invalid_query", "%s", wrong);
     }
     ret_change->query = *query;
     ret_change->write.origin = write->origin;
@@ -104,13 +103,7 @@ bool change_read(const struct write_request *write, struct change *ret_change)
 
 uint64_t change_expires_ms(uint64_t ttl_ms)
 {
-    struct timespec now;
-
-    if (ttl_ms == 0) {
-        return 0;
-    }
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000 + ttl_ms;
+    return ttl_ms != 0 ? clock_wall_ms() + ttl_ms : 0;
 }
 
 void change_refuse(h2o_req_t *req, struct loop *loop, bool is_lock_lost, uint64_t present)
@@ -132,13 +125,9 @@ void change_refuse(h2o_req_t *req, struct loop *loop, bool is_lock_lost, uint64_
 
 void change_answer(h2o_req_t *req, struct loop *loop, uint64_t revision)
 {
-    static const char before[] = "{\"revision\":", after[] = "}\n";
-    char text[sizeof(before) + JSON_NUMBER_BYTES + sizeof(after)], *end;
+    char text[sizeof("{\"revision\":}\n") + JSON_NUMBER_BYTES];
+    const char *end = stpcpy(json_number_write(stpcpy(text, "{\"revision\":"), revision), "}\n");
 
-    memcpy(text, before, sizeof(before) - 1);
-    end = json_number_write(text + sizeof(before) - 1, revision);
-    memcpy(end, after, sizeof(after) - 1);
-    end += sizeof(after) - 1;
     respond_json(req, loop, 200, text, (size_t)(end - text));
 }
 

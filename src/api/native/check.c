@@ -10,6 +10,7 @@
 #include "base/container.h"
 #include "core/kv/undo/undo.h"
 #include "document/json/writer.h"
+#include "front/http/endpoint.h"
 #include "front/http/respond.h"
 #include "state/rules/rules.h"
 
@@ -140,8 +141,8 @@ static bool changes_sort(struct kv_rows *changes, struct body_error *ret_error)
 static bool given_read(h2o_req_t *req, struct kv_call *call, struct kv_undo *undo,
                        struct body_error *ret_error)
 {
-    const size_t at = req->query_at != SIZE_MAX ? req->query_at + 1 : req->path.len;
-    char *texts = arena_take(&call->arena, req->path.len - at + 1);
+    const h2o_iovec_t text = parts_query(req);
+    char *texts = arena_take(&call->arena, text.len + 1);
     struct undo_given *given = &undo->given;
     char error_text[URI_ERROR_BYTES];
     struct query query = {0};
@@ -149,9 +150,8 @@ static bool given_read(h2o_req_t *req, struct kv_call *call, struct kv_undo *und
     if (texts == NULL) {
         return body_refuse(ret_error, 503, "out_of_memory", "out of memory");
     }
-    if (!parameters_parse_texts(given->is_for_quotas ? &of_quotas : &of_schemas,
-                                req->path.base + at, req->path.len - at, texts, &query,
-                                sizeof(query), NULL, error_text)) {
+    if (!parameters_parse_texts(given->is_for_quotas ? &of_quotas : &of_schemas, text.base,
+                                text.len, texts, &query, sizeof(query), NULL, error_text)) {
         return body_refuse(ret_error, 400, "invalid_query", "%s", error_text);
     }
     if (!cursor_read(query.next, &undo->cursor)) {

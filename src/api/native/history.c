@@ -15,6 +15,7 @@
 #include "core/kv/versions.h"
 #include "document/json/stream.h"
 #include "document/json/writer.h"
+#include "front/http/endpoint.h"
 #include "front/http/query.h"
 #include "front/http/respond.h"
 
@@ -166,7 +167,7 @@ static void answer_send(struct runner *runner, struct answer *answer)
 {
     struct loop *loop = runner->loop;
     h2o_req_t *req = runner->request->req;
-    bool head = native_method_is(req, "HEAD");
+    bool head = endpoint_method_is(req, "HEAD");
 
     answer_measure(answer, &req->pool);
     if (!head && !runner_answer_admit(runner, answer->left)) {
@@ -178,9 +179,7 @@ static void answer_send(struct runner *runner, struct answer *answer)
         respond_unavailable(req, loop, "out_of_memory", "out of memory", RESPOND_OUTCOME_NONE);
         return;
     }
-    respond_begin(req, loop, 200);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("application/json"));
+    endpoint_begin(req, loop, 200, ENDPOINT_JSON);
     if (head) {
         respond_body(req, NULL, answer->left, true);
         return;
@@ -200,7 +199,6 @@ static void done(struct runner *runner)
     struct kv_versions *versions = runner->call.context;
     struct answer *answer = container_of(versions, struct answer, versions);
     const bool is_found = versions->is_known || versions->before != 0;
-    char text[160];
 
     if (native_call_failed(runner, false)) {
         return;
@@ -214,11 +212,10 @@ static void done(struct runner *runner)
         answer_send(runner, answer);
         return;
     }
-    const int n = snprintf(text, sizeof(text),
-                           "{\"error\":{\"code\":\"not_found\",\"message\":\"no such key\"},"
-                           "\"oldest\":%" PRIu64 "}\n",
-                           versions->found.oldest);
-    respond_json(request_take(runner->request), runner->loop, 404, text, (size_t)n);
+    endpoint_print(request_take(runner->request), runner->loop, 404,
+                   "{\"error\":{\"code\":\"not_found\",\"message\":\"no such key\"},"
+                   "\"oldest\":%" PRIu64 "}\n",
+                   versions->found.oldest);
 }
 
 void history_versions_serve(h2o_req_t *req, struct loop *loop, struct kv_bytes key,
@@ -230,7 +227,7 @@ void history_versions_serve(h2o_req_t *req, struct loop *loop, struct kv_bytes k
         return;
     }
     struct answer *answer = h2o_mem_alloc_shared(&req->pool, sizeof(*answer), answer_disposed);
-    const bool is_head = native_method_is(req, "HEAD");
+    const bool is_head = endpoint_method_is(req, "HEAD");
     *answer = (struct answer){
         .versions = {.key = key,
                      .before = query->before,

@@ -9,6 +9,7 @@
 #include "api/native/row.h"
 #include "core/kv/revisions.h"
 #include "document/json/writer.h"
+#include "front/http/endpoint.h"
 #include "front/http/respond.h"
 
 #include <string.h>
@@ -149,7 +150,7 @@ void history_prefix_endpoint(h2o_req_t *req, struct loop *loop)
     }
     struct run *run = native_call_new(req, loop, &query.usual, RUNNER_OWNER_BYTES(run), done);
     if (run != NULL) {
-        run->lacks_values = query.values && native_method_is(req, "HEAD");
+        run->lacks_values = query.values && endpoint_method_is(req, "HEAD");
         run->asked =
             (struct kv_revisions){.prefix = {query.prefix.bytes, query.prefix.n},
                                   .start = {query.start.bytes, query.start.n},

@@ -10,6 +10,8 @@
 #include "api/native/txn.h"
 #include "api/native/watch/key_wait.h"
 #include "front/http/body.h"
+#include "front/http/endpoint.h"
+#include "front/http/fields.h"
 #include "front/http/h2o/guard_body.h"
 #include "front/http/query.h"
 #include "front/http/respond.h"
@@ -18,11 +20,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-__attribute__((always_inline)) inline bool native_method_is(const h2o_req_t *req, const char *name)
-{
-    return h2o_memis(req->method.base, req->method.len, name, strlen(name));
-}
 
 /* ---- GET ---- */
 
@@ -64,7 +61,7 @@ static void past_get(h2o_req_t *req, struct loop *loop, const struct uri_query *
         past->key = key;
         /* A plain GET asks for the value at once, and so searches the history only once. */
         const bool may_lack_body =
-            native_method_is(req, "HEAD") || value_answer_is_conditional(req);
+            endpoint_method_is(req, "HEAD") || value_answer_is_conditional(req);
         kv_get_if_needed(&past->runner.call, key, query->revision,
                          may_lack_body ? past_needs_value : NULL);
         runner_run(&past->runner);
@@ -81,7 +78,7 @@ void key_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_
     }
     const struct kv_bytes key = {asked.key, asked.key_len};
     asked.query.raw = asked.query.raw || preferences_choose(req, "application/octet-stream");
-    asked.head = native_method_is(req, "HEAD");
+    asked.head = endpoint_method_is(req, "HEAD");
     asked.reservation = NULL;
     if (asked.query.waits) {
         key_wait_endpoint(req, loop, &asked.query, key);
@@ -108,7 +105,6 @@ static bool is_uncompressed(h2o_iovec_t encoding)
  * response and returns false. */
 static bool body_is_whole(h2o_req_t *req, struct loop *loop)
 {
-    char message[200];
 
     for (ssize_t i = -1;
          (i = h2o_find_header(&req->headers, H2O_TOKEN_CONTENT_ENCODING, i)) != -1;) {
@@ -116,21 +112,17 @@ static bool body_is_whole(h2o_req_t *req, struct loop *loop)
         if (is_uncompressed(encoding)) {
             continue;
         }
-        snprintf(
-            message, sizeof(message),
-            "Content-Encoding %.*s is not supported; send the body uncompressed, or PUT packed "
-            "bytes without this header",
-            encoding.len < 40 ? (int)encoding.len : 40, encoding.base);
         h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_ACCEPT_ENCODING, NULL,
                        H2O_STRLIT("identity"));
-        respond_error(req, loop, 415, "unsupported_encoding", message, RESPOND_OUTCOME_NOT_APPLIED);
-        return false;
+        return endpoint_refuse(req, loop, 415, "unsupported_encoding",
+                               "Content-Encoding %.*s is not supported; send the body "
+                               "uncompressed, or PUT packed bytes without this header",
+                               encoding.len < 40 ? (int)encoding.len : 40, encoding.base);
     }
     if (h2o_find_header(&req->headers, H2O_TOKEN_CONTENT_RANGE, -1) != -1) {
-        respond_error(req, loop, 400, "partial_value",
-                      "a part of a value cannot be written; send all of it without Content-Range",
-                      RESPOND_OUTCOME_NOT_APPLIED);
-        return false;
+        return endpoint_refuse(
+            req, loop, 400, "partial_value",
+            "a part of a value cannot be written; send all of it without Content-Range");
     }
     return true;
 }
@@ -140,30 +132,28 @@ static bool body_is_whole(h2o_req_t *req, struct loop *loop)
 static bool body_is_not_form(h2o_req_t *req, struct loop *loop)
 {
     static const char form[] = "multipart/form-data";
-    ssize_t i = h2o_find_header(&req->headers, H2O_TOKEN_CONTENT_TYPE, -1);
+    const h2o_iovec_t type = parts_header(req, "content-type");
 
-    if (i == -1 || req->headers.entries[i].value.len < sizeof(form) - 1 ||
-        !h2o_lcstris(req->headers.entries[i].value.base, sizeof(form) - 1, form,
-                     sizeof(form) - 1)) {
+    if (type.len < sizeof(form) - 1 ||
+        !h2o_lcstris(type.base, sizeof(form) - 1, form, sizeof(form) - 1)) {
         return true;
     }
-    respond_error(req, loop, 415, "unsupported_media_type",
-                  "the value is wrapped into a form; send it by itself, as curl -T FILE does",
-                  RESPOND_OUTCOME_NOT_APPLIED);
-    return false;
+    return endpoint_refuse(
+        req, loop, 415, "unsupported_media_type",
+        "the value is wrapped into a form; send it by itself, as curl -T FILE does");
 }
 
-/* Sends 413 because `part` ("value" or "body") exceeds `bytes_max`. `setting` is the name of the
- * setting that defines the limit. */
-static void too_large(h2o_req_t *req, struct loop *loop, const char *part, uint64_t bytes_max,
-                      const char *setting)
+/* Checks that the body has at most `bytes_max` bytes, the value of the setting max_PART_bytes.
+ * Otherwise sends 413 with `code`, and returns false. */
+static bool size_fits(h2o_req_t *req, struct loop *loop, const char *code, const char *part,
+                      uint64_t bytes_max)
 {
-    char code[32], message[160];
-
-    snprintf(code, sizeof(code), "%s_too_large", part);
-    snprintf(message, sizeof(message), "the %s has %s%zu bytes; %s allows at most %" PRIu64, part,
-             guard_body_at_least(req), req->entity.len, setting, bytes_max);
-    respond_error(req, loop, 413, code, message, RESPOND_OUTCOME_NOT_APPLIED);
+    if (req->entity.len > bytes_max) {
+        return endpoint_refuse(req, loop, 413, code,
+                               "the %s has %s%zu bytes; max_%s_bytes allows at most %" PRIu64, part,
+                               guard_body_at_least(req), req->entity.len, part, bytes_max);
+    }
+    return true;
 }
 
 void key_delete_endpoint(const struct write_request *write)
@@ -182,12 +172,9 @@ void key_put_endpoint(const struct write_request *write)
     struct loop *loop = write->loop;
     struct change change;
 
-    if (!change_read(write, &change) || !body_is_whole(req, loop) || !body_is_not_form(req, loop)) {
-        return;
-    }
-    if (req->entity.len > loop->server->options.max_value_bytes) {
-        too_large(req, loop, "value", loop->server->options.max_value_bytes, "max_value_bytes");
-    } else if (write_is_taken_here(req, loop)) {
+    if (change_read(write, &change) && body_is_whole(req, loop) && body_is_not_form(req, loop) &&
+        size_fits(req, loop, "value_too_large", "value", loop->server->options.max_value_bytes) &&
+        write_is_taken_here(req, loop)) {
         change_submit(
             req, loop, &change,
             (struct kv_change){.key = change.key, .value = {req->entity.base, req->entity.len}});
@@ -214,47 +201,31 @@ static bool may_be_json(const char *type, size_t n)
  */
 static bool type_fits(h2o_req_t *req, struct loop *loop)
 {
-    ssize_t i = h2o_find_header(&req->headers, H2O_TOKEN_CONTENT_TYPE, -1);
-    char message[160];
-    const char *type;
+    const h2o_iovec_t type = parts_header(req, "content-type");
     size_t n = 0;
 
-    if (i == -1) {
-        return true;
-    }
-    type = req->headers.entries[i].value.base;
-    while (n < req->headers.entries[i].value.len && type[n] != ';' && type[n] != ' ') {
+    while (n < type.len && type.base[n] != ';' && type.base[n] != ' ') {
         n++;
     }
     /* Refuse a JSON Patch (RFC 6902). Applied as a merge patch, its array would replace the whole
      * document. */
-    const bool merges = native_method_is(req, "PATCH");
-    if (may_be_json(type, n) &&
-        !(merges && h2o_lcstris(type, n, H2O_STRLIT("application/json-patch+json")))) {
+    const bool merges = endpoint_method_is(req, "PATCH");
+    if (may_be_json(type.base, n) &&
+        !(merges && h2o_lcstris(type.base, n, H2O_STRLIT("application/json-patch+json")))) {
         return true;
     }
-    snprintf(message, sizeof(message),
-             "the body's type is %.*s; send a JSON object (application/%sjson)",
-             n < 80 ? (int)n : 80, type, merges ? "merge-patch+" : "");
-    respond_error(req, loop, 415, "unsupported_media_type", message, RESPOND_OUTCOME_NOT_APPLIED);
-    return false;
+    return endpoint_refuse(req, loop, 415, "unsupported_media_type",
+                           "the body's type is %.*s; send a JSON object (application/%sjson)",
+                           n < 80 ? (int)n : 80, type.base, merges ? "merge-patch+" : "");
 }
 
 bool native_json_fits(h2o_req_t *req, struct loop *loop)
 {
-    uint64_t bytes_max = loop->server->options.max_body_bytes;
-
-    if (!body_is_whole(req, loop) || !type_fits(req, loop)) {
-        return false;
-    }
-    if (req->entity.len > bytes_max) {
-        too_large(req, loop, "body", bytes_max, "max_body_bytes");
-        return false;
-    }
-    return true;
+    return body_is_whole(req, loop) && type_fits(req, loop) &&
+           size_fits(req, loop, "body_too_large", "body", loop->server->options.max_body_bytes);
 }
 
-bool native_json_is_taken(h2o_req_t *req, struct loop *loop)
+static bool json_is_taken(h2o_req_t *req, struct loop *loop)
 {
     return native_json_fits(req, loop) && write_is_taken_here(req, loop);
 }
@@ -263,7 +234,7 @@ void key_patch_endpoint(const struct write_request *write)
 {
     struct change change;
 
-    if (change_read(write, &change) && native_json_is_taken(write->req, write->loop)) {
+    if (change_read(write, &change) && json_is_taken(write->req, write->loop)) {
         patch_submit(write->req, write->loop, &change, change.key);
     }
 }
@@ -311,7 +282,7 @@ void keys_post_endpoint(const struct write_request *write)
     struct body_puts puts;
     struct body_error error;
 
-    if (!native_json_is_taken(req, loop)) {
+    if (!json_is_taken(req, loop)) {
         return;
     }
     if (write->query.rows) {
@@ -320,8 +291,7 @@ void keys_post_endpoint(const struct write_request *write)
     }
     if (!body_puts_parse(req->entity.base, req->entity.len, options->max_value_bytes, &puts,
                          &error)) {
-        respond_error(req, loop, error.status, error.code, error.message,
-                      RESPOND_OUTCOME_NOT_APPLIED);
+        fields_refuse(req, loop, &error);
         return;
     }
     if (puts_are_permitted(req, loop, &puts)) {

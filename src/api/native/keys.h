@@ -19,9 +19,5 @@ bool key_decode(h2o_req_t *req, struct loop *loop, const char *path, size_t path
                 const char **ret_key, size_t *ret_key_len);
 /* Checks the encoding, type and size of a JSON body. Otherwise sends an error, and returns false. */
 bool native_json_fits(h2o_req_t *req, struct loop *loop);
-/* Like native_json_fits(), and also checks that this node can take a write. Otherwise sends a
- * redirect to the leader, and returns false. */
-bool native_json_is_taken(h2o_req_t *req, struct loop *loop);
-bool native_method_is(const h2o_req_t *req, const char *name);
 
 #endif

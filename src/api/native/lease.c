@@ -13,6 +13,7 @@
 #include "api/native/keys.h"
 #include "document/json/text.h"
 #include "document/json/writer.h"
+#include "front/http/endpoint.h"
 #include "front/http/fields.h"
 #include "front/http/respond.h"
 
@@ -26,9 +27,10 @@
 
 /* ---- Lease ids ---- */
 
-void lease_id_print(uint64_t id, char ret_text[LEASE_ID_BYTES])
+void lease_id_write(struct text *text, const char *name, uint64_t id)
 {
-    snprintf(ret_text, LEASE_ID_BYTES, "%" PRIu64, id);
+    char digits[JSON_NUMBER_BYTES];
+    json_put_stringn(text, name, digits, (size_t)(json_number_write(digits, id) - digits));
 }
 
 /* ---- Responses ---- */
@@ -65,9 +67,8 @@ static void answer(struct runner *runner)
 {
     struct kv_call *call = &runner->call;
     const h2o_req_t *req = runner->request->req;
-    const bool ends = native_method_is(req, "DELETE"),
-               looks = !ends && !native_method_is(req, "POST");
-    char id[LEASE_ID_BYTES];
+    const bool ends = endpoint_method_is(req, "DELETE"),
+               looks = !ends && !endpoint_method_is(req, "POST");
     struct text text = {0};
 
     if (native_call_failed(runner, !looks)) {
@@ -81,8 +82,7 @@ static void answer(struct runner *runner)
     if (ends) {
         json_put_u64(&text, "revision", call->revision);
     } else {
-        lease_id_print(call->lease.id, id);
-        json_put_string(&text, "lease", id);
+        lease_id_write(&text, "lease", call->lease.id);
         lease_seconds_write(&text, "ttl", call->lease.ttl_ms);
     }
     if (looks) {

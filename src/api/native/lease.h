@@ -18,9 +18,9 @@ void lease_look_endpoint(h2o_req_t *req, struct loop *loop, const char *path, si
 
 #define LEASE_TTL_MS_MIN 1000
 #define LEASE_TTL_MS_MAX (366 * UINT64_C(86400000))
-#define LEASE_ID_BYTES   24 /* Buffer size for a lease id in decimal, with the NUL */
 
-void lease_id_print(uint64_t id, char ret_text[LEASE_ID_BYTES]);
+/* Writes a lease's id as a JSON string, because JavaScript would round a number of 64 bits. */
+void lease_id_write(struct text *text, const char *name, uint64_t id);
 /* Writes a duration as a JSON field in seconds, without trailing zeros after the decimal point. */
 void lease_seconds_write(struct text *text, const char *name, uint64_t ms);
 

@@ -14,6 +14,7 @@
 #include "core/watch/ranges.h"
 #include "document/json/text.h"
 #include "document/json/writer.h"
+#include "front/http/endpoint.h"
 #include "front/http/respond.h"
 
 #include <inttypes.h>
@@ -85,16 +86,14 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *qu
     }
     const bool has_cursor = (*ret_given & GIVEN_NEXT) != 0 && !is_search(query);
     if (((*ret_given & GIVEN_PREFIX) != 0) == has_cursor) {
-        respond_error(req, loop, 400, "invalid_query",
-                      has_cursor ? "next knows its prefix: send /key?next=CURSOR without prefix"
-                                 : "name a prefix: /key?prefix=P. An empty one stands for all keys",
-                      RESPOND_OUTCOME_NONE);
-        return false;
+        return endpoint_refuse(
+            req, loop, 400, "invalid_query", "%s",
+            has_cursor ? "next knows its prefix: send /key?next=CURSOR without prefix"
+                       : "name a prefix: /key?prefix=P. An empty one stands for all keys");
     }
     const char *misfit = misfit_find(query, *ret_given);
     if (misfit != NULL) {
-        respond_error(req, loop, 400, "invalid_query", misfit, RESPOND_OUTCOME_NONE);
-        return false;
+        return endpoint_refuse(req, loop, 400, "invalid_query", "%s", misfit);
     }
     return true;
 }
@@ -125,14 +124,11 @@ static bool cursor_of(h2o_req_t *req, struct loop *loop, const struct list_query
         memcpy(cursor->delimiter, query->delimiter.bytes, query->delimiter.n);
     } else if (!list_cursor_read(&query->next, h2o_mem_alloc_pool(&req->pool, query->next.n),
                                  cursor)) {
-        respond_error(req, loop, 400, "invalid_query", LIST_NEXT_WRONG, RESPOND_OUTCOME_NONE);
-        return false;
+        return endpoint_refuse(req, loop, 400, "invalid_query", "%s", LIST_NEXT_WRONG);
     } else if (!cursor_agrees(cursor, query)) {
-        respond_error(
+        return endpoint_refuse(
             req, loop, 400, "invalid_query",
-            "next continues with the revision and delimiter of the first page: leave them out",
-            RESPOND_OUTCOME_NONE);
-        return false;
+            "next continues with the revision and delimiter of the first page: leave them out");
     }
     cursor->limit = given & GIVEN_LIMIT ? query->limit : cursor->limit;
     cursor->values = given & GIVEN_VALUES ? query->values : cursor->values;
@@ -207,17 +203,6 @@ static row_encoder *encoder_of(const struct list_cursor *cursor)
     return cursor->values ? value_write : key_write;
 }
 
-static void count_answer(struct runner *runner)
-{
-    const struct kv_page *page = &runner->call.page;
-    char text[96];
-    const int n = snprintf(text, sizeof(text),
-                           "{\"revision\":%" PRIu64 ",\"keys\":[],\"count\":%" PRIu64 "}\n",
-                           page->revision, page->count);
-
-    respond_json(request_take(runner->request), runner->loop, 200, text, (size_t)n);
-}
-
 static void list_answer(struct runner *runner)
 {
     struct list_cursor *cursor = &container_of(runner, struct list, runner)->cursor;
@@ -244,7 +229,9 @@ static void list_answer(struct runner *runner)
         return;
     }
     if (container_of(runner, struct list, runner)->counts) {
-        count_answer(runner);
+        endpoint_print(request_take(runner->request), runner->loop, 200,
+                       "{\"revision\":%" PRIu64 ",\"keys\":[],\"count\":%" PRIu64 "}\n",
+                       page->revision, page->count);
         return;
     }
     if (container_of(runner, struct list, runner)->lacks_values) {
@@ -293,7 +280,7 @@ void list_endpoint(h2o_req_t *req, struct loop *loop)
             NULL) {
         return;
     }
-    list->lacks_values = read.values && native_method_is(req, "HEAD");
+    list->lacks_values = read.values && endpoint_method_is(req, "HEAD");
     read.values &= !list->lacks_values;
     const struct list_cursor *cursor = memcpy(&list->cursor, &read, sizeof(read));
     const char *from = cursor->from;
@@ -327,13 +314,11 @@ void list_endpoint(h2o_req_t *req, struct loop *loop)
 
 static void deleted(struct runner *runner)
 {
-    char text[96];
 
     if (!native_call_failed(runner, true)) {
-        const int n =
-            snprintf(text, sizeof(text), "{\"revision\":%" PRIu64 ",\"deleted\":%" PRIu64 "}\n",
-                     runner->call.revision, runner->call.written.deleted);
-        respond_json(request_take(runner->request), runner->loop, 200, text, (size_t)n);
+        endpoint_print(request_take(runner->request), runner->loop, 200,
+                       "{\"revision\":%" PRIu64 ",\"deleted\":%" PRIu64 "}\n",
+                       runner->call.revision, runner->call.written.deleted);
     }
 }
 

@@ -18,17 +18,9 @@ struct list {
     };
 };
 
-static void id_write(struct text *text, const char *name, uint64_t id)
-{
-    char digits[LEASE_ID_BYTES];
-
-    lease_id_print(id, digits);
-    json_put_string(text, name, digits);
-}
-
 static void lease_write(struct text *text, const struct kv_lease *lease)
 {
-    id_write(text, "lease", lease->id);
+    lease_id_write(text, "lease", lease->id);
     if (lease->ttl_ms > 0 && lease->ttl_ms != KV_LEASE_MS_FOREVER) {
         lease_seconds_write(text, "ttl", lease->ttl_ms);
         lease_seconds_write(text, "left", lease->left_ms);
@@ -69,7 +61,7 @@ static void leases_answer(struct runner *runner)
     }
     json_array_end(&text);
     if (next != 0) {
-        id_write(&text, "next", next);
+        lease_id_write(&text, "next", next);
     }
     members_send(runner, &text);
 }

@@ -8,6 +8,7 @@
 
 #include "base/base64.h"
 #include "document/json/writer.h"
+#include "front/http/endpoint.h"
 #include "front/http/respond.h"
 
 static bool has_max_stale(const struct parameter_list *parameters, uint64_t given)
@@ -23,18 +24,16 @@ static bool has_max_stale(const struct parameter_list *parameters, uint64_t give
 bool list_query_read(const struct parameter_list *parameters, h2o_req_t *req, struct loop *loop,
                      struct list_query *query, uint64_t *ret_given)
 {
-    size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
     char error_text[URI_ERROR_BYTES];
     uint64_t given;
 
     *query = (struct list_query){
         .prefix.bytes = "", .delimiter.bytes = "", .in.bytes = "", .values = true};
-    if (!parameters_parse_texts(parameters, req->path.base + at, req->path.len - at,
-                                h2o_mem_alloc_pool(&req->pool, req->path.len - at + 1), query,
-                                sizeof(*query), &given, error_text) ||
-        (has_max_stale(parameters, given) && !uri_staleness_bound(&query->usual, error_text))) {
-        respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NOT_APPLIED);
+    if (!endpoint_query_read(req, loop, parameters, query, sizeof(*query), &given)) {
         return false;
+    }
+    if (has_max_stale(parameters, given) && !uri_staleness_bound(&query->usual, error_text)) {
+        return endpoint_refuse(req, loop, 400, "invalid_query", "%s", error_text);
     }
     if (ret_given != NULL) {
         *ret_given = given;

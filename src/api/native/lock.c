@@ -14,6 +14,7 @@
 #include "base/duration.h"
 #include "base/number.h"
 #include "core/kv/lease/lock.h"
+#include "front/http/endpoint.h"
 #include "front/http/fields.h"
 #include "front/http/forward.h"
 #include "front/http/respond.h"
@@ -70,7 +71,6 @@ static void lock_done(struct runner *runner)
 {
     const struct kv_lock *lock = &container_of(runner, struct locking, runner)->lock;
     struct loop *loop = runner->loop;
-    char text[96];
 
     if (request_runner_is_orphan(runner) || native_call_failed(runner, true)) {
         return;
@@ -83,10 +83,8 @@ static void lock_done(struct runner *runner)
     } else if (lock->outcome == KV_LOCK_OTHER) {
         locked_answer(req, loop, runner->call.fetch.is_unreadable ? NULL : runner->call.record);
     } else {
-        const int n =
-            snprintf(text, sizeof(text), "{\"token\":%" PRIu64 ",\"lease\":\"%" PRIu64 "\"}\n",
-                     lock->token, lock->lease);
-        respond_json(req, loop, 200, text, (size_t)n);
+        endpoint_print(req, loop, 200, "{\"token\":%" PRIu64 ",\"lease\":\"%" PRIu64 "\"}\n",
+                       lock->token, lock->lease);
     }
 }
 
@@ -135,10 +133,8 @@ static bool body_read(h2o_req_t *req, struct loop *loop, struct kv_lock *lock)
         return false;
     }
     if (lock->lease != 0 && lock->ttl_ms != 0) {
-        respond_error(req, loop, 400, "invalid_body",
-                      "the lease has a ttl of its own: send either lease or ttl",
-                      RESPOND_OUTCOME_NOT_APPLIED);
-        return false;
+        return endpoint_refuse(req, loop, 400, "invalid_body",
+                               "the lease has a ttl of its own: send either lease or ttl");
     }
     return true;
 }
@@ -153,10 +149,8 @@ static bool waited_read(h2o_req_t *req, struct loop *loop, struct kv_lock *lock)
         const h2o_iovec_t value = req->headers.entries[at].value;
         if (!duration_parse(DURATION_NATIVE, h2o_strdup(&req->pool, value.base, value.len).base,
                             &lock->waited_ms)) {
-            respond_error(req, loop, 400, "invalid_header",
-                          "tierkv-waited must be a duration such as 90s",
-                          RESPOND_OUTCOME_NOT_APPLIED);
-            return false;
+            return endpoint_refuse(req, loop, 400, "invalid_header",
+                                   "tierkv-waited must be a duration such as 90s");
         }
     }
     return true;

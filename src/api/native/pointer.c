@@ -7,6 +7,7 @@
 #include "api/native/keys.h"
 #include "api/native/value_answer.h"
 #include "document/json/pointer.h"
+#include "front/http/endpoint.h"
 #include "front/http/preferences.h"
 #include "front/http/respond.h"
 
@@ -23,7 +24,7 @@ static void part_answer(struct runner *runner, struct kv_row row, struct body_ra
     h2o_req_t *req = runner->request->req;
     struct loop *loop = runner->loop;
     const bool is_known = preferences_has(req, row.mod_revision);
-    const bool head = is_known || native_method_is(req, "HEAD");
+    const bool head = is_known || endpoint_method_is(req, "HEAD");
     struct body_error error;
     struct body_range part;
     const bool is_found = json_pointer_find(
@@ -40,8 +41,7 @@ static void part_answer(struct runner *runner, struct kv_row row, struct body_ra
         respond_error(req, loop, 412, "changed", preferences_mismatch_text(req),
                       RESPOND_OUTCOME_NONE);
     } else {
-        respond_begin(req, loop, is_known ? 304 : 200);
-        respond_header(req, &H2O_TOKEN_CONTENT_TYPE->buf, H2O_STRLIT("application/json"));
+        endpoint_begin(req, loop, is_known ? 304 : 200, ENDPOINT_JSON);
         respond_body(req, part.at, body_range_bytes(part), head);
     }
 }

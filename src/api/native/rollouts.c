@@ -189,12 +189,10 @@ static void outline_write(struct kv_call *call, struct text *text, const struct 
                           const json_t *plan)
 {
     const struct kv_bytes prefix = prefix_of(row);
-    char lease[LEASE_ID_BYTES];
 
-    lease_id_print(row->claims.lease, lease);
     json_object_begin(text, NULL);
     json_put_bytes(text, "prefix", prefix.at, prefix.n);
-    json_put_string(text, "lease", lease);
+    lease_id_write(text, "lease", row->claims.lease);
     json_put_u64(text, "created", row->create_revision);
     json_put_u64(text, "began_ms", (uint64_t)json_integer_value(json_object_get(plan, "began_ms")));
     string_copy(text, plan, "id");

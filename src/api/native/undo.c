@@ -8,6 +8,8 @@
 #include "api/native/value_answer.h"
 #include "base/utf8.h"
 #include "document/json/writer.h"
+#include "front/http/endpoint.h"
+#include "front/http/fields.h"
 #include "front/http/respond.h"
 #include "state/rules/rules.h"
 
@@ -104,17 +106,11 @@ static void answer_write(struct text *text, const struct kv_undo *undo)
     text_add(text, "\n", 1);
 }
 
-static void refuse(struct runner *runner, int status, const char *code, const char *message)
-{
-    respond_error(request_take(runner->request), runner->loop, status, code, message,
-                  RESPOND_OUTCOME_NOT_APPLIED);
-}
-
 /* Responds to an error that one key or rule has caused. */
 static void culprit_refuse(struct runner *runner, struct kv_bytes culprit)
 {
     const struct kv_call *call = &runner->call;
-    char key[KEY_SHOWN_BYTES + 1] = "", message[KEY_SHOWN_BYTES + 128];
+    char key[KEY_SHOWN_BYTES + 1] = "";
 
     memcpy(key, culprit.at, culprit.n < KEY_SHOWN_BYTES ? culprit.n : KEY_SHOWN_BYTES);
     utf8_repair(key, strlen(key));
@@ -123,16 +119,18 @@ static void culprit_refuse(struct runner *runner, struct kv_bytes culprit)
             request_take(runner->request), runner->loop, call->oldest,
             "the earlier version of \"%s\" is too old for the history, or erased", key);
     } else if (call->error == KV_TOO_LARGE) {
-        snprintf(message, sizeof(message), "the result would exceed the quota of rule \"%s\"", key);
-        refuse(runner, 429, "quota_exceeded", message);
+        endpoint_refuse(request_take(runner->request), runner->loop, 429, "quota_exceeded",
+                        "the result would exceed the quota of rule \"%s\"", key);
     } else if (call->error == KV_KEY_NOT_FOUND) {
-        refuse(runner, 404, "not_found",
-               "the key did not exist at that revision. For a folder, name a prefix. To go back, "
-               "delete the key");
+        endpoint_refuse(
+            request_take(runner->request), runner->loop, 404, "not_found",
+            "the key did not exist at that revision. For a folder, name a prefix. To go back, "
+            "delete the key");
     } else {
-        refuse(runner, 409, "ended",
-               "the key had a lease, a lock or a TTL, and has ended: force brings it back as a "
-               "permanent key");
+        endpoint_refuse(
+            request_take(runner->request), runner->loop, 409, "ended",
+            "the key had a lease, a lock or a TTL, and has ended: force brings it back as a "
+            "permanent key");
     }
 }
 
@@ -155,7 +153,6 @@ static void done(struct runner *runner)
     const struct kv_undo *undo = &((struct undoing *)runner)->undo;
     const struct kv_call *call = &runner->call;
     struct text text = {0};
-    char message[160];
 
     if (call->error == KV_REPLICA && call->cause == REPLICA_BREAKS_RULE &&
         runner->request->refusal != NULL) {
@@ -167,10 +164,9 @@ static void done(struct runner *runner)
         respond_replica_error(runner->request, is_passing ? REPLICA_UNKNOWN : REPLICA_FORGOTTEN,
                               true);
     } else if (call->error == KV_TOO_MANY_OPS) {
-        snprintf(message, sizeof(message),
-                 "one revision takes at most %d keys and %zu bytes: in_steps allows several",
-                 UNDO_KEYS_MAX, undo->bytes_max);
-        refuse(runner, 413, "needs_steps", message);
+        endpoint_refuse(request_take(runner->request), runner->loop, 413, "needs_steps",
+                        "one revision takes at most %d keys and %zu bytes: in_steps allows several",
+                        UNDO_KEYS_MAX, undo->bytes_max);
     } else if (undo->culprit.n > 0 && blames_culprit(call->error)) {
         culprit_refuse(runner, undo->culprit);
     } else if (!native_call_failed(runner, !undo->is_dry)) {
@@ -183,7 +179,7 @@ static void done(struct runner *runner)
 void undo_endpoint(const struct write_request *write)
 {
     h2o_req_t *req = write->req;
-    const size_t query_at = req->query_at != SIZE_MAX ? req->query_at + 1 : req->path.len;
+    const h2o_iovec_t query = parts_query(req);
     struct body_error error;
 
     struct undoing *undoing = native_call_new(req, write->loop, NULL, sizeof(*undoing), done);
@@ -193,11 +189,10 @@ void undo_endpoint(const struct write_request *write)
     struct runner *runner = &undoing->runner;
     undoing->undo.origin = write->origin;
     undoing->undo.bytes_max = write->loop->server->options.max_body_bytes;
-    if (!undo_query_read(&runner->call.arena,
-                         (struct kv_bytes){req->path.base + query_at, req->path.len - query_at},
+    if (!undo_query_read(&runner->call.arena, (struct kv_bytes){query.base, query.len},
                          (struct kv_bytes){req->entity.base, req->entity.len}, &undoing->undo,
                          &error)) {
-        refuse(runner, error.status, error.code, error.message);
+        fields_refuse(request_take(runner->request), runner->loop, &error);
         return;
     }
     if (undoing->undo.is_dry) {

@@ -18,6 +18,7 @@
 #include "api/native/keys.h"
 #include "api/native/short_path.h"
 #include "document/json/stream.h"
+#include "front/http/endpoint.h"
 #include "front/http/preferences.h"
 #include "front/http/respond.h"
 #include "front/loop/buffers.h"
@@ -83,20 +84,6 @@ static void answer_begin(h2o_req_t *req, struct loop *loop, const struct tiers_r
 
 /* ---- Raw values ---- */
 
-static void record_release(void *pointer)
-{
-    tiers_record_release(*(const struct tiers_record **)pointer);
-}
-
-/* Keeps the record until the request's memory is freed. */
-static void record_keep(h2o_req_t *req, const struct tiers_record *record)
-{
-    const struct tiers_record **hook =
-        h2o_mem_alloc_shared(&req->pool, sizeof(*hook), record_release);
-
-    *hook = record;
-}
-
 size_t value_answer_bytes(const struct uri_query *query, const struct tiers_record *record)
 {
     size_t bytes;
@@ -135,7 +122,7 @@ static void send_raw(h2o_req_t *req, struct loop *loop, const struct value_asked
                      const struct tiers_record *record)
 {
     if (answer_charge(req, loop, asked, record, record->value_len)) {
-        record_keep(req, record);
+        endpoint_record_keep(req, record);
         answer_begin(req, loop, record, H2O_STRLIT("application/octet-stream"));
         respond_body(req, tiers_record_value(record), record->value_len, asked->head);
     }
@@ -275,11 +262,6 @@ static void send_large(h2o_req_t *req, struct loop *loop, const struct value_ask
     h2o_timeout_link(loop->context.loop, &loop->context.zero_timeout, &large->turn_end);
 }
 
-static void text_release(void *pointer)
-{
-    free(((struct text *)pointer)->bytes);
-}
-
 /* Sends the value together with all its metadata, for ?meta. */
 static void send_row(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
                      const struct tiers_record *record)
@@ -289,8 +271,7 @@ static void send_row(h2o_req_t *req, struct loop *loop, const struct value_asked
     if (!answer_charge(req, loop, asked, record, value_answer_bytes(&asked->query, record))) {
         return;
     }
-    struct text *text = h2o_mem_alloc_shared(&req->pool, sizeof(*text), text_release);
-    *text = (struct text){0};
+    struct text *text = endpoint_text_new(req);
     text_add(text, "{", 1);
     row_write(text, &row, true);
     text_add(text, "}\n", 2);
@@ -309,17 +290,16 @@ static void send_row(h2o_req_t *req, struct loop *loop, const struct value_asked
 void value_answer_compacted(h2o_req_t *req, struct loop *loop, uint64_t oldest, const char *format,
                             ...)
 {
-    char message[160], text[288];
+    char message[160];
     va_list arguments;
 
     va_start(arguments, format);
     vsnprintf(message, sizeof(message), format, arguments);
     va_end(arguments);
-    int n =
-        snprintf(text, sizeof(text),
-                 "{\"error\":{\"code\":\"compacted\",\"message\":\"%s\"},\"oldest\":%" PRIu64 "}\n",
-                 message, oldest);
-    respond_json(req, loop, 410, text, (size_t)n);
+    endpoint_print(req, loop, 410,
+                   "{\"error\":{\"code\":\"compacted\",\"message\":\"%s\"},\"oldest\":%" PRIu64
+                   "}\n",
+                   message, oldest);
 }
 
 static void damage_answer(h2o_req_t *req, struct loop *loop)
@@ -402,7 +382,7 @@ bool value_answer_is_conditional(const h2o_req_t *req)
 
 bool value_answer_needs_value(const h2o_req_t *req, uint64_t revision)
 {
-    return !native_method_is(req, "HEAD") && preferences_match_holds(req, revision) &&
+    return !endpoint_method_is(req, "HEAD") && preferences_match_holds(req, revision) &&
            !preferences_has(req, revision);
 }
 

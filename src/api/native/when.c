@@ -3,9 +3,11 @@
 #include "api/native/when.h"
 
 #include "api/native/call.h"
+#include "api/native/change.h"
 #include "api/native/list_query.h"
 #include "api/native/value_answer.h"
 #include "core/kv/when.h"
+#include "front/http/endpoint.h"
 #include "front/http/respond.h"
 
 #include <inttypes.h>
@@ -50,17 +52,14 @@ static h2o_iovec_t form_find(h2o_iovec_t form, const char *name)
 
 static h2o_iovec_t query_find(const h2o_req_t *req, const char *name)
 {
-    const size_t at = req->query_at != SIZE_MAX ? req->query_at + 1 : req->path.len;
-
-    return form_find(h2o_iovec_init(req->path.base + at, req->path.len - at), name);
+    return form_find(parts_query(req), name);
 }
 
 /* Like query_find(), but also searches the body of POST /watch, which continues the query. */
 static h2o_iovec_t value_find(const h2o_req_t *req, const struct route_time *time)
 {
     const h2o_iovec_t value = query_find(req, time->name);
-    const bool has_form = time->meaning == ROUTE_TIME_RESUME &&
-                          h2o_memis(req->method.base, req->method.len, H2O_STRLIT("POST"));
+    const bool has_form = time->meaning == ROUTE_TIME_RESUME && endpoint_method_is(req, "POST");
 
     return value.base == NULL && has_form ? form_find(req->entity, time->name) : value;
 }
@@ -94,14 +93,6 @@ static struct uri_query level_of(h2o_req_t *req)
     (void)uri_key_query_parse(text.base, text.len, h2o_mem_alloc_pool(&req->pool, text.len), &query,
                               error_text);
     return query;
-}
-
-static void value_refuse(h2o_req_t *req, struct loop *loop, const char *name)
-{
-    char message[URI_ERROR_BYTES];
-
-    snprintf(message, sizeof(message), "%s must be " WHEN_ALLOWED, name);
-    respond_error(req, loop, 400, "invalid_query", message, RESPOND_OUTCOME_NOT_APPLIED);
 }
 
 /* ---- Looking up one time ---- */
@@ -177,8 +168,7 @@ static void resolved(h2o_req_t *req, struct loop *loop, uint64_t revision, void 
 static bool is_overridden(const h2o_req_t *req, const struct pending *pending)
 {
     if (pending->time->meaning == ROUTE_TIME_RESUME) {
-        const ssize_t i = h2o_find_header_by_str(&req->headers, H2O_STRLIT("last-event-id"), -1);
-        return i >= 0 && req->headers.entries[i].value.len > 0;
+        return parts_header(req, "last-event-id").len > 0;
     }
     return pending->route->write != NULL && query_find(req, "next").base != NULL;
 }
@@ -196,7 +186,8 @@ static void pending_resolve(h2o_req_t *req, struct loop *loop, struct pending pe
         const long n =
             value.len < sizeof(text) ? uri_query_decode(value.base, value.len, text) : -1;
         if (n < 0 || !when_parse(text, (size_t)n, &when)) {
-            value_refuse(req, loop, pending.time->name);
+            endpoint_refuse(req, loop, 400, "invalid_query", "%s must be " WHEN_ALLOWED,
+                            pending.time->name);
             return;
         }
         if (when.kind == WHEN_REVISION) {
@@ -212,9 +203,7 @@ static void pending_resolve(h2o_req_t *req, struct loop *loop, struct pending pe
         /* By now an age has moved, and a time may have left the history. Any revision will do. */
         value_replace(req, pending.time, 1);
     }
-    pending.handler(req, loop, pending.route,
-                    req->query_at != SIZE_MAX ? h2o_iovec_init(req->path.base, req->query_at)
-                                              : req->path);
+    pending.handler(req, loop, pending.route, parts_path(req));
 }
 
 void when_resolve(h2o_req_t *req, struct loop *loop, const struct route *route,
@@ -227,14 +216,9 @@ void when_resolve(h2o_req_t *req, struct loop *loop, const struct route *route,
 
 static void named(struct runner *runner)
 {
-    char text[sizeof("{\"revision\":}\n") + NUMBER_BYTES];
-
-    if (native_call_failed(runner, false)) {
-        return;
+    if (!native_call_failed(runner, false)) {
+        change_answer(request_take(runner->request), runner->loop, runner->call.revision);
     }
-    const int n =
-        snprintf(text, sizeof(text), "{\"revision\":%" PRIu64 "}\n", runner->call.revision);
-    respond_json(request_take(runner->request), runner->loop, 200, text, (size_t)n);
 }
 
 void when_endpoint(h2o_req_t *req, struct loop *loop)
@@ -253,7 +237,7 @@ void when_endpoint(h2o_req_t *req, struct loop *loop)
         return;
     }
     if (!when_parse(query.at.bytes, query.at.n, &when)) {
-        value_refuse(req, loop, "at");
+        endpoint_refuse(req, loop, 400, "invalid_query", "at must be " WHEN_ALLOWED);
         return;
     }
     struct lookup *lookup =

@@ -11,6 +11,7 @@
 #include "core/storage/backups.h"
 #include "front/http/call_error.h"
 #include "front/http/caller.h"
+#include "front/http/endpoint.h"
 #include "front/http/forward.h"
 #include "front/http/parameters.h"
 #include "front/http/respond.h"
@@ -48,18 +49,16 @@ static bool backup_query_read(h2o_req_t *req, struct loop *loop, struct backup_q
          .at = offsetof(struct backup_query, skips_damaged)}};
     static const struct parameter_list parameters = {
         .known = "level, id, part and skip-damaged", list, 4};
-    char error_text[URI_ERROR_BYTES] = "only a backup that has an id can go on at a part";
 
     *query = (struct backup_query){.level = URI_LEVEL_DEFAULT};
-    if ((req->query_at == SIZE_MAX ||
-         parameters_parse(&parameters, req->path.base + req->query_at + 1,
-                          req->path.len - req->query_at - 1, query, sizeof(*query), NULL,
-                          error_text)) &&
-        (query->part == 0 || query->id != 0)) {
-        return true;
+    if (!endpoint_query_read(req, loop, &parameters, query, sizeof(*query), NULL)) {
+        return false;
     }
-    respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NONE);
-    return false;
+    if (query->part != 0 && query->id == 0) {
+        return endpoint_refuse(req, loop, 400, "invalid_query",
+                               "only a backup that has an id can go on at a part");
+    }
+    return true;
 }
 
 /* ---- Streaming the backup to the client ---- */
@@ -95,9 +94,7 @@ static void answer_begin(struct download *download)
                      backup_stream_revision(download->stream));
 
     download->begun = true;
-    respond_begin(req, download->loop, 200);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("application/octet-stream"));
+    endpoint_begin(req, download->loop, 200, "application/octet-stream");
     h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("content-disposition"), 0, NULL,
                           h2o_strdup(&req->pool, name, (size_t)n).base, (size_t)n);
     respond_stream(req, &download->generator);
@@ -270,12 +267,11 @@ static void caught_up(struct runner *runner)
  */
 static void leader_ask(h2o_req_t *req, struct loop *loop, const struct backup_query *query)
 {
-    struct request *request;
+    struct runner *runner;
 
     if (query->id != 0 || !forward_confirms(req, loop)) {
         respond_redirect(req, loop);
-    } else if ((request = request_new(req, loop)) != NULL) {
-        struct runner *runner = request_runner_new(request, sizeof(*runner), caught_up);
+    } else if ((runner = endpoint_runner_new(req, loop, sizeof(*runner), caught_up)) != NULL) {
         runner->call.freshness.level = KV_CONFIRMED;
         kv_catch_up(&runner->call);
         runner_run(runner);

@@ -4,6 +4,7 @@
 
 #include "base/number.h"
 #include "front/http/call_error.h"
+#include "front/http/endpoint.h"
 #include "front/http/parameters.h"
 #include "front/http/request.h"
 #include "front/http/respond.h"
@@ -45,21 +46,17 @@ static bool query_read(h2o_req_t *req, struct loop *loop, struct history_copy *r
                                              .min = CURSOR_BYTES,
                                              .max = CURSOR_BYTES}};
     static const struct parameter_list parameters = {.known = "revision and cursor", list, 2};
-    char error_text[URI_ERROR_BYTES] =
-        "give the revision of a backup, and the last answer's cursor";
     struct query query = {.revision = UINT64_MAX};
 
-    if (req->query_at != SIZE_MAX &&
-        parameters_parse_texts(&parameters, req->path.base + req->query_at + 1,
-                               req->path.len - req->query_at - 1,
-                               h2o_mem_alloc_pool(&req->pool, req->path.len), &query, sizeof(query),
-                               NULL, error_text) &&
-        query.revision != UINT64_MAX && cursor_parse(query.cursor, ret_copy->cursor)) {
-        ret_copy->upto = query.revision;
-        return true;
+    if (!endpoint_query_read(req, loop, &parameters, &query, sizeof(query), NULL)) {
+        return false;
     }
-    respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NONE);
-    return false;
+    if (query.revision == UINT64_MAX || !cursor_parse(query.cursor, ret_copy->cursor)) {
+        return endpoint_refuse(req, loop, 400, "invalid_query",
+                               "give the revision of a backup, and the last answer's cursor");
+    }
+    ret_copy->upto = query.revision;
+    return true;
 }
 
 static void piece_send(struct runner *runner)
@@ -86,10 +83,7 @@ static void piece_send(struct runner *runner)
     if (copy->n > 0) {
         memcpy(at, copy->bytes, copy->n);
     }
-    respond_begin(req, loop, 200);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("application/octet-stream"));
-    respond_body(req, body, (size_t)(at - body) + copy->n, false);
+    endpoint_send(req, loop, 200, "application/octet-stream", body, (size_t)(at - body) + copy->n);
 }
 
 void backup_history_endpoint(h2o_req_t *req, struct loop *loop)
@@ -98,7 +92,7 @@ void backup_history_endpoint(h2o_req_t *req, struct loop *loop)
     struct history_copy copy = {.bytes_max = PIECE_BYTES};
     struct replica_status status;
     struct tiers_position applied;
-    struct request *request;
+    struct runner *runner;
 
     if (!query_read(req, loop, &copy)) {
         return;
@@ -112,8 +106,7 @@ void backup_history_endpoint(h2o_req_t *req, struct loop *loop)
         respond_unavailable(req, loop, "backup_waits",
                             "this node is still copying the history from another member",
                             RESPOND_OUTCOME_NONE);
-    } else if ((request = request_new(req, loop)) != NULL) {
-        struct runner *runner = request_runner_new(request, sizeof(*runner), piece_send);
+    } else if ((runner = endpoint_runner_new(req, loop, sizeof(*runner), piece_send)) != NULL) {
         struct replica_operation *operation = replica_history_copy_new();
         if (operation != NULL) {
             *operation->copy = copy;

@@ -3,6 +3,7 @@
 #include "api/ops/console.h"
 
 #include "api/console/files.h"
+#include "front/http/endpoint.h"
 #include "front/http/preferences.h"
 #include "front/http/respond.h"
 #include "front/http/route.h"
@@ -63,5 +64,5 @@ void console_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_
         header_set(req, "content-encoding", "gzip");
     }
     respond_body(req, body, takes_gzip ? file->gzip_bytes : file->plain_bytes,
-                 route_method_is_in(req->method, "HEAD"));
+                 endpoint_method_is(req, "HEAD"));
 }

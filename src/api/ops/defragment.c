@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "front/http/call_error.h"
+#include "front/http/endpoint.h"
 #include "front/http/request.h"
 #include "front/http/respond.h"
 #include "front/loop/defragment.h"
@@ -80,11 +81,9 @@ static enum kv_step ended(struct kv_call *)
 
 void defragment_endpoint(const struct write_request *write)
 {
-    struct request *request = request_new(write->req, write->loop);
-
-    if (request != NULL) {
-        struct defragment *defragment =
-            request_runner_new(request, RUNNER_OWNER_BYTES(defragment), done);
+    struct defragment *defragment =
+        endpoint_runner_new(write->req, write->loop, RUNNER_OWNER_BYTES(defragment), done);
+    if (defragment != NULL) {
         defragment->before = defragment_usage_of(write->loop->server->options.tiers);
         defragment->began_ms = clock_now_ms();
         defragment_begin(&defragment->runner.call, ended);

@@ -4,6 +4,7 @@
 
 #include "base/number.h"
 #include "base/text.h"
+#include "front/http/endpoint.h"
 #include "front/http/probe_checks.h"
 #include "front/http/respond.h"
 
@@ -22,25 +23,6 @@ enum replica_obstacle probes_obstacle_first(const struct replica_status *status,
         obstacle++;
     }
     return obstacle;
-}
-
-static void plain_respond(h2o_req_t *req, struct loop *loop, int status, const char *text, size_t n)
-{
-    respond_begin(req, loop, status);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("text/plain"));
-    respond_body(req, text, n, h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
-}
-
-static void plain_ok(h2o_req_t *req, struct loop *loop)
-{
-    plain_respond(req, loop, 200, H2O_STRLIT("ok\n"));
-}
-
-static h2o_iovec_t query_of(const h2o_req_t *req)
-{
-    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
-    return h2o_iovec_init(req->path.base + at, req->path.len - at);
 }
 
 /* The query of /livez and /readyz. */
@@ -100,8 +82,8 @@ static const char *liveness(h2o_iovec_t query)
 
 void probe_livez_endpoint(h2o_req_t *req, struct loop *loop)
 {
-    const char *text = liveness(query_of(req));
-    plain_respond(req, loop, 200, text, strlen(text));
+    const char *text = liveness(parts_query(req));
+    endpoint_send(req, loop, 200, "text/plain", text, strlen(text));
 }
 
 static void checks_list(const struct replica_status *status, unsigned excluded, struct text *list)
@@ -153,19 +135,18 @@ static int readiness(struct front_server *server, h2o_iovec_t query,
 
 void probe_readyz_endpoint(h2o_req_t *req, struct loop *loop)
 {
-    struct text list = {0};
+    struct text *list = endpoint_text_new(req);
     char verdict[VERDICT_BYTES];
-    const int status = readiness(loop->server, query_of(req), verdict, &list);
+    const int status = readiness(loop->server, parts_query(req), verdict, list);
 
-    if (list.n > 0) {
-        plain_respond(req, loop, status, h2o_strdup(&req->pool, list.bytes, list.n).base, list.n);
+    if (list->n > 0) {
+        endpoint_send(req, loop, status, "text/plain", list->bytes, list->n);
     } else if (status == 200) {
-        plain_ok(req, loop);
+        endpoint_send(req, loop, 200, "text/plain", H2O_STRLIT("ok\n"));
     } else {
         respond_error(req, loop, status, status == 400 ? "invalid_query" : "not_ready", verdict,
                       RESPOND_OUTCOME_NONE);
     }
-    free(list.bytes);
 }
 
 void probe_leader_endpoint(h2o_req_t *req, struct loop *loop)
@@ -173,7 +154,6 @@ void probe_leader_endpoint(h2o_req_t *req, struct loop *loop)
     static const enum replica_obstacle doubts[] = {
         REPLICA_OBSTACLE_NO_LEADER, REPLICA_OBSTACLE_NO_ADDRESS, REPLICA_OBSTACLE_UNCONFIRMED};
     struct replica_status status;
-    char message[sizeof(status.leader_http_address) + 20];
 
     replica_status(loop->server->options.replica, &status);
     const char *shut_cause = replica_shut_cause(&status);
@@ -182,10 +162,9 @@ void probe_leader_endpoint(h2o_req_t *req, struct loop *loop)
         return;
     }
     if (status.leads) {
-        plain_ok(req, loop);
+        endpoint_send(req, loop, 200, "text/plain", H2O_STRLIT("ok\n"));
         return;
     }
-    snprintf(message, sizeof(message), "the leader is %s", status.leader_http_address);
     for (size_t i = 0; i < sizeof(doubts) / sizeof(doubts[0]); i++) {
         if (replica_is_held_up(&status, doubts[i])) {
             respond_unavailable(req, loop, "not_leader", replica_obstacle_sentence(doubts[i]),
@@ -193,7 +172,7 @@ void probe_leader_endpoint(h2o_req_t *req, struct loop *loop)
             return;
         }
     }
-    respond_unavailable(req, loop, "not_leader", message, RESPOND_OUTCOME_NONE);
+    endpoint_refuse(req, loop, 503, "not_leader", "the leader is %s", status.leader_http_address);
 }
 
 int probe_livez_page(const char *query, struct text *body)

@@ -9,6 +9,7 @@
 #include "core/storage/backups.h"
 #include "core/storage/leftovers.h"
 #include "core/watch/host_counts.h"
+#include "front/http/endpoint.h"
 #include "front/http/probe_checks.h"
 #include "front/http/respond.h"
 #include "front/loop/caller.h"
@@ -484,25 +485,16 @@ static bool metrics_query_check(const char *query, size_t n, char error_text[URI
 
 void status_metrics_endpoint(h2o_req_t *req, struct loop *loop)
 {
-    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
+    const h2o_iovec_t query = parts_query(req);
     char error_text[URI_ERROR_BYTES];
-    struct text text = {0};
+    struct text *text = endpoint_text_new(req);
 
-    if (!metrics_query_check(req->path.base + at, req->path.len - at, error_text)) {
+    if (!metrics_query_check(query.base, query.len, error_text)) {
         respond_error(req, loop, 400, "invalid_query", error_text, RESPOND_OUTCOME_NOT_APPLIED);
         return;
     }
-    render_all(&text, loop->server);
-    char *copy = h2o_mem_alloc_pool(&req->pool, text.n + 1);
-    if (text.n > 0) {
-        memcpy(copy, text.bytes, text.n);
-    }
-    respond_begin(req, loop, 200);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT(METRICS_CONTENT_TYPE));
-    free(text.bytes);
-    respond_body(req, copy, text.n,
-                 h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
+    render_all(text, loop->server);
+    endpoint_send(req, loop, 200, METRICS_CONTENT_TYPE, text->bytes, text->n);
 }
 
 /* ---- The separate metrics port (the setting metrics_listen) ---- */

@@ -13,6 +13,7 @@
 #include "api/consul/catalog/writes.h"
 #include "api/consul/decode.h"
 #include "api/consul/query.h"
+#include "front/http/endpoint.h"
 #include "front/http/parameters.h"
 
 #include <string.h>
@@ -173,18 +174,14 @@ void catalog_endpoint_deregister(struct catalog_call *call)
 
 /* ---- Dispatch ---- */
 
-static bool is_from_browser(const h2o_req_t *req)
-{
-    const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_USER_AGENT, -1);
-    const h2o_iovec_t *agent = at >= 0 ? &req->headers.entries[at].value : NULL;
-    return agent != NULL && h2o_strstr(agent->base, agent->len, H2O_STRLIT("Mozilla/")) == 0;
-}
-
 /* Returns the methods that this client may use on the route. Some writes accept GET, but not from a
  * browser, because any web page can make a browser send a GET (CSRF). */
 static const char *methods_allowed(const h2o_req_t *req, const struct route *route)
 {
-    return strstr(route->methods, "PUT") != NULL && is_from_browser(req) ? "PUT" : route->methods;
+    const h2o_iovec_t agent = parts_header(req, "user-agent");
+    return strstr(route->methods, "PUT") != NULL && text_begins(agent.base, agent.len, "Mozilla/")
+               ? "PUT"
+               : route->methods;
 }
 
 static void call_begin(struct catalog_call *call, const char *methods, const char *rest,
@@ -192,18 +189,16 @@ static void call_begin(struct catalog_call *call, const char *methods, const cha
 {
     const struct catalog_route *route = call->route;
     h2o_req_t *req = call->req;
-    char *argument = h2o_mem_alloc_pool(&req->pool, length + 1);
-    const long n = uri_decode(rest, length, argument);
+    const h2o_iovec_t argument = endpoint_path_decode(req, rest, length);
     if (!route_method_is_in(req->method, methods)) {
         answer_not_allowed(req, call->loop, methods);
-    } else if (n < 0 || memchr(argument, '\0', (size_t)n) != NULL) {
+    } else if (argument.base == NULL || strlen(argument.base) != argument.len) {
         answer_text(req, call->loop, 400, "Invalid escape in the path");
-    } else if (n == 0 && route->argument != NULL) {
+    } else if (argument.len == 0 && route->argument != NULL) {
         answer_text(req, call->loop, 400,
                     builder_print(&call->builder, "Missing %s", route->argument));
     } else {
-        argument[n] = '\0';
-        call->argument = argument;
+        call->argument = argument.base;
         route->begin(call);
     }
 }

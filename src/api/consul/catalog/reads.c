@@ -15,7 +15,6 @@
 #include "api/consul/catalog/response_cache.h"
 #include "api/consul/poll.h"
 #include "core/kv/view.h"
-#include "front/http/gzip.h"
 #include "front/http/parameters.h"
 #include "front/http/respond.h"
 #include "front/http/topics.h"
@@ -26,8 +25,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CONDITIONS_MAX          64 /* How often a query may repeat ?tag, ?node-meta or ?filter */
-#define CONSUL_PRETTY_BYTES_MAX (1u << 20) /* ?pretty is ignored for larger responses */
+#define CONDITIONS_MAX 64 /* How often a query may repeat ?tag, ?node-meta or ?filter */
 
 /* The state of one read of the catalog. Allocated in the request's pool. */
 struct reading {
@@ -94,24 +92,6 @@ static void reservation_ended(void *own, h2o_req_t *req, struct loop *loop,
     catalog_free(&catalog);
 }
 
-static void json_send(h2o_req_t *req, struct loop *loop, struct blob *json)
-{
-    if (json->bytes <= CONSUL_PRETTY_BYTES_MAX && query_has(req, "pretty")) {
-        struct text copy = {0};
-        for (size_t i = 0; i < json->n_parts; i++) {
-            text_add(&copy, json->parts[i].bytes, json->parts[i].n);
-        }
-        buffers_count(loop, copy.n);
-        answer_json(req, loop, &copy);
-        return;
-    }
-    respond_begin(req, loop, 200);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("application/json"));
-    gzip_respond(req, loop, (h2o_iovec_t){0}, json, (h2o_iovec_t){0},
-                 h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
-}
-
 /* Renders the result, and sends it with `index` as X-Consul-Index. If the memory budget has no
  * room, waits for memory once, and continues in reservation_ended(). */
 static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *loop,
@@ -162,7 +142,10 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
     if (builder->status != 0) {
         answer_text(req, loop, builder->status, builder->error);
     } else {
-        json_send(req, loop, json);
+        if (answer_is_pretty(req, json->bytes)) {
+            buffers_count(loop, json->bytes);
+        }
+        answer_blob(req, loop, "", json, "");
     }
     blob_release(json);
 }

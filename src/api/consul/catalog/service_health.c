@@ -7,6 +7,7 @@
 #include "api/consul/catalog/render.h"
 #include "api/consul/poll.h"
 #include "front/http/caller.h"
+#include "front/http/endpoint.h"
 #include "front/http/preferences.h"
 #include "front/http/respond.h"
 #include "front/loop/buffers.h"
@@ -45,11 +46,9 @@ static bool instance_judge(void *context, const struct catalog_match *match)
 static bool wants_text(h2o_req_t *req)
 {
     const h2o_iovec_t format = query_value(req, "format");
-    const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_ACCEPT, -1);
-    const h2o_iovec_t *accept = at >= 0 ? &req->headers.entries[at].value : NULL;
+    const h2o_iovec_t accept = parts_header(req, "accept");
     return h2o_memis(format.base, format.len, H2O_STRLIT("text")) ||
-           (accept != NULL &&
-            h2o_strstr(accept->base, accept->len, H2O_STRLIT("text/plain")) == 0 &&
+           (text_begins(accept.base, accept.len, "text/plain") &&
             preferences_choose(req, "text/plain"));
 }
 
@@ -68,12 +67,12 @@ static void json_send(struct health_request *verdict, h2o_req_t *req, struct loo
     if (reservation != NULL) {
         buffers_count(loop, json->n);
         reservation_leave(reservation);
-    } else if (!answer_has_room(loop, json->n)) {
+    } else if (json->n >= BUFFERS_LARGE_BYTES && !buffers_admit(loop, json->n)) {
         free(json->bytes);
         request_reserve(req, loop, json->n, reservation_ended, verdict);
         return;
     }
-    answer_json_status(req, loop, verdict->status, json);
+    answer_json(req, loop, verdict->status, json);
 }
 
 static void verdict_send(struct health_request *verdict, h2o_req_t *req, struct loop *loop,

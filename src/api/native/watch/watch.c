@@ -22,8 +22,9 @@
 #include "api/native/watch/watchers.h"
 #include "base/clock.h"
 #include "document/json/text.h"
-#include "front/http/gzip.h"
+#include "front/http/endpoint.h"
 #include "front/http/parameters.h"
+#include "front/http/preferences.h"
 #include "front/http/respond.h"
 #include "front/http/waiter.h"
 #include "front/http/watcher_listing.h"
@@ -66,23 +67,24 @@ static const struct parameter_list parameters = {
     "key, prefix, after, wait, initial and values", watch_parameters,
     sizeof(watch_parameters) / sizeof(watch_parameters[0])};
 
-static void query_refuse(h2o_req_t *req, struct loop *loop, const char *message)
+/* Always returns false. */
+static bool query_refuse(h2o_req_t *req, struct loop *loop, const char *message)
 {
     respond_error(req, loop, 400, "invalid_query", message, RESPOND_OUTCOME_NONE);
+    return false;
 }
 
 /* Parses the header Last-Event-ID, which a browser sends when it reconnects. The header overrides
  * the parameter `after`. Returns false if it is not a number. */
 static bool last_id_read(const h2o_req_t *req, uint64_t *ret_after, uint64_t *given)
 {
-    ssize_t i = h2o_find_header_by_str(&req->headers, H2O_STRLIT("last-event-id"), -1);
+    const h2o_iovec_t id = parts_header(req, "last-event-id");
 
-    if (i == -1 || req->headers.entries[i].value.len == 0) {
+    if (id.len == 0) {
         return true;
     }
     *given |= GIVEN_AFTER;
-    return json_number_read(req->headers.entries[i].value.base, req->headers.entries[i].value.len,
-                            ret_after);
+    return json_number_read(id.base, id.len, ret_after);
 }
 
 /* Returns the request's parameters: its query, and then the form in the body of a POST. Allocates
@@ -90,14 +92,10 @@ static bool last_id_read(const h2o_req_t *req, uint64_t *ret_after, uint64_t *gi
 static h2o_iovec_t query_prepare(const h2o_req_t *req, h2o_mem_pool_t *scratch,
                                  struct watch_query *query)
 {
-    h2o_iovec_t text = h2o_iovec_init("", 0);
+    h2o_iovec_t text = parts_query(req);
     size_t n_max = 1;
 
-    if (req->query_at != SIZE_MAX) {
-        text =
-            h2o_iovec_init(req->path.base + req->query_at + 1, req->path.len - req->query_at - 1);
-    }
-    if (req->entity.len > 0 && h2o_memis(req->method.base, req->method.len, H2O_STRLIT("POST"))) {
+    if (req->entity.len > 0 && endpoint_method_is(req, "POST")) {
         text = h2o_concat(scratch, text, h2o_iovec_init(H2O_STRLIT("&")), req->entity);
     }
     for (size_t i = 0; i < text.len && n_max < WATCH_KEYS_PREFIXES_MAX; i++) {
@@ -118,26 +116,23 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, h2o_mem_pool_t *scrat
     if (!parameters_parse_texts(&parameters, text.base, text.len,
                                 h2o_mem_alloc_pool(scratch, text.len + 1), query, sizeof(*query),
                                 ret_given, error_text)) {
-        query_refuse(req, loop, error_text);
-        return false;
+        return query_refuse(req, loop, error_text);
     }
     if (!(*ret_given & GIVEN_KEY) == !(*ret_given & GIVEN_PREFIX)) {
-        query_refuse(req, loop, "name either a key or a prefix: /watch?key=K or /watch?prefix=P");
-        return false;
+        return query_refuse(req, loop,
+                            "name either a key or a prefix: /watch?key=K or /watch?prefix=P");
     }
     if (query->initial && (*ret_given & GIVEN_AFTER)) {
-        query_refuse(req, loop, "initial begins with what is there: leave after out");
-        return false;
+        return query_refuse(req, loop, "initial begins with what is there: leave after out");
     }
     if (query->initial && query->prefixes.n > 1) {
-        query_refuse(req, loop,
-                     "initial takes one prefix: read several with POST /txn, and watch after its "
-                     "revision");
-        return false;
+        return query_refuse(
+            req, loop,
+            "initial takes one prefix: read several with POST /txn, and watch after its "
+            "revision");
     }
     if (!last_id_read(req, &query->after, ret_given)) {
-        query_refuse(req, loop, "Last-Event-ID must be a revision");
-        return false;
+        return query_refuse(req, loop, "Last-Event-ID must be a revision");
     }
     return true;
 }
@@ -186,11 +181,7 @@ static void poll_answer(h2o_req_t *req, struct loop *loop, struct watch_page *pa
                             RESPOND_OUTCOME_NONE);
         return;
     }
-    respond_begin(req, loop, 200);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("application/json"));
-    gzip_respond(req, loop, (h2o_iovec_t){0}, text->blob, (h2o_iovec_t){0},
-                 h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
+    endpoint_send_blob(req, loop, (h2o_iovec_t){0}, text->blob, (h2o_iovec_t){0});
     page_text_release(text);
 }
 
@@ -260,12 +251,10 @@ static void poll_end(struct waiter *waiter, enum waiting_end end)
     struct loop *loop = waiter->loop;
     uint64_t revision = waiter_revision(waiter), oldest = waiter->oldest;
     const char *code, *message;
-    char text[200];
-    int n;
 
     if (end == WAITING_TIME_OVER || end == WAITING_STOPPING) {
-        n = snprintf(text, sizeof(text), "{\"revision\":%" PRIu64 ",\"events\":[]}\n", revision);
-        respond_json(waiter_take(waiter), loop, 200, text, (size_t)n);
+        endpoint_print(waiter_take(waiter), loop, 200, "{\"revision\":%" PRIu64 ",\"events\":[]}\n",
+                       revision);
     } else if (end == WAITING_COMPACTED) {
         poll_refuse(waiter_take(waiter), loop, revision, oldest);
     } else if (end == WAITING_DENIED) {
@@ -359,7 +348,7 @@ void watch_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct watch_query query = {.wait_ms = WAIT_MS, .values = true};
     uint64_t given, after;
-    bool is_head = h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
+    bool is_head = endpoint_method_is(req, "HEAD");
 
     const struct range_set *keys = keys_read(req, loop, &query, &given);
     if (keys == NULL) {
@@ -380,7 +369,7 @@ void watch_endpoint(h2o_req_t *req, struct loop *loop)
                             RESPOND_OUTCOME_NONE);
         return;
     }
-    if (!watch_stream_is_wanted(req)) {
+    if (!preferences_choose(req, WATCH_STREAM_TYPE)) {
         if (query.initial) {
             poll_state(req, loop, &keys->span, query.values);
         } else {
@@ -390,10 +379,8 @@ void watch_endpoint(h2o_req_t *req, struct loop *loop)
     }
     query.wait_ms = given & GIVEN_WAIT ? query.wait_ms : UINT64_MAX;
     if (is_head) {
-        watch_stream_head(req, loop);
-    } else if (query.initial) {
-        watch_stream_begin_with_state(req, loop, &keys->span, query.wait_ms, query.values);
+        endpoint_send(req, loop, 200, WATCH_STREAM_TYPE, NULL, 0);
     } else {
-        watch_stream_begin(req, loop, keys, after, query.wait_ms, query.values);
+        watch_stream_begin(req, loop, keys, after, query.wait_ms, query.values, query.initial);
     }
 }

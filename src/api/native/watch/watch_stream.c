@@ -15,6 +15,7 @@
 #include "api/native/watch/watch_state.h"
 #include "api/native/watch/watch_text.h"
 #include "base/clock.h"
+#include "front/http/endpoint.h"
 #include "front/http/preferences.h"
 #include "front/http/respond.h"
 #include "front/http/waiter.h"
@@ -181,13 +182,6 @@ static void stream_proceed(h2o_generator_t *generator, h2o_req_t *)
     }
 }
 
-static void headers_set(h2o_req_t *req, struct loop *loop)
-{
-    respond_begin(req, loop, 200);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("text/event-stream"));
-}
-
 /* Subscribes to the changes after revision `after`, and starts the response. Returns false after
  * sending an error response. */
 static bool stream_begin(struct stream *stream, const struct range_keys *keys, uint64_t after)
@@ -202,7 +196,7 @@ static bool stream_begin(struct stream *stream, const struct range_keys *keys, u
     subscriber_list(&waiter->subscriber, watcher_listing_client(waiter->req),
                     WATCHER_REGISTRY_NATIVE, false, watcher_listing_delivery(waiter->req));
     stream->generator.proceed = stream_proceed;
-    headers_set(waiter->req, waiter->loop);
+    endpoint_begin(waiter->req, waiter->loop, 200, WATCH_STREAM_TYPE);
     respond_stream(waiter->req, &stream->generator);
     return true;
 }
@@ -274,13 +268,8 @@ static void state_read(void *owner, int status, struct watch_page *page)
     }
 }
 
-bool watch_stream_is_wanted(const h2o_req_t *req)
-{
-    return preferences_choose(req, "text/event-stream");
-}
-
 void watch_stream_begin(h2o_req_t *req, struct loop *loop, const struct range_set *keys,
-                        uint64_t after, uint64_t wait_ms, bool values)
+                        uint64_t after, uint64_t wait_ms, bool values, bool initial)
 {
     struct stream *stream = waiter_new(req, loop, WAITER_OWNER_BYTES(stream));
 
@@ -289,30 +278,15 @@ void watch_stream_begin(h2o_req_t *req, struct loop *loop, const struct range_se
     }
     stream->wait_ms = wait_ms;
     stream->values = values;
+    if (initial) {
+        stream->state = watch_state_new(req, loop, &keys->span, values, state_read, stream);
+        watch_state_next(stream->state, STATE_KEYS, STATE_BYTES);
+        return;
+    }
     stream->waiter.subscriber.parts = keys;
     if (stream_begin(stream, &keys->span, after)) {
         /* Send an event id at once, so that a client that is disconnected early can resume from
          * here. */
         stream_progress(stream);
     }
-}
-
-void watch_stream_begin_with_state(h2o_req_t *req, struct loop *loop, const struct range_keys *keys,
-                                   uint64_t wait_ms, bool values)
-{
-    struct stream *stream = waiter_new(req, loop, WAITER_OWNER_BYTES(stream));
-
-    if (stream == NULL) {
-        return;
-    }
-    stream->wait_ms = wait_ms;
-    stream->values = values;
-    stream->state = watch_state_new(req, loop, keys, values, state_read, stream);
-    watch_state_next(stream->state, STATE_KEYS, STATE_BYTES);
-}
-
-void watch_stream_head(h2o_req_t *req, struct loop *loop)
-{
-    headers_set(req, loop);
-    respond_body(req, NULL, 0, true);
 }
