@@ -43,6 +43,15 @@ json_t *input_keep(h2o_req_t *req, json_t *json)
     return json;
 }
 
+char *input_text(h2o_req_t *req, struct loop *loop, char *text)
+{
+    endpoint_text_new(req)->bytes = text;
+    if (text == NULL) {
+        endpoint_refuse(req, loop, 503, "out_of_memory", "out of memory");
+    }
+    return text;
+}
+
 struct fields_body *input_body(h2o_req_t *req, struct loop *loop, const struct body_field *fields,
                                void *ret_struct)
 {

@@ -39,6 +39,8 @@ json_t *input_tree(h2o_req_t *req, struct loop *loop, struct body_slice text, in
 
 /* Releases `json` when the request ends, and returns it. */
 json_t *input_keep(h2o_req_t *req, json_t *json);
+/* Frees `text` when the request ends, and returns it. NULL means that memory has run out. */
+char *input_text(h2o_req_t *req, struct loop *loop, char *text);
 
 /* Returns the text of a JSON string, or NULL if it is none, is empty, or contains a NUL. */
 static inline const char *input_string(const json_t *value)

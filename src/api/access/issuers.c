@@ -198,21 +198,6 @@ static const char *settings_fault(const struct issuer_fields *given, const json_
 
 /* ---- Changing issuers and trusts ---- */
 
-/* Returns the JSON as a text in the request's pool. If memory runs out, responds and returns
- * NULL. */
-static const char *json_text(h2o_req_t *req, struct loop *loop, const json_t *json)
-{
-    char *text = json_dumps(json, JSON_COMPACT);
-    if (text == NULL) {
-        respond_unavailable(req, loop, "out_of_memory", "out of memory",
-                            RESPOND_OUTCOME_NOT_APPLIED);
-        return NULL;
-    }
-    const char *kept = h2o_strdup(&req->pool, text, SIZE_MAX).base;
-    free(text);
-    return kept;
-}
-
 /* A body may say "nested":true only if it names a nested claim. Returns false if it has sent an
  * error response. */
 static bool nested_check(h2o_req_t *req, struct loop *loop, const struct fields_body *body,
@@ -302,7 +287,7 @@ void access_issuer_put_endpoint(const struct write_request *write)
         .warnings = input_keep(req, warnings),
         .change = {.verb = GRANTS_ISSUER_SET,
                    .name = form.parts[0],
-                   .settings = json_text(req, loop, settings)}};
+                   .settings = input_text(req, loop, json_dumps(settings, JSON_COMPACT))}};
     if (submission.change.settings != NULL) {
         access_submit(req, loop, &submission);
     }
@@ -466,7 +451,7 @@ static void trust_change(const struct write_request *write, enum grants_verb ver
         }
         submission.warnings = input_keep(req, issuer_warnings_of_trust(claims));
     }
-    submission.change.claims = json_text(req, loop, claims);
+    submission.change.claims = input_text(req, loop, json_dumps(claims, JSON_COMPACT));
     if (submission.change.claims != NULL) {
         access_submit(req, loop, &submission);
     }

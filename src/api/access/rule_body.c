@@ -65,19 +65,14 @@ static bool schema_read(h2o_req_t *req, struct loop *loop, const struct body_mem
     if (tree == NULL) {
         return false;
     }
-    char *text = document_source_write(tree);
-    if (text == NULL) {
-        respond_unavailable(req, loop, "out_of_memory", "out of memory",
-                            RESPOND_OUTCOME_NOT_APPLIED);
+    rule->schema = input_text(req, loop, document_source_write(tree));
+    if (rule->schema == NULL) {
         return false;
     }
-    const h2o_iovec_t copy = h2o_strdup(&req->pool, text, SIZE_MAX);
-    free(text);
-    if (copy.len > RULE_BYTES_MAX) {
+    if (strlen(rule->schema) > RULE_BYTES_MAX) {
         return endpoint_refuse(req, loop, 413, "body_too_large",
                                "a schema may have 64 KiB without its white space and annotations");
     }
-    rule->schema = copy.base;
     return true;
 }
 

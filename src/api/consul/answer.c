@@ -4,6 +4,7 @@
 #include "api/consul/query.h"
 #include "document/json/text.h"
 #include "front/http/endpoint.h"
+#include "front/http/request.h"
 #include "front/http/respond.h"
 #include "front/loop/buffers.h"
 #include "front/loop/damage.h"
@@ -75,11 +76,11 @@ void answer_tiers_error(h2o_req_t *req, struct loop *loop, int error)
     answer_text(req, loop, 500, cause != NULL ? cause : tiers_strerror(error));
 }
 
-void answer_bool(h2o_req_t *req, struct loop *loop, bool value)
+void answer_bool(struct runner *runner, bool value)
 {
     const char *text = value ? "true" : "false";
 
-    respond_json(req, loop, 200, text, strlen(text));
+    respond_json(request_take(runner->request), runner->loop, 200, text, strlen(text));
 }
 
 void answer_add_index(h2o_req_t *req, struct loop *loop, uint64_t index)

@@ -19,8 +19,8 @@ bool answer_refuse(h2o_req_t *req, struct loop *loop, int status, const char *fo
 void answer_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow);
 /* Sends the response for a TIERS_* error of the storage engine. */
 void answer_tiers_error(h2o_req_t *req, struct loop *loop, int error);
-/* Sends 200 with the JSON body true or false. */
-void answer_bool(h2o_req_t *req, struct loop *loop, bool value);
+/* Answers the runner's request with 200 and the JSON body true or false. */
+void answer_bool(struct runner *runner, bool value);
 
 /* Adds the X-Consul-* headers that the response to every read has. Index 0 is sent as 1, because
  * clients treat 0 as an error. */

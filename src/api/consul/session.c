@@ -269,7 +269,7 @@ static void ended(struct runner *runner)
         runner_run(runner);
     } else if ((call->error == KV_REPLICA && call->cause == REPLICA_NO_LEASE) ||
                !consul_call_failed(runner)) {
-        answer_bool(request_take(runner->request), runner->loop, true);
+        answer_bool(runner, true);
     }
 }
 

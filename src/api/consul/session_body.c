@@ -62,10 +62,8 @@ static const char *text_make(struct builder *builder, json_t *root, const struct
     /* A numeric TTL is stored as a string like "15s", from which clients time their renewals. */
     char seconds[32];
 
-    checks = checks != NULL ? checks : older;
-    if (checks != NULL) {
-        json_incref(checks);
-    } else {
+    checks = json_incref(checks != NULL ? checks : older);
+    if (checks == NULL) {
         checks = json_pack("[s]", CHECK_OF_NODE);
     }
     snprintf(seconds, sizeof(seconds), "%.9gs", (double)body->ttl_ms / 1000);

@@ -47,13 +47,6 @@ struct put {
     bool only_locks; /* The caller may lock the key, but not write it */
 };
 
-static void finish(struct request *request, bool result)
-{
-    struct loop *loop = request->loop;
-
-    answer_bool(request_take(request), loop, result);
-}
-
 /* ---- The plan of a PUT ---- */
 
 /* Checks the caller's rights. ?cas also needs GRANTS_RIGHT_READ, because its result reveals
@@ -191,7 +184,7 @@ static void session_found(struct runner *runner)
     if (runner->call.error == KV_OK && !runner->call.lease.exists) {
         session_refuse(runner);
     } else {
-        finish(runner->request, false);
+        answer_bool(runner, false);
     }
 }
 
@@ -202,10 +195,10 @@ static void put_done(struct runner *runner)
 
     if (call->error != KV_REFUSED) {
         if (!consul_call_failed(runner)) {
-            finish(runner->request, true);
+            answer_bool(runner, true);
         }
     } else if (put->change.type != KV_CHANGE_LOCK) {
-        finish(runner->request, false);
+        answer_bool(runner, false);
     } else if (call->cause == REPLICA_NO_LEASE) {
         session_refuse(runner);
     } else {
@@ -297,7 +290,7 @@ void consul_kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
     if (change.lease == 0 && acquires) {
         session_refuse(&put->runner);
     } else if (change.lease == 0 && releases) {
-        finish(put->runner.request, false);
+        answer_bool(&put->runner, false);
     } else {
         kv_txn(call, &plan,
                &(struct kv_txn_options){
@@ -319,7 +312,7 @@ static void deleted(struct runner *runner)
             request_take(runner->request), runner->loop, 413,
             "The tree is too large: delete at most 65536 keys, or 16 MiB of keys, at a time");
     } else if (call->error == KV_REFUSED || !consul_call_failed(runner)) {
-        finish(runner->request, call->error == KV_OK || call->written.present == 0);
+        answer_bool(runner, call->error == KV_OK || call->written.present == 0);
     }
 }
 

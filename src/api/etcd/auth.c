@@ -298,19 +298,15 @@ static enum etcd_error refusal_error(struct kv_call *call, uint64_t refusal)
                                                                       : ETCD_NO_ROOT_ROLE;
 }
 
-static enum kv_step change_send(struct kv_call *call);
-
 static enum kv_step change_replied(struct kv_call *call)
 {
-    switch (call->status) {
-    case 0:
-        call->revision = kv_applied(call);
-        return KV_STEP_DONE;
-    case REPLICA_REFUSED:
+    if (call->status == REPLICA_REFUSED) {
         return etcd_call_fail(call, refusal_error(call, call->reply->present));
-    default:
+    }
+    if (call->status != 0) {
         return kv_fail_with(call, KV_REPLICA, call->status);
     }
+    return done(call, true);
 }
 
 static enum kv_step change_send(struct kv_call *call)

@@ -190,29 +190,6 @@ struct etcd_header etcd_header_of(struct loop *loop, uint64_t revision)
     return header;
 }
 
-/* ---- Reading and writing keys: Range and Txn ---- */
-
-/* Prepares the call for etcd's Range. Only the memory budget limits the size of a response, here
- * and in etcd_call_txn(). The server must not stop before the request's `limit` of keys, because
- * clients would take that for the end of the range. */
-void etcd_call_range(struct kv_call *call, const struct kv_range *request,
-                     void (*encode)(struct text *text, const struct kv_row *row, bool is_first))
-{
-    call->freshness.level = request->serializable ? KV_STALE : KV_CONFIRMED;
-    kv_range(call, request,
-             &(struct kv_list){.encode = encode,
-                               .bytes_max = SIZE_MAX,
-                               .counts = true,
-                               .relists = request->range_end.n > 0,
-                               .takes_row = true});
-}
-
-void etcd_call_txn(struct kv_call *call, const struct kv_branch *request)
-{
-    kv_branch(call, request,
-              &(struct kv_branch_options){.txn.bytes_max = SIZE_MAX, .refuses_duplicates = true});
-}
-
 /* ---- Compaction ---- */
 
 static enum kv_step compact_replied(struct kv_call *call)
@@ -269,11 +246,6 @@ void etcd_call_lease_grant(struct kv_call *call, int64_t ttl, int64_t id)
                        &(struct kv_grant){.id = (uint64_t)id,
                                           .ttl_ms = (uint64_t)(ttl > least ? ttl : least) * 1000});
     }
-}
-
-void etcd_call_lease_time_to_live(struct kv_call *call, int64_t id, bool keys)
-{
-    kv_lease_look(call, (uint64_t)id, keys ? SIZE_MAX : 0, false);
 }
 
 /* Builds the response to a lease request. The renewal of an expired lease gets TTL 0, by which

@@ -16,15 +16,10 @@
  * and before one of the functions below prepares an operation. */
 void etcd_call_open(struct kv_call *call);
 
-/* Each of these functions prepares the call, which the caller then runs. `request` must live as
- * long as the call. */
-void etcd_call_range(struct kv_call *call, const struct kv_range *request,
-                     void (*encode)(struct text *text, const struct kv_row *row, bool is_first));
-void etcd_call_txn(struct kv_call *call, const struct kv_branch *request);
+/* Each of these functions prepares the call, which the caller then runs. */
 void etcd_call_compact(struct kv_call *call, int64_t revision);
 /* Grants a lease for `ttl` seconds. If `id` is 0, the server chooses one. */
 void etcd_call_lease_grant(struct kv_call *call, int64_t ttl, int64_t id);
-void etcd_call_lease_time_to_live(struct kv_call *call, int64_t id, bool keys);
 
 /* Fails the call with an etcd error. A step function returns this function's result. */
 enum kv_step etcd_call_fail(struct kv_call *call, enum etcd_error error);

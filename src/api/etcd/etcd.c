@@ -24,16 +24,6 @@ static bool route_fits(const char *route, const char *path, size_t length)
                                : h2o_memis(path, length, route, n);
 }
 
-const char *etcd_route_path(size_t number)
-{
-    for (size_t i = 0; i < etcd_methods_n; i++) {
-        if (etcd_methods[i].route != NULL && number-- == 0) {
-            return etcd_methods[i].route;
-        }
-    }
-    return NULL;
-}
-
 bool etcd_has_path(const char *path, size_t length)
 {
     return etcd_prefix_length(path, length) > 0 ||

@@ -11,9 +11,6 @@ bool etcd_has_path(const char *path, size_t length);
 void etcd_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
 /* Sends etcd's 404 response for an unknown path. */
 void etcd_unknown(h2o_req_t *req, struct loop *loop);
-/* Enumerates the gateway's routes: returns the path after /v3/ of route `number`, counting from 0,
- * or NULL after the last route. A trailing * is a wildcard. */
-const char *etcd_route_path(size_t number);
 /* Sends an error of the native API in etcd's format. Returns false, and sends nothing, if the path
  * does not belong to etcd's API, or the error must keep its native format. */
 bool etcd_answer_error(h2o_req_t *req, struct loop *loop, int status, const char *code,

@@ -201,8 +201,7 @@ static void call_run(h2o_req_t *req, struct loop *loop, const struct etcd_method
         return;
     }
     if (req->entity.len > body_max) {
-        json_endpoint_answer_error(req, loop, etcd_error_code(ETCD_TOO_LARGE),
-                                   etcd_error_text(ETCD_TOO_LARGE), method->json_repeats);
+        json_endpoint_answer_refusal(req, loop, ETCD_TOO_LARGE, method->json_repeats);
         return;
     }
     struct run *run = endpoint_runner_new(req, loop, RUNNER_OWNER_BYTES(run), done);

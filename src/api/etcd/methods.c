@@ -17,9 +17,20 @@
 
 /* ---- Keys ---- */
 
+/* Only the memory budget limits the size of a response, here and in a transaction. The server must
+ * not stop before the request's `limit` of keys, because clients would take that for the end of the
+ * range. */
 static void range_begin(struct kv_call *call, const struct etcd_asked *asked)
 {
-    etcd_call_range(call, &asked->request.range, asked->encode);
+    const struct kv_range *request = &asked->request.range;
+
+    call->freshness.level = request->serializable ? KV_STALE : KV_CONFIRMED;
+    kv_range(call, request,
+             &(struct kv_list){.encode = asked->encode,
+                               .bytes_max = SIZE_MAX,
+                               .counts = true,
+                               .relists = request->range_end.n > 0,
+                               .takes_row = true});
 }
 
 /* Returns the fields of a Range response. Rows that were encoded during the read are not included:
@@ -31,9 +42,12 @@ static const void *range_result(struct kv_call *call, union etcd_response *buffe
     return buffer;
 }
 
+static const struct kv_branch_options txn_options = {.txn.bytes_max = SIZE_MAX,
+                                                     .refuses_duplicates = true};
+
 static void txn_begin(struct kv_call *call, const struct etcd_asked *asked)
 {
-    etcd_call_txn(call, &asked->request.txn);
+    kv_branch(call, &asked->request.txn, &txn_options);
 }
 
 static const void *txn_result(struct kv_call *call, union etcd_response *)
@@ -56,7 +70,7 @@ static void op_begin(struct kv_call *call, const struct etcd_asked *asked)
     } else {
         op->delete_range = asked->request.delete_range;
     }
-    etcd_call_txn(call, &(struct kv_branch){.success = {.ops = op, .n = 1}});
+    kv_branch(call, &(struct kv_branch){.success = {.ops = op, .n = 1}}, &txn_options);
 }
 
 static const void *op_result(struct kv_call *call, union etcd_response *)
@@ -95,7 +109,8 @@ static const void *lease_result(struct kv_call *call, union etcd_response *buffe
 
 static void look_begin(struct kv_call *call, const struct etcd_asked *asked)
 {
-    etcd_call_lease_time_to_live(call, asked->request.numbers.id, asked->request.numbers.flag);
+    kv_lease_look(call, (uint64_t)asked->request.numbers.id,
+                  asked->request.numbers.flag ? SIZE_MAX : 0, false);
 }
 
 static const void *look_result(struct kv_call *call, union etcd_response *buffer)

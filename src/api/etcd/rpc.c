@@ -18,16 +18,6 @@
 
 /* ---- Looking up a method, and checking that the caller may use it ---- */
 
-const char *etcd_rpc_path(size_t number)
-{
-    for (size_t i = 0; i < etcd_methods_n; i++) {
-        if (etcd_methods[i].rpc.path != NULL && number-- == 0) {
-            return etcd_methods[i].rpc.path;
-        }
-    }
-    return NULL;
-}
-
 static const struct grpc_method *find(const char *path, size_t length)
 {
     for (size_t i = 0; i < etcd_methods_n && length > 0; i++) {

@@ -8,10 +8,6 @@
 
 extern const struct grpc_api etcd_rpc;
 
-/* Returns the path of the gRPC method with this number, counting from 0. Returns NULL after the
- * last method. */
-const char *etcd_rpc_path(size_t number);
-
 /* ---- The gRPC handlers to which the method table in methods.c refers ---- */
 
 /* The state of a gRPC call that runs through the key-value core (kv/kv.h). */

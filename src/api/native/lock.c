@@ -45,17 +45,14 @@ struct locking {
 static void locked_answer(h2o_req_t *req, struct loop *loop, const struct tiers_record *record)
 {
     static const char message[] = "another lease holds the lock";
-    json_t *value = NULL, *answer;
-    char *text = NULL;
+    json_t *value = NULL;
 
     if (record != NULL) {
         value = json_stringn(tiers_record_value(record), record->value_len);
     }
-    answer = json_pack("{s:{s:s, s:s, s:s}, s:o*}", "error", "code", "locked", "message", message,
-                       "outcome", "not applied", "value", value);
-    if (answer != NULL) {
-        text = json_dumps(answer, JSON_COMPACT);
-    }
+    json_t *answer = json_pack("{s:{s:s, s:s, s:s}, s:o*}", "error", "code", "locked", "message",
+                               message, "outcome", "not applied", "value", value);
+    char *text = json_dumps(answer, JSON_COMPACT);
     json_decref(answer);
     if (text == NULL) {
         respond_error(req, loop, 409, "locked", message, RESPOND_OUTCOME_NOT_APPLIED);

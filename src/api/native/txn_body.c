@@ -278,17 +278,18 @@ static bool operation_read(struct body_reader *reader, const struct body_object 
     return body_reader_refuse(reader, "an operation is one of put, delete and get");
 }
 
-/* Parses one key of a list response (GET /key?prefix=) into a put. */
-static bool row_read(struct body_reader *reader, const struct body_object *object, void *context)
-{
-    static const struct body_field fields[] = {{FIELD("key", BODY_AS_BYTES, key)},
+static const struct body_field row_fields[] = {{FIELD("key", BODY_AS_BYTES, key)},
                                                {FIELD("value", BODY_AS_VALUE, value)},
                                                {FIELD("flags", BODY_AS_DIGITS, flags)},
                                                {0}};
+
+/* Parses one key of a list response (GET /key?prefix=) into a put. */
+static bool row_read(struct body_reader *reader, const struct body_object *object, void *context)
+{
     struct items *items = context;
     struct element given = {0};
 
-    if (!element_read(reader, fields, object, &given)) {
+    if (!element_read(reader, row_fields, object, &given)) {
         return false;
     }
     if (given.value.at == NULL) {
@@ -310,10 +311,6 @@ static bool row_read(struct body_reader *reader, const struct body_object *objec
 static bool checked_read(struct body_reader *reader, const struct body_object *object,
                          void *context)
 {
-    static const struct body_field with_value[] = {{FIELD("key", BODY_AS_BYTES, key)},
-                                                   {FIELD("value", BODY_AS_VALUE, value)},
-                                                   {FIELD("flags", BODY_AS_DIGITS, flags)},
-                                                   {0}};
     static const struct body_field with_size[] = {
         {FIELD("key", BODY_AS_BYTES, key)},
         {FIELD("size", BODY_AS_DIGITS, number), .max = UINT32_MAX,
@@ -322,7 +319,7 @@ static bool checked_read(struct body_reader *reader, const struct body_object *o
     struct items *items = context;
     struct element given = {0};
 
-    if (!element_read(reader, items->has_sizes ? with_size : with_value, object, &given)) {
+    if (!element_read(reader, items->has_sizes ? with_size : row_fields, object, &given)) {
         return false;
     }
     const struct kv_row row = {

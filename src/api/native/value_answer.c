@@ -44,21 +44,13 @@ static void add_number(h2o_req_t *req, const char *name, size_t name_len, uint64
 
 #define ETAG_BYTES (JSON_NUMBER_BYTES + 2)
 
-static size_t etag_write(char *text, uint64_t revision)
-{
-    char *end = text;
-
-    *end++ = '"';
-    end = json_number_write(end, revision);
-    *end++ = '"';
-    return (size_t)(end - text);
-}
-
 void value_answer_add_etag(h2o_req_t *req, uint64_t revision)
 {
     char *text = h2o_mem_alloc_pool(&req->pool, ETAG_BYTES);
+    char *end = json_number_write(text + 1, revision);
 
-    respond_header(req, &H2O_TOKEN_ETAG->buf, text, etag_write(text, revision));
+    *text = *end = '"';
+    respond_header(req, &H2O_TOKEN_ETAG->buf, text, (size_t)(end + 1 - text));
 }
 
 void value_answer_add_state(h2o_req_t *req, uint64_t index, uint64_t age_ms)
@@ -136,18 +128,13 @@ static bool open_stream(h2o_req_t *req, const struct value_asked *asked,
                         const struct tiers_record *record, struct json_stream *ret_stream)
 {
     size_t size = 0;
-    char *text, *end;
 
     if (!json_text_measure(asked->key, asked->key_len, &size)) {
         return false;
     }
-    text = end = h2o_mem_alloc_pool(&req->pool, size + 5 + JSON_SLACK_BYTES);
-    *end++ = '{';
-    *end++ = '"';
-    end = json_text_write(end, asked->key, asked->key_len);
-    *end++ = '"';
-    *end++ = ':';
-    *end++ = '"';
+    char *text = h2o_mem_alloc_pool(&req->pool, size + 5 + JSON_SLACK_BYTES);
+    char *end = json_text_write(stpcpy(text, "{\""), asked->key, asked->key_len);
+    end = stpcpy(end, "\":\"");
     json_stream_open(ret_stream, text, (size_t)(end - text), tiers_record_value(record),
                      record->value_len, "\"}\n");
     return !ret_stream->is_base64;

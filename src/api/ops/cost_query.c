@@ -70,14 +70,13 @@ static bool policy_parse(const char *text, size_t n, struct cost_query *query)
     return true;
 }
 
-bool cost_query_parse(const char *text, size_t n, struct cost_query *query, const char **ret_error)
+const char *cost_query_parse(const char *text, size_t n, struct cost_query *query)
 {
     const struct tiers_cost_input *input = &query->input;
     const char *end = text + n;
 
     if (!parameters_agree(text, n, NULL, query->refusal)) {
-        *ret_error = query->refusal;
-        return false;
+        return query->refusal;
     }
     while (text < end) {
         const char *next = memchr(text, '&', (size_t)(end - text));
@@ -91,31 +90,26 @@ bool cost_query_parse(const char *text, size_t n, struct cost_query *query, cons
                      "month), memory_us, ssd_us, hdd_us (latencies), latency_us (the target), "
                      "quantile, hot_bytes, warm_bytes, policy and node",
                      (int)number_min((size_t)(stop - text), 48), text);
-            *ret_error = query->refusal;
-            return false;
+            return query->refusal;
         }
         if (figure != NULL && !number_parse(equals + 1, (size_t)(stop - equals - 1), figure)) {
-            *ret_error =
-                figure == &query->hot_bytes || figure == &query->warm_bytes
-                    ? "hot_bytes and warm_bytes are plain numbers of bytes, such as 2097152"
-                    : "prices, latencies and quantile are decimal numbers without a unit, such as "
-                      "0.08";
-            return false;
+            return figure == &query->hot_bytes || figure == &query->warm_bytes
+                       ? "hot_bytes and warm_bytes are plain numbers of bytes, such as 2097152"
+                       : "prices, latencies and quantile are decimal numbers without a unit, such "
+                         "as "
+                         "0.08";
         }
         text = stop + 1;
     }
     if (query->hot_bytes > TIER_BYTES_MAX || query->warm_bytes > TIER_BYTES_MAX) {
-        *ret_error = "hot_bytes and warm_bytes must not exceed 1024 TiB";
-        return false;
+        return "hot_bytes and warm_bytes must not exceed 1024 TiB";
     }
     if (input->latencies.memory > input->latencies.ssd ||
         input->latencies.ssd > input->latencies.hdd) {
-        *ret_error = "latencies must rise from memory to SSD to HDD";
-        return false;
+        return "latencies must rise from memory to SSD to HDD";
     }
     if (input->quantile >= 1) {
-        *ret_error = "quantile must be below 1, such as 0.99";
-        return false;
+        return "quantile must be below 1, such as 0.99";
     }
-    return true;
+    return NULL;
 }

@@ -17,8 +17,8 @@ struct cost_query {
 };
 
 /* Parses the text after the question mark into `query`. Fields that the text does not name stay
- * unchanged. Returns false for an unknown name or an invalid number. *ret_error is then a message
- * that tells what is allowed. It lasts as long as `query`. */
-bool cost_query_parse(const char *text, size_t n, struct cost_query *query, const char **ret_error);
+ * unchanged. Returns NULL, or for an unknown name or an invalid number a message that tells what is
+ * allowed. It lasts as long as `query`. */
+const char *cost_query_parse(const char *text, size_t n, struct cost_query *query);
 
 #endif

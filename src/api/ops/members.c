@@ -3,6 +3,7 @@
  * loop's thread. */
 #include "api/ops/members.h"
 
+#include "core/monitor/monitor.h"
 #include "front/http/body.h"
 #include "front/http/call_error.h"
 #include "front/http/forward.h"
@@ -57,17 +58,6 @@ static void failure_answer(struct request *request, const struct replica_operati
     }
 }
 
-/* Returns the name of a member, or "" if it is not known. */
-static const char *member_name(const struct replica_status *status, uint64_t raft_id)
-{
-    for (size_t i = 0; i < status->n_members; i++) {
-        if (status->members[i].raft_id == raft_id) {
-            return status->members[i].name;
-        }
-    }
-    return "";
-}
-
 static json_t *success_json(const struct loop *loop, const struct replica_operation *operation)
 {
     const struct replica_change *change = operation->change;
@@ -82,7 +72,8 @@ static json_t *success_json(const struct loop *loop, const struct replica_operat
         return json_pack("{s:s,s:s}", "id", change->join.name, "replaced", change->name);
     case REPLICA_TRANSFER:
         replica_status(loop->server->options.replica, &status);
-        return json_pack("{s:s}", "leader", member_name(&status, change->leader_id));
+        const struct replica_member *leader = monitor_member(&status, change->leader_id);
+        return json_pack("{s:s}", "leader", leader != NULL ? leader->name : "");
     default:
         return json_pack("{s:s,s:s}", "id", change->name, "role",
                          operation->type == REPLICA_PROMOTE ? "voter" : "observer");
@@ -305,15 +296,13 @@ static json_t *progress_json(const struct replica_member *member,
 
 static json_t *member_json(const struct replica_member *member, const struct replica_status *status)
 {
-    char raft_id[17];
-
-    snprintf(raft_id, sizeof(raft_id), "%016" PRIx64, member->raft_id);
     json_t *object = progress_json(
         member, status,
-        json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "id", member->name, "raftId", raft_id,
-                  "httpAddr", member->http_address, "raftAddr", member->raft_address, "role",
-                  role_of(member), "version", member->version, "leader",
-                  member->raft_id == status->leader_id, "tooFarBehind", member->too_far_behind));
+        json_pack("{s:s, s:o, s:s, s:s, s:s, s:s, s:b, s:b}", "id", member->name, "raftId",
+                  json_sprintf("%016" PRIx64, member->raft_id), "httpAddr", member->http_address,
+                  "raftAddr", member->raft_address, "role", role_of(member), "version",
+                  member->version, "leader", member->raft_id == status->leader_id, "tooFarBehind",
+                  member->too_far_behind));
     json_object_set_new(object, "leaderPriority", json_integer(member->priority));
     return object;
 }

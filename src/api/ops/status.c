@@ -27,10 +27,7 @@
 
 static json_t *hex(uint64_t value)
 {
-    char text[17];
-
-    snprintf(text, sizeof(text), "%016" PRIx64, value);
-    return json_string(text);
+    return json_sprintf("%016" PRIx64, value);
 }
 
 static json_t *tiers_json(const struct tiers_stats *stats)
@@ -147,15 +144,6 @@ static void import_add(json_t *object, const struct replica_status *status)
     }
 }
 
-static void leftovers_add(json_t *object)
-{
-    json_t *paths = leftovers_json();
-
-    if (paths != NULL) {
-        json_object_set_new(object, "leftovers", paths);
-    }
-}
-
 static void copy_add(void *object, const struct replica_copy *copy)
 {
     if (json_object_get(object, "copies") == NULL) {
@@ -196,7 +184,8 @@ static json_t *status_json(const struct report *report)
     json_object_set_new(object, "clock_skew_ms", json_integer(status.clock_skew_ms));
     json_object_set_new(object, "state_differs", json_boolean(status.state_differs));
     import_add(object, &status);
-    leftovers_add(object);
+    /* jansson adds no field for NULL, which means that there are no leftovers. */
+    json_object_set_new(object, "leftovers", leftovers_json());
     replica_copies(server->options.replica, copy_add, object);
     json_object_set_new(object, "erasures", json_integer(status.erasures));
     json_object_set_new(object, "erasures_pending", json_integer(status.erasures_pending));

@@ -192,11 +192,8 @@ static json_t *index_warning_json(const struct tiers_stats *stats)
 
 static json_t *fit_tier_json(const struct tiers_fit_tier *tier)
 {
-    json_t *object = json_object();
-
-    json_object_set_new(object, "bytes", json_integer(tier->bytes));
-    json_object_set_new(object, "moves_from_bytes", json_integer(tier->moves_from_bytes));
-    return object;
+    return json_pack("{sI sI}", "bytes", (json_int_t)tier->bytes, "moves_from_bytes",
+                     (json_int_t)tier->moves_from_bytes);
 }
 
 /* Returns the object "fits". It has the field "hot" if all data fits in memory, and "warm" if all
@@ -287,12 +284,8 @@ void tiers_curve_report(struct report *report)
 
 static json_t *media_json(const struct tiers_cost_tiers *figures)
 {
-    json_t *object = json_object();
-
-    json_object_set_new(object, "memory", json_real(figures->memory));
-    json_object_set_new(object, "ssd", json_real(figures->ssd));
-    json_object_set_new(object, "hdd", json_real(figures->hdd));
-    return object;
+    return json_pack("{sf sf sf}", "memory", figures->memory, "ssd", figures->ssd, "hdd",
+                     figures->hdd);
 }
 
 static json_t *split_json(const struct tiers_cost_input *input,
@@ -424,9 +417,9 @@ void tiers_cost_report(struct report *report)
                                .warm_bytes = -1};
     struct tiers_cost_split now;
     struct tiers_cost cost;
-    const char *error = NULL;
+    const char *error = cost_query_parse(query.base, query.len, &asked);
 
-    if (!cost_query_parse(query.base, query.len, &asked, &error)) {
+    if (error != NULL) {
         report_error(report, 400, "bad_query", error);
         return;
     }

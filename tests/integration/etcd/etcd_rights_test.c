@@ -1,7 +1,6 @@
 /* Each path and each method of etcd's API needs its rights: by JSON, WebSocket and gRPC. One node. */
-#include "api/etcd/etcd.h"
+#include "api/etcd/methods.h"
 #include "api/etcd/rights.h"
-#include "api/etcd/rpc.h"
 #include "lib/cluster.h"
 #include "lib/etcd_ask.h"
 #include "lib/port.h"
@@ -268,16 +267,21 @@ TEST_GROUP(node_start, cluster_teardown)
 
 TEST(each_method_and_route_has_a_row_of_its_own)
 {
-    size_t n = 0;
+    size_t n_methods = 0, n_routes = 0;
 
-    for (; etcd_rpc_path(n) != NULL; n++) {
-        expect_own_row(&etcd_rpc_rights, etcd_rpc_path(n));
+    for (const struct etcd_method *method = etcd_methods; method < etcd_methods + etcd_methods_n;
+         method++) {
+        if (method->rpc.path != NULL) {
+            expect_own_row(&etcd_rpc_rights, method->rpc.path);
+            n_methods++;
+        }
+        if (method->route != NULL) {
+            expect_own_row(&etcd_rights, method->route);
+            n_routes++;
+        }
     }
-    assert_int_equal(n, etcd_rpc_rights.n);
-    for (n = 0; etcd_route_path(n) != NULL; n++) {
-        expect_own_row(&etcd_rights, etcd_route_path(n));
-    }
-    assert_int_equal(n + 4, etcd_rights.n); /* And /version, /health and the probes */
+    assert_int_equal(n_methods, etcd_rpc_rights.n);
+    assert_int_equal(n_routes + 4, etcd_rights.n); /* And /version, /health and the probes */
 }
 
 TEST(each_method_of_grpc_needs_its_rights)

@@ -4,32 +4,23 @@
 
 #include "runtime/address.h"
 #include "runtime/networks.h"
+#include "runtime/source.h"
 #include "state/catalog/registry.h"
 
-#include <arpa/inet.h>
 #include <strings.h>
 
 const char *catalog_client_address(h2o_req_t *req)
 {
-    union {
-        struct sockaddr any;
-        struct sockaddr_in four;
-        struct sockaddr_in6 six;
-        struct sockaddr_storage storage;
-    } peer = {.storage = {0}};
-    char *text = h2o_mem_alloc_pool(&req->pool, INET6_ADDRSTRLEN);
-    req->conn->callbacks->get_peername(req->conn, &peer.any);
-    if (peer.any.sa_family == AF_INET) {
-        return inet_ntop(AF_INET, &peer.four.sin_addr, text, INET6_ADDRSTRLEN);
-    }
-    if (peer.any.sa_family != AF_INET6) {
+    struct sockaddr_storage peer = {0};
+    char *text = h2o_mem_alloc_pool(&req->pool, SOURCE_TEXT_BYTES);
+
+    req->conn->callbacks->get_peername(req->conn, (struct sockaddr *)&peer);
+    if (peer.ss_family != AF_INET && peer.ss_family != AF_INET6) {
         return ""; /* The client has disconnected. The empty name matches no node */
     }
-    const struct in6_addr *six = &peer.six.sin6_addr;
-    if (IN6_IS_ADDR_V4MAPPED(six)) {
-        return inet_ntop(AF_INET, six->s6_addr + 12, text, INET6_ADDRSTRLEN);
-    }
-    return inet_ntop(AF_INET6, six, text, INET6_ADDRSTRLEN);
+    const struct source source = source_of_address((struct sockaddr *)&peer);
+    source_text(&source, text);
+    return text;
 }
 
 /* Whether the catalog has a client's node with this address as its name. Release 0.2 named the node

@@ -6,7 +6,7 @@
  */
 #include "api/consul/catalog/render.h"
 
-#include "document/json/text.h"
+#include "document/json/writer.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -67,22 +67,14 @@ static void put(struct page *page, const char *json)
 
 static void put_text(struct page *page, const char *before, const char *text)
 {
-    const size_t n = strlen(text);
     put(page, before);
-    char *at = text_room(&page->json, JSON_ESCAPE_BYTES * n + 2 + JSON_SLACK_BYTES);
-    if (at != NULL) {
-        *at++ = '"';
-        at = json_text_write(at, text, n);
-        *at++ = '"';
-        page->json.n = (size_t)(at - page->json.bytes);
-    }
+    json_put_string(&page->json, NULL, text);
 }
 
 static void put_number(struct page *page, const char *before, uint64_t number)
 {
-    char digits[JSON_NUMBER_BYTES];
     put(page, before);
-    text_add(&page->json, digits, (size_t)(json_number_write(digits, number) - digits));
+    json_put_u64(&page->json, NULL, number);
 }
 
 static void put_texts(struct page *page, const char *before, struct catalog_texts texts, bool pairs)
@@ -291,8 +283,7 @@ static void names_write(struct page *page)
         put(page, "[");
         for (void *tag = json_object_iter(tags); tag != NULL && has_room(page);
              tag = json_object_iter_next(tags, tag)) {
-            element_begin(page, NULL);
-            put_text(page, "", json_object_iter_key(tag));
+            json_put_string(&page->json, NULL, json_object_iter_key(tag));
         }
         put(page, "]");
     }

@@ -272,7 +272,7 @@ static void written(struct runner *runner)
         return;
     }
     if (((const struct writing *)runner->call.context)->says_true) {
-        answer_bool(request_take(runner->request), runner->loop, true);
+        answer_bool(runner, true);
     } else {
         answer_text(request_take(runner->request), runner->loop, 200, "");
     }
