@@ -17,10 +17,19 @@ json_t *role_json_write(const struct grants_role *role)
 
 /* ---- Parsing a role from a request's JSON body ---- */
 
-/* Converts a list of right names into a bit mask. Returns false if a name is no right in the mask
- * `known`. */
-static bool rights_read(struct body_slice names, unsigned known, unsigned *ret_rights)
+/* Converts the object's member "allow", a list of right names, into a bit mask. Returns false if it
+ * is no such list, or a name is no right in the mask `known`. The caller then says which are. */
+static bool rights_read(struct body_reader reader, const struct body_object *object, unsigned known,
+                        unsigned *ret_rights)
 {
+    static const struct body_field fields[] = {
+        {.name = "allow", .type = BODY_AS_STRINGS, .size = sizeof(struct body_slice)}, {0}};
+    struct body_slice names = {0};
+
+    reader.skips_unknown = true;
+    if (!body_fields_read(&reader, fields, object, &names)) {
+        return false;
+    }
     *ret_rights = 0;
     for (; names.n > 0; names.n--, names.at += strlen(names.at) + 1) {
         unsigned left = known;
@@ -36,7 +45,6 @@ static bool rights_read(struct body_slice names, unsigned known, unsigned *ret_r
 }
 
 struct grant_fields {
-    struct body_slice allow;
     h2o_iovec_t names[GRANT_FORMS_N]; /* In the order of grant_forms */
     h2o_iovec_t to;
 };
@@ -107,7 +115,7 @@ struct parsing {
 static bool grant_read(struct body_reader *reader, const struct body_object *object, void *context)
 {
     static const struct body_field fields[] = {
-        {BODY_FIELD("allow", BODY_AS_STRINGS, struct grant_fields, allow)},
+        {.name = "allow"},
         {NAME_FIELD("key", names[0], GRANTS_BOUND_BYTES_MAX - 1)},
         {NAME_FIELD("prefix", names[1], GRANTS_BOUND_BYTES_MAX - 1)},
         {NAME_FIELD("from", names[2], GRANTS_BOUND_BYTES_MAX - 1)},
@@ -131,7 +139,7 @@ static bool grant_read(struct body_reader *reader, const struct body_object *obj
         return body_reader_refuse(reader, "the grant %s", fault);
     }
     const bool of_keys = grant.space == GRANT_KEYS;
-    if (!rights_read(given.allow,
+    if (!rights_read(*reader, object,
                      of_keys ? GRANTS_RIGHTS_ON_KEYS | GRANTS_RIGHT_SCHEMA
                              : GRANTS_RIGHT_READ | GRANTS_RIGHT_WRITE,
                      &grant.rights) ||
@@ -154,19 +162,14 @@ bool role_json_read(h2o_req_t *req, struct loop *loop, struct grants_change *cha
 {
     /* The name and the trusts are ignored, so that a role can be sent back as it was read. */
     static const struct body_field fields[] = {
-        {BODY_FIELD("allow", BODY_AS_STRINGS, struct grant_fields, allow)},
-        {.name = "grants"},
-        {.name = "name"},
-        {.name = "trusts"},
-        {0}};
+        {.name = "allow"}, {.name = "grants"}, {.name = "name"}, {.name = "trusts"}, {0}};
     struct parsing parsing = {.pool = &req->pool,
                               .needs_rights = change->verb != GRANTS_ROLE_REVOKE};
-    struct grant_fields given = {0};
-    struct fields_body *body = input_body(req, loop, fields, &given);
+    struct fields_body *body = input_body(req, loop, fields, NULL);
     if (body == NULL) {
         return false;
     }
-    if (!rights_read(given.allow, GRANTS_RIGHTS_ON_CLUSTER, &change->rights)) {
+    if (!rights_read(body->reader, &body->object, GRANTS_RIGHTS_ON_CLUSTER, &change->rights)) {
         return input_refuse(req, loop,
                             "allow must be a list of monitor, join and admin; rights on keys stand "
                             "in grants");

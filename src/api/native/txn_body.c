@@ -58,6 +58,15 @@ static bool has(const struct body_object *object, const char *name)
     return body_object_find(object, name) != NULL;
 }
 
+/* Checks the field "prefix", before its value chooses which other fields are known. */
+static bool prefix_check(const struct body_reader *reader, const struct body_member *prefix)
+{
+    if (prefix != NULL && prefix->kind != BODY_BOOLEAN) {
+        return body_reader_refuse(reader, "prefix must be true or false");
+    }
+    return true;
+}
+
 /* Reads an element's fields, and checks its key. */
 static bool element_read(struct body_reader *reader, const struct body_field *fields,
                          const struct body_object *object, struct element *element)
@@ -177,7 +186,12 @@ static bool key_condition_read(struct body_reader *reader, const struct body_obj
 static bool condition_read(struct body_reader *reader, const struct body_object *object,
                            void *items)
 {
-    if (body_member_is_true(body_object_find(object, "prefix"))) {
+    const struct body_member *prefix = body_object_find(object, "prefix");
+
+    if (!prefix_check(reader, prefix)) {
+        return false;
+    }
+    if (body_member_is_true(prefix)) {
         return prefix_condition_read(reader, object, items);
     }
     return key_condition_read(reader, object, items);
@@ -195,11 +209,11 @@ static bool get_read(struct body_reader *reader, const struct body_object *objec
                                                   {FIELD("limit", BODY_AS_DIGITS, limit)},
                                                   {FIELD("values", BODY_AS_FLAG, has_values)},
                                                   {0}};
+    const struct body_member *prefix = body_object_find(object, "prefix");
     struct element given = {.limit = UINT64_MAX, .has_values = true};
 
-    if (!element_read(reader,
-                      body_member_is_true(body_object_find(object, "prefix")) ? of_prefix : of_key,
-                      object, &given)) {
+    if (!prefix_check(reader, prefix) ||
+        !element_read(reader, body_member_is_true(prefix) ? of_prefix : of_key, object, &given)) {
         return false;
     }
     const struct kv_op op = {

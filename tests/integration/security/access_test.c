@@ -43,6 +43,12 @@ TEST_WITH(a_role_can_be_sent_back_as_it_came, NULL, cluster_teardown)
     expect(AS(rights.root), "POST /roles/a%%2Fb/revoke {'grants':[{'key':'k'}]}", 200, "");
     expect(AS(rights.root), "POST /roles/a%%2Fb/revoke {'grants':[{'key':'k'}]}", 404, "~no_grant");
     expect(AS(rights.root), "PUT /roles/r {'allow':['read']}", 400, "~stand in grants");
+    expect(AS(rights.root), "PUT /roles/r {'allow':'admin'}", 400,
+           "~a list of monitor, join and admin");
+    expect(AS(rights.root), "PUT /roles/r {'grants':[{'key':'k','allow':'read'}]}", 400,
+           "~grants[0].allow must be a list of read, write, watch, lock and schema");
+    expect(AS(rights.root), "PUT /roles/r {'grants':[{'service':'s','allow':[1]}]}", 400,
+           "~grants[0].allow must be a list of read and write");
     expect(AS(rights.root), "PUT /roles/r {'grants':[{'prefix':'a'}]}", 400, "~grants[0].allow");
     expect(AS(rights.root), "PUT /roles/r {'grants':[{'path':'a'}]}", 400, "~known are");
     expect(AS(rights.root),

@@ -253,6 +253,10 @@ TEST_WITH(a_faulty_transaction_is_refused_with_the_place, set_up, tear_down)
     txn(f, "{\"then\":[{\"put\":\"a\",\"value\":null}]}", 400, "then[0]: value must not be null");
     txn(f, "{\"then\":[{\"put\":5,\"value\":\"1\"}]}", 400, "then[0]: put must be a text");
     txn(f, "{\"then\":[{\"put\":\"a\",\"vlaue\":\"\"}]}", 400, "unknown member");
+    txn(f, "{\"then\":[{\"get\":\"a\",\"prefix\":\"true\",\"limit\":1}]}", 400,
+        "then[0]: prefix must be true or false");
+    txn(f, "{\"if\":[{\"key\":\"a\",\"prefix\":1,\"unchanged_since\":1}]}", 400,
+        "if[0]: prefix must be true or false");
     txn(f, "{\"if\":[{\"key\":\"a\"}]}", 400, "if[0]: a condition has exactly one");
     txn(f, "{\"if\":[{\"key\":\"a\",\"revision\":-1}]}", 400, "if[0]: revision must be");
     txn(f, "{\"if\":[{\"key\":\"a\",\"exists\":1}]}", 400, "if[0]: exists must be true or false");
