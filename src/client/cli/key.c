@@ -83,32 +83,25 @@ int cli_key_shape_keep(struct cli *cli, const struct cli_key_write *write, char 
 
 int cli_key_write(struct cli *cli, const struct cli_key_write *write)
 {
-    char condition[CLI_CONDITION_BYTES], *target = NULL;
+    char condition[CLI_CONDITION_BYTES];
+    const struct call call = {
+        .method = write->is_patch ? "PATCH" : "PUT",
+        .body = write->body,
+        .body_len = write->body_len,
+        .content_type =
+            write->is_patch ? "application/merge-patch+json" : "application/octet-stream",
+        .header = write->is_conditional ? cli_key_condition(write->revision, condition) : NULL,
+        .once = true,
+        .write = true};
     json_t *root = NULL;
 
-    int status =
-        call_target(cli->client, "/key/", write->key, strlen(write->key), write->query, &target);
-    if (status == 0) {
-        const struct call call = {
-            .method = write->is_patch ? "PATCH" : "PUT",
-            .target = target,
-            .body = write->body,
-            .body_len = write->body_len,
-            .content_type =
-                write->is_patch ? "application/merge-patch+json" : "application/octet-stream",
-            .header = write->is_conditional ? cli_key_condition(write->revision, condition) : NULL,
-            .once = true,
-            .write = true};
-        status = call_write(cli->client, &call, &root);
+    const int status = call_write_key(cli->client, "/key/", write->key, strlen(write->key),
+                                      write->query, call, &root);
+    if (status != 0) {
+        return cli_report(cli, status);
     }
-    int code;
-    if (status == 0) {
-        code = cli_print_revision(row_number(root, "revision"), cli->json);
-    } else {
-        code = cli_report(cli, status);
-    }
+    const int code = cli_print_revision(row_number(root, "revision"), cli->json);
     json_decref(root);
-    free(target);
     return code;
 }
 
@@ -127,18 +120,9 @@ int cli_key_print(struct cli *cli, const char *key)
     if (status != 0) {
         return cli_report(cli, status);
     }
-    if (pointer != NULL) {
-        target = endpoint_parameter_add(target, "pointer", pointer, strlen(pointer));
-    }
-    if (target == NULL) {
-        return cli_no_memory();
-    }
-    status = call_run(cli->client,
-                      &(struct call){.method = "GET",
-                                     .target = target,
-                                     .anywhere = cli->level == TIERKV_LEVEL_STALE},
-                      &answer);
-    free(target);
+    status = call_run_at(
+        cli->client, endpoint_text_add(target, "pointer", pointer),
+        (struct call){.method = "GET", .anywhere = cli->level == TIERKV_LEVEL_STALE}, &answer);
     if (status != 0) {
         return cli_report(cli, status);
     }

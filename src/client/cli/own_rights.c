@@ -138,15 +138,8 @@ int own_rights_demand_read(struct cli *cli, const json_t *self, const char *pref
     }
     /* This request needs exactly that right, and reads no value. */
     char *target = endpoint_key_target("/tiers/usage?prefix=", prefix, strlen(prefix), "");
-    if (target == NULL) {
-        return TIERKV_NO_MEMORY;
-    }
-    json_t *usage = NULL;
-    const struct call call = {.method = "GET", .target = target, .anywhere = true};
-    const int status = call_write(cli->client, &call, &usage);
-    free(target);
-    json_decref(usage);
-    return status;
+    return call_write_at(cli->client, target, (struct call){.method = "GET", .anywhere = true},
+                         NULL);
 }
 
 void own_rights_read_advise(const struct cli *cli, const char *prefix)

@@ -18,13 +18,13 @@ enum prefix_finding prefix_history_search(const struct cli *cli, const char *pre
     const size_t query_len = strlen(query);
     for (size_t i = 0; i < n_pages_max; i++) {
         char *target = endpoint_key_target("/history?prefix=", prefix, strlen(prefix), query);
-        const struct call call = {.method = "GET", .target = target};
+
         json_t *page = NULL;
-        const bool is_read = target != NULL && call_write(cli->client, &call, &page) == 0;
+        const bool is_read =
+            call_write_at(cli->client, target, (struct call){.method = "GET"}, &page) == 0;
         const bool is_found = json_array_size(json_object_get(page, "revisions")) > 0;
         const uint64_t next = row_number(page, "next");
         json_decref(page);
-        free(target);
         if (!is_read) {
             break;
         }

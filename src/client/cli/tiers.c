@@ -17,32 +17,13 @@
 /* How long `tierkv tiers` waits for each page of predictions. It can do without them. */
 #define PREDICTION_MS_MAX 2000
 
-/* Returns `target` with --node added. `target` must contain a query, and is freed here. */
-static char *node_add(char *target)
+/* Sends a GET for `target`, with --node added, and parses the JSON response. `target` must contain a
+ * query. `until_ms` is that of a call. Returns like call_write_at(). */
+static int page_ask(const struct cli *cli, char *target, uint64_t until_ms, json_t **ret_page)
 {
-    if (cli_node_options.node == NULL) {
-        return target;
-    }
-    return endpoint_parameter_add(target, "node", cli_node_options.node,
-                                  strlen(cli_node_options.node));
-}
-
-/* Sends a GET for `target`, with --node added, and parses the JSON response. `target` must contain
- * a query, and is freed here; NULL means that its allocation failed. Returns an exit code; failures
- * are reported. */
-static int page_ask(const struct cli *cli, char *target, json_t **ret_page)
-{
-    target = node_add(target);
-    if (target == NULL) {
-        return cli_no_memory();
-    }
-    const int status = call_write(
-        cli->client, &(struct call){.method = "GET", .target = target, .anywhere = true}, ret_page);
-    free(target);
-    if (status != 0) {
-        return cli_report(cli, status);
-    }
-    return CLI_OK;
+    return call_write_at(cli->client, endpoint_text_add(target, "node", cli_node_options.node),
+                         (struct call){.method = "GET", .anywhere = true, .until_ms = until_ms},
+                         ret_page);
 }
 
 /* Prints the response `page` as JSON or with `table_print`, unless the exit code `code` is a
@@ -186,11 +167,11 @@ static int usage_ask(const struct cli *cli, const char *prefix, json_t **sums)
         char *target = endpoint_key_target("/tiers/usage?prefix=", prefix, strlen(prefix), "");
         json_t *page = NULL;
         if (*next != '\0') {
-            target = endpoint_parameter_add(target, "next", next, strlen(next));
+            target = endpoint_text_add(target, "next", next);
         }
-        const int code = page_ask(cli, target, &page);
-        if (code != CLI_OK) {
-            return code;
+        const int status = page_ask(cli, target, 0, &page);
+        if (status != 0) {
+            return cli_report(cli, status);
         }
         usage_add(page, *sums, "keys");
         usage_add(page, *sums, "bytes");
@@ -204,22 +185,10 @@ static int usage_ask(const struct cli *cli, const char *prefix, json_t **sums)
 /* Returns a page of predictions, or NULL after any failure, which is not reported. */
 static json_t *prediction_ask(const struct cli *cli, const char *path)
 {
-    char *target = node_add(strdup(path));
-    if (target == NULL) {
-        return NULL;
-    }
     const uint64_t wait_ms = number_min(cli->timeout_ms, PREDICTION_MS_MAX);
-    const struct call call = {.method = "GET",
-                              .target = target,
-                              .anywhere = true,
-                              .until_ms = exchange_now_ms() + wait_ms};
     json_t *page = NULL;
-    const int status = call_write(cli->client, &call, &page);
-    free(target);
-    if (status != 0) {
-        json_decref(page);
-        return NULL;
-    }
+
+    (void)page_ask(cli, strdup(path), exchange_now_ms() + wait_ms, &page);
     return page;
 }
 
@@ -246,11 +215,14 @@ int cli_run_tiers(struct cli *cli, char **arguments, int n)
         const int code = usage_ask(cli, arguments[0], &page);
         return page_print(cli, code, page, usage_print);
     }
-    int code = page_ask(cli, strdup("/tiers?"), &page);
-    if (code != CLI_OK || cli->json) {
-        return page_print(cli, code, page, tiers_print);
+    const int status = page_ask(cli, strdup("/tiers?"), 0, &page);
+    if (status != 0) {
+        return cli_report(cli, status);
     }
-    code = advised_print(cli, page);
+    if (cli->json) {
+        return page_print(cli, CLI_OK, page, tiers_print);
+    }
+    const int code = advised_print(cli, page);
     json_decref(page);
     return code;
 }

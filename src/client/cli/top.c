@@ -60,18 +60,13 @@ static int page_ask(const struct cli *cli, const char *name, uint64_t wait_ms, j
     char *target = endpoint_key_target(
         cli->keys ? "/tiers/top?by=key&node=" : "/tiers/top?by=prefix&node=", name, strlen(name),
         "");
-    if (target == NULL) {
-        return TIERKV_NO_MEMORY;
-    }
-    const struct call call = {.method = "GET",
-                              .target = target,
-                              .anywhere = true,
-                              .until_ms = exchange_now_ms() + wait_ms};
     json_t *page = NULL;
-    const int error = call_write(cli->client, &call, &page);
-    free(target);
+
+    const int error = call_write_at(
+        cli->client, target,
+        (struct call){.method = "GET", .anywhere = true, .until_ms = exchange_now_ms() + wait_ms},
+        &page);
     if (error != 0) {
-        json_decref(page);
         return error;
     }
     return json_array_append_new(pages, page) == 0 ? 0 : TIERKV_NO_MEMORY;

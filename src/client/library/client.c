@@ -4,6 +4,7 @@
 
 #include "client/library/call.h"
 #include "client/library/join.h"
+#include "client/library/row.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -173,11 +174,9 @@ int tierkv_get(struct tierkv_client *client, const void *key, size_t key_len,
     if (status != 0) {
         return status;
     }
-    status = call_run(
-        client,
-        &(struct call){.method = "GET", .target = target, .anywhere = level == TIERKV_LEVEL_STALE},
-        &answer);
-    free(target);
+    status = call_run_at(client, target,
+                         (struct call){.method = "GET", .anywhere = level == TIERKV_LEVEL_STALE},
+                         &answer);
     if (status != 0) {
         return status;
     }
@@ -196,20 +195,24 @@ int tierkv_get(struct tierkv_client *client, const void *key, size_t key_len,
     return 0;
 }
 
-/* Runs a write. The server answers it with {"revision":N}. */
-static int run_write(struct tierkv_client *client, const struct call *call, uint64_t *ret_revision)
+/* Puts or deletes a key. The server answers with {"revision":N}. */
+static int key_write(struct tierkv_client *client, const void *key, size_t key_len,
+                     struct call call, uint64_t *ret_revision)
 {
     struct exchange_answer answer;
     json_int_t revision = 0;
+    char *target = NULL;
 
-    int status = call_run(client, call, &answer);
+    int status = call_target(client, "/key/", key, key_len, "", &target);
     if (status != 0) {
         return status;
     }
-    json_t *root = NULL;
-    if (answer.body != NULL) {
-        root = json_loadb(answer.body, answer.body_len, 0, NULL);
+    call.write = call.once = call.fragile = true;
+    status = call_run_at(client, target, call, &answer);
+    if (status != 0) {
+        return status;
     }
+    json_t *root = row_json_load(answer.body, answer.body_len);
     if (root == NULL || json_unpack(root, "{s:I}", "revision", &revision) != 0 || revision < 0) {
         status = call_fail(client, TIERKV_PROTOCOL, "the answer names no revision");
     } else if (ret_revision != NULL) {
@@ -223,42 +226,18 @@ static int run_write(struct tierkv_client *client, const struct call *call, uint
 int tierkv_put(struct tierkv_client *client, const void *key, size_t key_len, const void *value,
                size_t value_len, uint64_t *ret_revision)
 {
-    char *target = NULL;
-
-    int status = call_target(client, "/key/", key, key_len, "", &target);
-    if (status != 0) {
-        return status;
-    }
-    status = run_write(client,
-                       &(struct call){.method = "PUT",
-                                      .target = target,
-                                      .body = value_len > 0 ? value : "",
-                                      .body_len = value_len,
-                                      .content_type = "application/octet-stream",
-                                      .write = true,
-                                      .once = true,
-                                      .fragile = true},
-                       ret_revision);
-    free(target);
-    return status;
+    return key_write(client, key, key_len,
+                     (struct call){.method = "PUT",
+                                   .body = value_len > 0 ? value : "",
+                                   .body_len = value_len,
+                                   .content_type = "application/octet-stream"},
+                     ret_revision);
 }
 
 int tierkv_delete(struct tierkv_client *client, const void *key, size_t key_len,
                   uint64_t *ret_revision)
 {
-    char *target = NULL;
-
-    int status = call_target(client, "/key/", key, key_len, "", &target);
-    if (status != 0) {
-        return status;
-    }
-    status = run_write(
-        client,
-        &(struct call){
-            .method = "DELETE", .target = target, .write = true, .once = true, .fragile = true},
-        ret_revision);
-    free(target);
-    return status;
+    return key_write(client, key, key_len, (struct call){.method = "DELETE"}, ret_revision);
 }
 
 /* Sends a GET request to any node, and returns the response body unchanged. */
@@ -405,14 +384,22 @@ static int member_target(struct tierkv_client *client, const char *name, const c
     return 0;
 }
 
-int tierkv_member_remove(struct tierkv_client *client, const char *name, int force)
+/* Sends a request without a body to the path that member_target() builds. */
+static int member_change(struct tierkv_client *client, const char *method, const char *name,
+                         const char *suffix, int force)
 {
     char target[128];
-    int status = member_target(client, name, "", force, target);
+
+    const int status = member_target(client, name, suffix, force, target);
     if (status != 0) {
         return status;
     }
-    return change_run(client, "DELETE", target, NULL);
+    return change_run(client, method, target, NULL);
+}
+
+int tierkv_member_remove(struct tierkv_client *client, const char *name, int force)
+{
+    return member_change(client, "DELETE", name, "", force);
 }
 
 int tierkv_member_replace(struct tierkv_client *client, const char *name,
@@ -428,22 +415,12 @@ int tierkv_member_replace(struct tierkv_client *client, const char *name,
 
 int tierkv_member_promote(struct tierkv_client *client, const char *name)
 {
-    char target[128];
-    int status = member_target(client, name, "/promote", 0, target);
-    if (status != 0) {
-        return status;
-    }
-    return change_run(client, "POST", target, NULL);
+    return member_change(client, "POST", name, "/promote", 0);
 }
 
 int tierkv_member_demote(struct tierkv_client *client, const char *name, int force)
 {
-    char target[128];
-    int status = member_target(client, name, "/demote", force, target);
-    if (status != 0) {
-        return status;
-    }
-    return change_run(client, "POST", target, NULL);
+    return member_change(client, "POST", name, "/demote", force);
 }
 
 int tierkv_transfer(struct tierkv_client *client, const char *name)

@@ -230,3 +230,11 @@ char *endpoint_parameter_add(char *target, const char *name, const void *value, 
     free(target);
     return longer;
 }
+
+char *endpoint_text_add(char *target, const char *name, const char *text)
+{
+    if (text == NULL) {
+        return target;
+    }
+    return endpoint_parameter_add(target, name, text, strlen(text));
+}

@@ -52,5 +52,7 @@ char *endpoint_key_target(const char *prefix, const void *key, size_t key_len, c
 /* Returns a copy of `target` with &NAME=VALUE appended, and frees `target`, which must already have
  * a query. The caller frees the result. Returns NULL if `target` is NULL or memory runs out. */
 char *endpoint_parameter_add(char *target, const char *name, const void *value, size_t n);
+/* The same for a string. Returns `target` itself if `text` is NULL. */
+char *endpoint_text_add(char *target, const char *name, const char *text);
 
 #endif

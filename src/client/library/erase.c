@@ -43,11 +43,10 @@ static int erasure_read(const json_t *root, struct tierkv_erasure *erasure)
 static int erase_run(struct tierkv_client *client, char *target,
                      struct tierkv_erasure **ret_erasure)
 {
-    const struct call call = {.method = "DELETE", .target = target, .write = true, .once = true};
     json_t *root = NULL;
-    int status = call_write(client, &call, &root);
 
-    free(target);
+    int status = call_write_at(
+        client, target, (struct call){.method = "DELETE", .write = true, .once = true}, &root);
     if (status != 0) {
         return status;
     }
@@ -90,8 +89,6 @@ int tierkv_erase_prefix(struct tierkv_client *client, const void *prefix, size_t
     }
     char *target =
         endpoint_parameter_add(strdup("/history?all=false"), "prefix", prefix, prefix_len);
-    if (target == NULL) {
-        return call_fail(client, TIERKV_NO_MEMORY, "");
-    }
+
     return erase_run(client, target, ret_erasure);
 }

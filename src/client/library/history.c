@@ -136,17 +136,9 @@ static int page_read(struct tierkv_client *client, const void *key, size_t key_l
     if (status != 0) {
         return status;
     }
-    if (author != NULL) {
-        target = endpoint_parameter_add(target, "author", author, strlen(author));
-    }
-    if (target == NULL) {
-        return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
-    }
-    status = call_run(
-        client,
-        &(struct call){.method = "GET", .target = target, .anywhere = level == TIERKV_LEVEL_STALE},
-        &answer);
-    free(target);
+    status = call_run_at(client, endpoint_text_add(target, "author", author),
+                         (struct call){.method = "GET", .anywhere = level == TIERKV_LEVEL_STALE},
+                         &answer);
     if (status != 0) {
         return status;
     }
@@ -191,12 +183,9 @@ int tierkv_revision_at(struct tierkv_client *client, const char *when, enum tier
     }
     snprintf(query, sizeof(query), "&level=%s", call_levels[level]);
     char *target = endpoint_key_target("/revision?at=", when, strlen(when), query);
-    if (target == NULL) {
-        return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
-    }
-    const struct call call = {
-        .method = "GET", .target = target, .anywhere = level == TIERKV_LEVEL_STALE};
-    int status = call_write(client, &call, &root);
+    int status = call_write_at(
+        client, target, (struct call){.method = "GET", .anywhere = level == TIERKV_LEVEL_STALE},
+        &root);
     if (status == 0 && !json_is_integer(json_object_get(root, "revision"))) {
         status = call_fail(client, TIERKV_PROTOCOL, "the answer names no revision");
     }
@@ -204,6 +193,5 @@ int tierkv_revision_at(struct tierkv_client *client, const char *when, enum tier
         *ret_revision = row_number(root, "revision");
     }
     json_decref(root);
-    free(target);
     return status;
 }

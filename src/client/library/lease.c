@@ -6,8 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static int lease_call(struct tierkv_client *client, const char *method, uint64_t lease,
-                      json_t **ret_root)
+static int lease_call(struct tierkv_client *client, const char *method, uint64_t lease)
 {
     char target[40];
     snprintf(target, sizeof(target), "/lease/%" PRIu64, lease);
@@ -15,7 +14,7 @@ static int lease_call(struct tierkv_client *client, const char *method, uint64_t
      * node hangs, the client can retry the renewal on another node before the lease expires. */
     bool ends = strcmp(method, "DELETE") == 0;
     return call_write(client, &(struct call){.method = method, .target = target, .write = ends},
-                      ret_root);
+                      NULL);
 }
 
 int tierkv_lease_grant(struct tierkv_client *client, uint64_t ttl_ms, uint64_t *ret_lease)
@@ -45,18 +44,12 @@ int tierkv_lease_grant(struct tierkv_client *client, uint64_t ttl_ms, uint64_t *
 
 int tierkv_lease_renew(struct tierkv_client *client, uint64_t lease)
 {
-    json_t *root = NULL;
-    int status = lease_call(client, "POST", lease, &root);
-    json_decref(root);
-    return status;
+    return lease_call(client, "POST", lease);
 }
 
 int tierkv_lease_end(struct tierkv_client *client, uint64_t lease)
 {
-    json_t *root = NULL;
-    int status = lease_call(client, "DELETE", lease, &root);
-    json_decref(root);
-    return status;
+    return lease_call(client, "DELETE", lease);
 }
 
 int tierkv_lease_get(struct tierkv_client *client, uint64_t lease, char **ret_json)

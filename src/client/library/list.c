@@ -21,46 +21,33 @@ static int row_ask(struct tierkv_client *client, const void *key, size_t key_len
                    enum tierkv_level level, uint64_t revision, bool peeks,
                    struct tierkv_row **ret_row)
 {
-    struct tierkv_row *row = calloc(1, sizeof(*row));
-    char query[80], *target = NULL;
+    char query[80];
     json_t *root = NULL;
-    int status;
 
-    if (row == NULL) {
-        return call_fail(client, TIERKV_NO_MEMORY, "out of memory");
-    }
     if ((unsigned)level > TIERKV_LEVEL_STALE) {
-        status = call_fail(client, TIERKV_INVALID, "no such level");
-        goto done;
+        return call_fail(client, TIERKV_INVALID, "no such level");
     }
     int n = snprintf(query, sizeof(query), "?meta&level=%s%s", call_levels[level],
                      peeks ? "&peek" : "");
     if (revision != 0) {
         snprintf(query + n, sizeof(query) - (size_t)n, "&revision=%" PRIu64, revision);
     }
-    status = call_target(client, "/key/", key, key_len, query, &target);
+    int status = call_write_key(
+        client, "/key/", key, key_len, query,
+        (struct call){.method = "GET", .anywhere = level == TIERKV_LEVEL_STALE}, &root);
     if (status != 0) {
-        goto done;
+        return status;
     }
-    status = call_write(
-        client,
-        &(struct call){.method = "GET", .target = target, .anywhere = level == TIERKV_LEVEL_STALE},
-        &root);
-    if (status != 0) {
-        goto done;
-    }
-    status = row_read(root, row);
-    if (status != 0) {
+    struct tierkv_row *row = calloc(1, sizeof(*row));
+    if (row == NULL) {
+        status = call_fail(client, TIERKV_NO_MEMORY, "out of memory");
+    } else if ((status = row_read(root, row)) != 0) {
         call_fail(client, status, "the answer is no row");
-    }
-done:
-    free(target);
-    json_decref(root);
-    if (status == 0) {
-        *ret_row = row;
-    } else {
         tierkv_row_free(row);
+    } else {
+        *ret_row = row;
     }
+    json_decref(root);
     return status;
 }
 
@@ -202,12 +189,7 @@ static char *target_make(const struct tierkv_list_options *options)
     if (options->next != NULL) {
         return endpoint_key_target("/key?next=", options->next, strlen(options->next), query);
     }
-    char *target = selection_make(options, query);
-    if (options->delimiter == NULL) {
-        return target;
-    }
-    return endpoint_parameter_add(target, "delimiter", options->delimiter,
-                                  strlen(options->delimiter));
+    return endpoint_text_add(selection_make(options, query), "delimiter", options->delimiter);
 }
 
 int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *options,
@@ -218,16 +200,9 @@ int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *
     if ((unsigned)options->level > TIERKV_LEVEL_STALE) {
         return call_fail(client, TIERKV_INVALID, "no such level");
     }
-    char *target = target_make(options);
-    if (target == NULL) {
-        return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
-    }
-    int status = call_run(client,
-                          &(struct call){.method = "GET",
-                                         .target = target,
-                                         .anywhere = options->level == TIERKV_LEVEL_STALE},
-                          &answer);
-    free(target);
+    const int status = call_run_at(
+        client, target_make(options),
+        (struct call){.method = "GET", .anywhere = options->level == TIERKV_LEVEL_STALE}, &answer);
     if (status != 0) {
         return status;
     }
@@ -244,16 +219,9 @@ int tierkv_count(struct tierkv_client *client, const struct tierkv_list_options 
         return call_fail(client, TIERKV_INVALID, "no such level");
     }
     snprintf(query, sizeof(query), "&count&level=%s", call_levels[options->level]);
-    char *target = selection_make(options, query);
-    if (target == NULL) {
-        return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
-    }
-    int status = call_write(client,
-                            &(struct call){.method = "GET",
-                                           .target = target,
-                                           .anywhere = options->level == TIERKV_LEVEL_STALE},
-                            &root);
-    free(target);
+    int status = call_write_at(
+        client, selection_make(options, query),
+        (struct call){.method = "GET", .anywhere = options->level == TIERKV_LEVEL_STALE}, &root);
     if (status == 0 && !json_is_integer(json_object_get(root, "count"))) {
         status = call_fail(client, TIERKV_PROTOCOL, "the answer has no count");
     }

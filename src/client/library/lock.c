@@ -176,16 +176,9 @@ int tierkv_lock(struct tierkv_client *client, const void *key, size_t key_len,
 int tierkv_unlock(struct tierkv_client *client, const void *key, size_t key_len,
                   const struct tierkv_holding *lock)
 {
-    char query[40], *target = NULL;
-    json_t *root = NULL;
+    char query[40];
+
     snprintf(query, sizeof(query), "?lease=%" PRIu64, lock->lease);
-    int status = call_target(client, "/lock/", key, key_len, query, &target);
-    if (status != 0) {
-        return status;
-    }
-    status = call_write(client, &(struct call){.method = "DELETE", .target = target, .write = true},
-                        &root);
-    free(target);
-    json_decref(root);
-    return status;
+    return call_write_key(client, "/lock/", key, key_len, query,
+                          (struct call){.method = "DELETE", .write = true}, NULL);
 }

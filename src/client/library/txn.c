@@ -1,5 +1,5 @@
 /* Builds and sends transactions, and rolls a key back to an earlier value. Also has the wrappers of
- * call_run() that return the response as a string or as JSON. */
+ * call_run() that free the target, or return the response as a string or as JSON. */
 #include "base/text.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
@@ -24,37 +24,80 @@ int call_text(struct tierkv_client *client, const struct call *call, char **ret_
     return 0;
 }
 
-int call_write(struct tierkv_client *client, const struct call *call, json_t **ret_root)
+int call_run_at(struct tierkv_client *client, char *target, struct call call,
+                struct exchange_answer *ret_answer)
 {
-    struct exchange_answer answer;
-    int status = call_run(client, call, &answer);
-    if (status != 0) {
-        return status;
+    if (target == NULL) {
+        (void)call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
+        return TIERKV_NO_MEMORY;
     }
-    json_t *root = row_json_load(answer.body, answer.body_len);
-    exchange_answer_free(&answer);
+    call.target = target;
+    const int status = call_run(client, &call, ret_answer);
+    free(target);
+    return status;
+}
+
+/* Parses the response, and frees it. */
+static int answer_parse(struct tierkv_client *client, struct exchange_answer *answer,
+                        json_t **ret_root)
+{
+    json_t *root = row_json_load(answer->body, answer->body_len);
+    exchange_answer_free(answer);
     if (root == NULL) {
         return call_fail(client, TIERKV_PROTOCOL, "the answer is no JSON");
     }
-    *ret_root = root;
+    if (ret_root != NULL) {
+        *ret_root = root;
+    } else {
+        json_decref(root);
+    }
     return 0;
+}
+
+int call_write(struct tierkv_client *client, const struct call *call, json_t **ret_root)
+{
+    struct exchange_answer answer;
+
+    const int status = call_run(client, call, &answer);
+    if (status != 0) {
+        return status;
+    }
+    return answer_parse(client, &answer, ret_root);
+}
+
+int call_write_at(struct tierkv_client *client, char *target, struct call call, json_t **ret_root)
+{
+    struct exchange_answer answer;
+
+    const int status = call_run_at(client, target, call, &answer);
+    if (status != 0) {
+        return status;
+    }
+    return answer_parse(client, &answer, ret_root);
+}
+
+int call_write_key(struct tierkv_client *client, const char *prefix, const void *key,
+                   size_t key_len, const char *query, struct call call, json_t **ret_root)
+{
+    char *target = NULL;
+
+    const int status = call_target(client, prefix, key, key_len, query, &target);
+    if (status != 0) {
+        return status;
+    }
+    return call_write_at(client, target, call, ret_root);
 }
 
 int tierkv_rollback(struct tierkv_client *client, const void *key, size_t key_len,
                     uint64_t revision, uint64_t *ret_revision)
 {
-    char query[40], *target = NULL;
+    char query[40];
     json_t *root = NULL;
 
     snprintf(query, sizeof(query), "?from=%" PRIu64, revision);
-    int status = call_target(client, "/key/", key, key_len, query, &target);
-    if (status != 0) {
-        return status;
-    }
-    status = call_write(
-        client, &(struct call){.method = "PUT", .target = target, .write = true, .once = true},
-        &root);
-    free(target);
+    const int status =
+        call_write_key(client, "/key/", key, key_len, query,
+                       (struct call){.method = "PUT", .write = true, .once = true}, &root);
     if (status == 0 && ret_revision != NULL) {
         *ret_revision = row_number(root, "revision");
     }

@@ -97,15 +97,10 @@ static int poll_run(struct watch *watch)
 {
     struct exchange_answer answer;
     const uint64_t wait_ms = poll_wait_ms(watch);
-    char *target = poll_target(watch, wait_ms);
-    if (target == NULL) {
-        return call_fail(watch->client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
-    }
-    int status = call_run(
-        watch->client,
-        &(struct call){.method = "GET", .target = target, .anywhere = true, .wait_ms = wait_ms},
-        &answer);
-    free(target);
+
+    int status =
+        call_run_at(watch->client, poll_target(watch, wait_ms),
+                    (struct call){.method = "GET", .anywhere = true, .wait_ms = wait_ms}, &answer);
     if (status != 0) {
         return status;
     }

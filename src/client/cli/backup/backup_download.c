@@ -299,16 +299,18 @@ static int history_piece_write(void *context, const void *bytes, size_t n)
  * 0 or a TIERKV_ code. */
 static int history_ask(const struct cli *cli, bool *ret_is_kept, bool *ret_is_damaged)
 {
-    char *text = NULL;
-    const int error = tierkv_status(cli->client, &text);
+    json_t *status = NULL;
+
+    const int error =
+        call_write(cli->client,
+                   &(struct call){.method = "GET", .target = "/status", .anywhere = true}, &status);
     if (error != 0) {
         return error;
     }
-    json_t *status = json_loads(text, 0, NULL);
+
     *ret_is_kept = json_is_object(json_object_get(status, "history"));
     *ret_is_damaged = row_number(json_object_get(status, "damage"), "history_files") > 0;
     json_decref(status);
-    free(text);
     return 0;
 }
 

@@ -40,7 +40,7 @@ int step_put_alone(struct tierkv_client *client, const struct tierkv_operation *
 {
     const bool is_dry = (options & CALL_DRY) != 0;
     const bool is_permanent = operation->ttl_ms == CALL_PERMANENT;
-    char query[128], condition[CLI_CONDITION_BYTES], *target = NULL;
+    char query[128], condition[CLI_CONDITION_BYTES];
     json_t *root = NULL;
     int n = snprintf(query, sizeof(query), "?flags=%" PRIu64 "%s%s", operation->flags,
                      (options & CALL_KEEPS) != 0 && !is_permanent ? "&keep" : "",
@@ -50,24 +50,18 @@ int step_put_alone(struct tierkv_client *client, const struct tierkv_operation *
     } else if (operation->ttl_ms != 0 && !is_permanent) {
         snprintf(query + n, sizeof(query) - (size_t)n, "&ttl=%" PRIu64 "ms", operation->ttl_ms);
     }
-    int status = call_target(client, "/key/", operation->key, operation->key_len, query, &target);
-    if (status != 0) {
-        return status;
-    }
-    status = call_write(
-        client,
-        &(struct call){.method = "PUT",
-                       .target = target,
-                       .body = operation->value,
-                       .body_len = operation->value_len,
-                       .content_type = "application/octet-stream",
-                       .header = present != NULL ? cli_key_condition(*present, condition) : NULL,
-                       .is_bulk = operation->value_len > BULK_BYTES,
-                       .write = !is_dry,
-                       .is_dry = is_dry,
-                       .once = !is_dry},
+    const int status = call_write_key(
+        client, "/key/", operation->key, operation->key_len, query,
+        (struct call){.method = "PUT",
+                      .body = operation->value,
+                      .body_len = operation->value_len,
+                      .content_type = "application/octet-stream",
+                      .header = present != NULL ? cli_key_condition(*present, condition) : NULL,
+                      .is_bulk = operation->value_len > BULK_BYTES,
+                      .write = !is_dry,
+                      .is_dry = is_dry,
+                      .once = !is_dry},
         &root);
-    free(target);
     if (status == 0) {
         *ret_revision = row_number(root, "revision");
     }

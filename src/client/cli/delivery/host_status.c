@@ -102,18 +102,13 @@ char *host_status_header(struct host_status *host_status, uint64_t read, uint64_
              host_status->in_rollouts ? "&rollout=1" : "",
              host_status->trial.is_unaffected ? "&unaffected=1" : "",
              host_status->is_last ? "&last=1" : "");
-    char *header = endpoint_parameter_add(strdup(start), "failure", host_status->failure,
-                                          strlen(host_status->failure));
+    char *header = endpoint_text_add(strdup(start), "failure", host_status->failure);
     if (host_status->in_rollouts) {
-        header = endpoint_parameter_add(header, "previewed", host_status->trial.id,
-                                        strlen(host_status->trial.id));
-        header = endpoint_parameter_add(header, "candidate", host_status->candidate,
-                                        strlen(host_status->candidate));
-        header = endpoint_parameter_add(header, "rejected", host_status->rejected,
-                                        strlen(host_status->rejected));
-        header = endpoint_parameter_add(header, "health", host_status->health,
-                                        strlen(host_status->health));
+        header = endpoint_text_add(header, "previewed", host_status->trial.id);
+        header = endpoint_text_add(header, "candidate", host_status->candidate);
+        header = endpoint_text_add(header, "rejected", host_status->rejected);
+        header = endpoint_text_add(header, "health", host_status->health);
     }
     pthread_mutex_unlock(&host_status->mutex);
-    return endpoint_parameter_add(header, "host", host_status->host, strlen(host_status->host));
+    return endpoint_text_add(header, "host", host_status->host);
 }

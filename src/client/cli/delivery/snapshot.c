@@ -130,16 +130,13 @@ static bool is_unchanged(struct cli *cli, const struct snapshot_prefixes *prefix
         char *target = endpoint_key_target("/history?prefix=", prefixes->texts[i],
                                            strlen(prefixes->texts[i]), "&limit=1&values=false");
         json_t *root = NULL;
-        is_proven = target != NULL &&
-                    call_write(cli->client, &(struct call){.method = "GET", .target = target},
-                               &root) == 0 &&
-                    row_number(json_array_get(json_object_get(root, "revisions"), 0), "revision") <=
-                        revision &&
-                    row_number(root, "next") <= revision + 1 &&
-                    json_object_get(root, "oldest") != NULL &&
-                    row_number(root, "oldest") <= revision + 1;
+        is_proven =
+            call_write_at(cli->client, target, (struct call){.method = "GET"}, &root) == 0 &&
+            row_number(json_array_get(json_object_get(root, "revisions"), 0), "revision") <=
+                revision &&
+            row_number(root, "next") <= revision + 1 && json_object_get(root, "oldest") != NULL &&
+            row_number(root, "oldest") <= revision + 1;
         json_decref(root);
-        free(target);
     }
     return is_proven;
 }

@@ -101,9 +101,7 @@ bool watch_thread_tell(const struct cli *cli, const char *endpoints, const char 
     }
     spread_apply(cli, once.client);
     once.client->rotation.is_patient = false;
-    json_t *root = NULL;
-    const int status = poll_run(&once, "&values=false&wait=0ms", 0, &root);
-    json_decref(root);
+    const int status = poll_run(&once, "&values=false&wait=0ms", 0, NULL);
     tierkv_client_close(once.client);
     return status == 0;
 }
@@ -120,10 +118,8 @@ static void watch_thread_run(void *argument)
             watch_thread->is_armed = false;
             supervisor_wake();
         } else if (is_busy) {
-            json_t *root = NULL;
             watch_thread->busy_ms = cli_now_ms(CLOCK_MONOTONIC) - watch_thread->answered_ms;
-            (void)poll_run(watch_thread, "&values=false&wait=0ms", 0, &root);
-            json_decref(root);
+            (void)poll_run(watch_thread, "&values=false&wait=0ms", 0, NULL);
         }
     }
 }

@@ -60,16 +60,12 @@ static int page_read(const struct reading *reading, uint64_t before, size_t limi
     /* `start` continues a known revision. A search for its author would read many others. */
     if (start != NULL) {
         target = endpoint_parameter_add(target, "start", start, start_len);
-    } else if (cli->author != NULL) {
-        target = endpoint_parameter_add(target, "author", cli->author, strlen(cli->author));
+    } else {
+        target = endpoint_text_add(target, "author", cli->author);
     }
-    if (target == NULL) {
-        return TIERKV_NO_MEMORY;
-    }
-    const struct call call = {
-        .method = "GET", .target = target, .anywhere = cli->level == TIERKV_LEVEL_STALE};
-    const int status = call_write(cli->client, &call, ret_page);
-    free(target);
+    const int status = call_write_at(
+        cli->client, target,
+        (struct call){.method = "GET", .anywhere = cli->level == TIERKV_LEVEL_STALE}, ret_page);
     if (status != 0) {
         return status;
     }

@@ -24,14 +24,6 @@ struct pages {
 
 /* ---- The request ---- */
 
-static char *text_add(char *target, const char *name, const char *text)
-{
-    if (text == NULL) {
-        return target;
-    }
-    return endpoint_parameter_add(target, name, text, strlen(text));
-}
-
 /* Returns NULL if out of memory. The caller frees the result. */
 static char *target_make(const struct cli *cli, const struct undo *undo, const char *next)
 {
@@ -47,10 +39,10 @@ static char *target_make(const struct cli *cli, const struct undo *undo, const c
             cli->include_transient ? "&include_transient" : "", cli->force ? "&force" : "") < 0) {
         return NULL;
     }
-    target = text_add(target, "key", undo->key);
-    target = text_add(target, "prefix", undo->prefix);
-    target = text_add(target, "changed_by", undo->author);
-    return text_add(target, "next", next);
+    target = endpoint_text_add(target, "key", undo->key);
+    target = endpoint_text_add(target, "prefix", undo->prefix);
+    target = endpoint_text_add(target, "changed_by", undo->author);
+    return endpoint_text_add(target, "next", next);
 }
 
 /* Reports the failure of a request, with the way on in the words of the command line. */

@@ -158,17 +158,13 @@ static enum source_status cluster_follow(struct source *source, uint64_t wait_ms
     changes_free(cluster);
     snprintf(query, sizeof(query), "&wait=%" PRIu64 "ms&after=%" PRIu64, wait_ms, source->revision);
     char *target = endpoint_key_target("/watch?prefix=", source->prefix, source->prefix_len, query);
-    if (target == NULL) {
-        return source_fail(source, SOURCE_REFUSED, "out of memory");
-    }
-    const struct call call = {
-        .method = "GET", .target = target, .anywhere = true, .wait_ms = wait_ms};
-    int error = call_run(cluster->cli->client, &call, &answer);
+    int error =
+        call_run_at(cluster->cli->client, target,
+                    (struct call){.method = "GET", .anywhere = true, .wait_ms = wait_ms}, &answer);
     if (error == 0) {
         error = changes_read(cluster, &answer);
         exchange_answer_free(&answer);
     }
-    free(target);
     source->attached = error == 0;
     *ret_rows = cluster->changes;
     if (error != 0) {

@@ -27,13 +27,10 @@ static bool change_find(struct tierkv_client *client, const char *prefix, size_t
     json_t *root = NULL;
     snprintf(query, sizeof(query), "&values=false&limit=1&before=%" PRIu64, revision + 1);
     char *target = endpoint_key_target("/history?prefix=", prefix, prefix_len, query);
-    const bool is_known =
-        target != NULL &&
-        call_write(client, &(struct call){.method = "GET", .target = target}, &root) == 0;
+    const bool is_known = call_write_at(client, target, (struct call){.method = "GET"}, &root) == 0;
     *ret_is_changed =
         row_number(json_array_get(json_object_get(root, "revisions"), 0), "revision") == revision;
     json_decref(root);
-    free(target);
     return is_known;
 }
 

@@ -97,21 +97,10 @@ static int part_ask(struct tierkv_client *client, const char *key, bool is_prefi
     snprintf(query, sizeof(query), "&part=%u/%u", part, n_parts);
     char *target = endpoint_key_target(is_prefix ? "/watchers?prefix=" : "/watchers?key=", key,
                                        strlen(key), query);
-    if (member != NULL) {
-        target = endpoint_parameter_add(target, "node", member, strlen(member));
-    }
     const struct call call = {.method = "GET",
-                              .target = target,
                               .anywhere = true,
                               .until_ms = member != NULL ? exchange_now_ms() + MEMBER_MS : 0};
-    int status;
-    if (target == NULL) {
-        status = call_fail(client, TIERKV_NO_MEMORY, "");
-    } else {
-        status = call_write(client, &call, ret_root);
-    }
-    free(target);
-    return status;
+    return call_write_at(client, endpoint_text_add(target, "node", member), call, ret_root);
 }
 
 /* Adds all watchers of one member to `fleet`. If the member truncates a part of its list, starts

@@ -313,19 +313,13 @@ int stage_abort_as_writer(struct tierkv_client *client, const char *prefix,
                           const struct stage *stage, const char *cause)
 {
     char query[sizeof("&lease=18446744073709551615")], note[sizeof(client->note)];
-    json_t *answer = NULL;
     snprintf(query, sizeof(query), "&lease=%" PRIu64, stage->lease);
     char *target = endpoint_key_target("/rollouts?prefix=", prefix, strlen(prefix), query);
-    if (target == NULL) {
-        return no_memory(client);
-    }
     memcpy(note, client->note, sizeof(note));
     identity_remarks_set(client, NULL, cause);
-    const struct call call = {.method = "DELETE", .target = target, .write = true};
-    const int status = call_write(client, &call, &answer);
+    const int status =
+        call_write_at(client, target, (struct call){.method = "DELETE", .write = true}, NULL);
     memcpy(client->note, note, sizeof(note));
-    json_decref(answer);
-    free(target);
     return status;
 }
 
