@@ -52,8 +52,7 @@ static json_t *operation_make(const void *key, size_t n, bool is_prefix)
  * `operations`; NULL means that their allocation failed. Returns 0, TOO_MANY or a TIERKV_ code. */
 static int step_run(struct deletion *deletion, json_t *operations)
 {
-    json_t *request = json_pack("{s:o}", "then", operations);
-    char *body = json_dumps(request, JSON_COMPACT), *response = NULL;
+    char *body = row_json_take(json_pack("{s:o}", "then", operations)), *response = NULL;
     int status;
     if (body != NULL) {
         status = tierkv_txn_json(deletion->client, body, &response);
@@ -61,7 +60,6 @@ static int step_run(struct deletion *deletion, json_t *operations)
         status = call_fail(deletion->client, TIERKV_NO_MEMORY, "");
     }
 
-    json_decref(request);
     free(body);
     if (status != 0) {
         return status == TIERKV_REFUSED && strcmp(deletion->client->code, "too_many_keys") == 0

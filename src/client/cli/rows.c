@@ -166,6 +166,21 @@ int rows_next_if_allowed(struct rows *rows, const struct tierkv_row **ret_row)
     return rows_next(rows, ret_row);
 }
 
+int rows_revision_read(struct tierkv_client *client, const char *prefix, enum tierkv_level level,
+                       uint64_t *ret_revision)
+{
+    const struct tierkv_list_options options = {
+        .prefix = prefix, .prefix_len = strlen(prefix), .level = level, .limit = 1, .keys_only = 1};
+    struct tierkv_rows *page = NULL;
+
+    const int status = tierkv_list(client, &options, &page);
+    if (status == 0) {
+        *ret_revision = page->revision;
+    }
+    tierkv_rows_free(page);
+    return status;
+}
+
 bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *settings)
 {
     const struct document_key key = rulebook_key(row);

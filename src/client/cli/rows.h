@@ -47,6 +47,11 @@ int rows_next(struct rows *rows, const struct tierkv_row **ret_row);
  * status TIERKV_REFUSED, without sending the request. */
 int rows_next_if_allowed(struct rows *rows, const struct tierkv_row **ret_row);
 
+/* Reads the store's revision, by listing one key with the prefix. Returns 0 or a TIERKV_ code, and
+ * reports no failure. */
+int rows_revision_read(struct tierkv_client *client, const char *prefix, enum tierkv_level level,
+                       uint64_t *ret_revision);
+
 /* Reads the keys below `prefix` at *revision, and adds them to `settings`, the list of names and
  * values for a configuration file. If *revision is 0, reads the current state and sets *revision.
  * Skips the empty keys with which Consul marks folders. If the output format has types, they are

@@ -93,7 +93,7 @@ int client_open_trusting(const struct tierkv_client_options *options,
         trust == NULL ? scheme_implied(credentials) : ENDPOINT_DEFAULT_PLAIN;
     client->credentials.needs_remote_tls = trust == NULL && has_secret(credentials) &&
                                            strcasestr(options->endpoints, "http://") == NULL;
-    status = endpoints_parse(options->endpoints, scheme, &client->endpoints);
+    status = endpoints_parse(options->endpoints, scheme, ENDPOINT_PORT, &client->endpoints);
     if (status != 0) {
         goto done;
     }

@@ -28,6 +28,15 @@ void endpoint_with(const char *endpoint, bool is_tls, char ret_endpoint[ENDPOINT
              ADDRESS_BYTES_MAX - 1, endpoint_address(endpoint));
 }
 
+struct endpoint_url endpoint_url(const char *endpoint)
+{
+    struct endpoint_url url;
+
+    snprintf(url.text, sizeof(url.text), "%s%s", endpoint_is_tls(endpoint) ? "" : "http://",
+             endpoint);
+    return url;
+}
+
 bool endpoint_is_loopback(const char *endpoint)
 {
     const char *address = endpoint_address(endpoint);
@@ -40,7 +49,8 @@ bool endpoint_is_loopback(const char *endpoint)
 
 /* Formats a parsed URL as "host:port" or "https://host:port". Returns false if the scheme is not
  * http or https, or if the result is too long. */
-static bool url_endpoint(CURLU *url, char ret_endpoint[ENDPOINT_BYTES_MAX])
+static bool url_endpoint(CURLU *url, const char *default_port,
+                         char ret_endpoint[ENDPOINT_BYTES_MAX])
 {
     bool good = false;
     char *scheme = NULL, *host = NULL, *port = NULL;
@@ -51,7 +61,7 @@ static bool url_endpoint(CURLU *url, char ret_endpoint[ENDPOINT_BYTES_MAX])
         bool has_port = curl_url_get(url, CURLUPART_PORT, &port, 0) == CURLUE_OK;
         char address[ENDPOINT_BYTES_MAX];
         int length =
-            snprintf(address, sizeof(address), "%s:%s", host, has_port ? port : ENDPOINT_PORT);
+            snprintf(address, sizeof(address), "%s:%s", host, has_port ? port : default_port);
         good = length > 0 && length < ADDRESS_BYTES_MAX;
         endpoint_with(address, strcmp(scheme, "https") == 0, ret_endpoint);
     }
@@ -81,7 +91,7 @@ static bool only_address(CURLU *url)
 }
 
 static int endpoint_parse(const char *text, size_t length, enum endpoint_default scheme,
-                          char ret_endpoint[ENDPOINT_BYTES_MAX])
+                          const char *port, char ret_endpoint[ENDPOINT_BYTES_MAX])
 {
     char address[ENDPOINT_BYTES_MAX + 8];
     const bool has_scheme = memmem(text, length, "://", 3) != NULL;
@@ -97,7 +107,7 @@ static int endpoint_parse(const char *text, size_t length, enum endpoint_default
     char result[ENDPOINT_BYTES_MAX];
     int status = TIERKV_INVALID;
     if (curl_url_set(url, CURLUPART_URL, address, 0) == CURLUE_OK && only_address(url) &&
-        url_endpoint(url, result)) {
+        url_endpoint(url, port, result)) {
         const bool implies_tls =
             scheme == ENDPOINT_DEFAULT_TLS ||
             (scheme == ENDPOINT_DEFAULT_REMOTE_TLS && !endpoint_is_loopback(result));
@@ -108,7 +118,8 @@ static int endpoint_parse(const char *text, size_t length, enum endpoint_default
     return status;
 }
 
-int endpoints_parse(const char *list, enum endpoint_default scheme, struct endpoints *ret_endpoints)
+int endpoints_parse(const char *list, enum endpoint_default scheme, const char *port,
+                    struct endpoints *ret_endpoints)
 {
     struct endpoints endpoints = {.n = 0};
     int status = 0;
@@ -132,16 +143,14 @@ int endpoints_parse(const char *list, enum endpoint_default scheme, struct endpo
             status = TIERKV_INVALID;
             goto done;
         }
-        status = endpoint_parse(item, length, scheme, endpoints.texts[endpoints.n]);
+        status = endpoint_parse(item, length, scheme, port, endpoints.texts[endpoints.n]);
         if (status != 0) {
             goto done;
         }
         endpoints.n++;
         next = comma != NULL ? comma + 1 : NULL;
     }
-    if (endpoints.n == 0) {
-        status = TIERKV_INVALID;
-    }
+
 done:
     if (status != 0) {
         endpoints_free(&endpoints);
@@ -163,7 +172,7 @@ bool endpoint_of_url(const char *text, char ret_endpoint[ENDPOINT_BYTES_MAX])
     CURLU *url = curl_url();
     bool good = url != NULL &&
                 curl_url_set(url, CURLUPART_URL, text, CURLU_PATH_AS_IS) == CURLUE_OK &&
-                url_endpoint(url, result);
+                url_endpoint(url, ENDPOINT_PORT, result);
     if (good) {
         memcpy(ret_endpoint, result, sizeof(result));
     }

@@ -24,10 +24,9 @@ enum endpoint_default {
 };
 
 /* Parses "host:port[,host:port…]". Accepts blanks around an item, a leading http:// or https://,
- * and a trailing slash. A missing port becomes
- * ENDPOINT_PORT. IPv6 addresses need brackets. Returns 0, TIERKV_INVALID or TIERKV_NO_MEMORY. Call
+ * and a trailing slash. A missing port becomes `port`. IPv6 addresses need brackets. Returns 0, TIERKV_INVALID or TIERKV_NO_MEMORY. Call
  * endpoints_free() on the result. */
-int endpoints_parse(const char *list, enum endpoint_default scheme,
+int endpoints_parse(const char *list, enum endpoint_default scheme, const char *port,
                     struct endpoints *ret_endpoints);
 void endpoints_free(struct endpoints *endpoints);
 
@@ -39,6 +38,11 @@ const char *endpoint_address(const char *endpoint);
 /* Copies `endpoint`, and adds or removes "https://" according to `is_tls`. */
 void endpoint_with(const char *endpoint, bool is_tls, char ret_endpoint[ENDPOINT_BYTES_MAX]);
 
+/* An endpoint with its scheme, even if that is http. */
+struct endpoint_url {
+    char text[ENDPOINT_BYTES_MAX + sizeof("http://")];
+};
+struct endpoint_url endpoint_url(const char *endpoint);
 /* Extracts the endpoint from a URL, ignoring the path. Returns false unless the URL is a valid http
  * or https URL. */
 bool endpoint_of_url(const char *text, char ret_endpoint[ENDPOINT_BYTES_MAX]);

@@ -67,6 +67,13 @@ json_t *row_json_load(const char *text, size_t n)
     return root;
 }
 
+char *row_json_take(json_t *root)
+{
+    char *text = json_dumps(root, JSON_COMPACT);
+    json_decref(root);
+    return text;
+}
+
 const char *row_text(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));

@@ -13,6 +13,9 @@ extern const char *const row_tiers[ROW_TIERS];
 /* Parses JSON. An integer that is too large for jansson becomes a string. Returns NULL if the text
  * is invalid or memory runs out. */
 json_t *row_json_load(const char *text, size_t n);
+/* Returns the compact text of an object or array, and releases the tree. The caller frees the text.
+ * Returns NULL if `root` is NULL, or memory runs out. */
+char *row_json_take(json_t *root);
 /* Returns the integer field `name`, which may be encoded as a string, or 0 if it is absent. */
 uint64_t row_number(const json_t *object, const char *name);
 /* Returns the string field `name`, borrowed from `object`, or "" if it is absent. */

@@ -122,9 +122,7 @@ static int pages_get(struct tierkv_client *client, struct survey_node *node)
 int survey_client_open(const struct cli *cli, const char *endpoint, uint64_t timeout_ms,
                        struct tierkv_client **ret_client)
 {
-    char url[ENDPOINT_BYTES_MAX + 8];
-    snprintf(url, sizeof(url), "%s%s", endpoint_is_tls(endpoint) ? "" : "http://", endpoint);
-    return identity_client_open(cli, url, timeout_ms, ret_client);
+    return identity_client_open(cli, endpoint_url(endpoint).text, timeout_ms, ret_client);
 }
 
 static void node_try(const struct cli *cli, struct survey_node *node)

@@ -3,28 +3,11 @@
  * because one of them may have been cut off long before the others. */
 #include "client/cli/delivery/stale.h"
 
+#include "client/cli/rows.h"
 #include "client/library/call.h"
 
 #include <inttypes.h>
 #include <string.h>
-
-/* Asks for the revision of the endpoint at the client's cursor, or of a later one if that fails.
- * Returns 0 or a TIERKV_ code. */
-static int revision_read(struct tierkv_client *client, const char *prefix, uint64_t *ret_revision)
-{
-    const struct tierkv_list_options options = {.prefix = prefix,
-                                                .prefix_len = strlen(prefix),
-                                                .level = TIERKV_LEVEL_STALE,
-                                                .limit = 1,
-                                                .keys_only = 1};
-    struct tierkv_rows *page = NULL;
-    const int status = tierkv_list(client, &options, &page);
-    if (status == 0) {
-        *ret_revision = page->revision;
-    }
-    tierkv_rows_free(page);
-    return status;
-}
 
 /* Points the client at the endpoint with the highest revision. Returns 0, or the TIERKV_ code of a
  * failure if no endpoint has answered. */
@@ -35,7 +18,8 @@ static int newest_choose(struct tierkv_client *client, const char *prefix, uint6
     for (size_t i = 0; i < client->endpoints.n; i = client->cursor + 1) {
         uint64_t revision = 0;
         client->cursor = i;
-        status = revision_read(client, prefix, &revision);
+        /* If this endpoint fails, a later one answers, and the cursor moves there. */
+        status = rows_revision_read(client, prefix, TIERKV_LEVEL_STALE, &revision);
         if (status == 0 && (newest == SIZE_MAX || revision > *ret_revision)) {
             newest = client->cursor;
             *ret_revision = revision;

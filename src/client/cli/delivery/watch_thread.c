@@ -155,9 +155,8 @@ bool watch_thread_close(struct watch_thread *watch_thread, const struct cli *cli
         const char *endpoint = watch_thread->client->endpoints.texts[watch_thread->client->cursor];
         /* The endpoint with an explicit scheme. Without a scheme, a new client would use TLS
          * whenever --authority is given. */
-        char url[ENDPOINT_BYTES_MAX + 8];
-        snprintf(url, sizeof(url), "%s%s", endpoint_is_tls(endpoint) ? "" : "http://", endpoint);
-        is_told = cli != NULL && watch_thread_tell(cli, url, watch_thread->prefix,
+        const struct endpoint_url url = endpoint_url(endpoint);
+        is_told = cli != NULL && watch_thread_tell(cli, url.text, watch_thread->prefix,
                                                    watch_thread->is_key, watch_thread->host_status);
         /* If this host takes part in a staged rollout and the node that it has been polling did not
          * get the final status report, try the other nodes too. The rollout counts a host that

@@ -346,24 +346,6 @@ static int keys_report(struct past *past, size_t end)
     return code;
 }
 
-/* Reads the current revision, by listing one key at the consistency level of --level. Asking an
- * arbitrary node would not do, because it may lack the latest changes. Returns 0 or a TIERKV_ code.
- */
-static int revision_now(struct cli *cli, const struct revision_diff_range *range,
-                        uint64_t *ret_revision)
-{
-    const struct tierkv_list_options options = {.prefix = range->prefix,
-                                                .prefix_len = strlen(range->prefix),
-                                                .level = cli->level,
-                                                .limit = 1,
-                                                .keys_only = 1};
-    struct tierkv_rows *rows = NULL;
-    int status = tierkv_list(cli->client, &options, &rows);
-    *ret_revision = status == 0 ? rows->revision : 0;
-    tierkv_rows_free(rows);
-    return status;
-}
-
 int revision_diff_compare(struct cli *cli, const struct revision_diff_range *range,
                           revision_diff differs, void *context)
 {
@@ -375,7 +357,7 @@ int revision_diff_compare(struct cli *cli, const struct revision_diff_range *ran
                         .upto = range->upto};
     int status = 0;
     if (past.upto == 0) {
-        status = revision_now(cli, range, &past.upto);
+        status = rows_revision_read(cli->client, range->prefix, cli->level, &past.upto);
     }
     if (status == 0 && past.upto < range->revision) {
         fprintf(stderr, "tierkv: the cluster has not reached that revision: it is at %" PRIu64 "\n",

@@ -7,7 +7,6 @@
  */
 #include "client/cli/migrate/catalog_read.h"
 
-#include "client/cli/secret.h"
 #include "client/library/endpoint.h"
 #include "client/library/row.h"
 
@@ -19,7 +18,7 @@
 struct reader {
     struct extras *extras;
     struct fetch *fetch; /* The connection to Consul; NULL when reading from the cluster */
-    char token[4096];    /* The X-Consul-Token header line; empty if there is no token */
+    const char *token;   /* The X-Consul-Token header line, or NULL */
 };
 
 /* ---- Sending GET requests to Consul or the cluster ---- */
@@ -30,9 +29,7 @@ static json_t *source_get(struct reader *reader, const char *path)
 {
     struct fetch *fetch = reader->fetch;
     const struct fetch_request request = {
-        .path = path,
-        .headers = {reader->token[0] != '\0' ? reader->token : NULL},
-        .silence_ms = reader->extras->cli->timeout_ms};
+        .path = path, .headers = {reader->token}, .silence_ms = reader->extras->cli->timeout_ms};
     enum fetch_event event = fetch_start(fetch, &request) ? FETCH_QUIET : FETCH_FAILED;
     const char *text = "";
     size_t n = 0;
@@ -191,30 +188,8 @@ json_t *catalog_read_cluster(struct extras *extras)
 
 json_t *catalog_read_source(struct extras *extras)
 {
-    const struct fetch_options options = {.endpoints = cli_copy_options.from_consul,
-                                          .port = "8500",
-                                          .authority = source_variable("CONSUL_CACERT"),
-                                          .certificate = source_variable("CONSUL_CLIENT_CERT"),
-                                          .key = source_variable("CONSUL_CLIENT_KEY"),
-                                          .authority_variable = "CONSUL_CACERT"};
     struct reader reader = {.extras = extras};
-    const char *path = source_variable("CONSUL_HTTP_TOKEN_FILE");
-    char *secret = NULL;
-    if (path != NULL) {
-        secret = secret_reload(path, false);
-    }
-    const char *token = secret != NULL ? secret : source_variable("CONSUL_HTTP_TOKEN");
-    if (token != NULL) {
-        snprintf(reader.token, sizeof(reader.token), "X-Consul-Token: %.*s",
-                 (int)strcspn(token, "\r\n"), token);
-    }
-    secret_free(secret);
-    const char *wrong = fetch_open(&options, &reader.fetch);
-    if (wrong != NULL) {
-        extras_fail(extras, "%s", wrong);
-        return NULL;
-    }
-    json_t *catalog = catalog_read(&reader);
-    fetch_close(reader.fetch);
-    return catalog;
+
+    reader.fetch = source_consul_side(extras->source, &reader.token);
+    return catalog_read(&reader);
 }

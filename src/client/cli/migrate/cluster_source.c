@@ -56,18 +56,13 @@ static void row_adapt(struct tierkv_row *row)
     row->expires_ms = row->lease == 0 ? (row->expires_ms + 999) / 1000 * 1000 : 0;
 }
 
-static void rows_begin(const struct cluster_source *cluster, struct rows *rows)
-{
-    rows_open(rows, cluster->cli, cluster->source.prefix, cluster->source.prefix_len, 0);
-    rows->options.level = TIERKV_LEVEL_CONSISTENT;
-    rows->silent = true;
-}
-
 static enum source_status cluster_scan(struct source *source)
 {
     struct cluster_source *cluster = container_of(source, struct cluster_source, source);
     rows_close(&cluster->rows);
-    rows_begin(cluster, &cluster->rows);
+    rows_open(&cluster->rows, cluster->cli, source->prefix, source->prefix_len, 0);
+    cluster->rows.options.level = TIERKV_LEVEL_CONSISTENT;
+    cluster->rows.silent = true;
     return SOURCE_OK;
 }
 
@@ -90,16 +85,11 @@ static enum source_status cluster_next(struct source *source, const struct tierk
 static enum source_status cluster_head_read(struct source *source)
 {
     struct cluster_source *cluster = container_of(source, struct cluster_source, source);
-    const struct tierkv_row *row;
-    struct rows rows;
-    rows_begin(cluster, &rows);
-    rows.options.limit = 1;
-    rows.options.keys_only = 1;
-    const int code = rows_next(&rows, &row);
-    source->head = code == CLI_OK ? rows.revision : source->head;
-    rows_close(&rows);
-    if (code != CLI_OK) {
-        return cluster_fail(cluster, rows.status);
+
+    const int error = rows_revision_read(cluster->cli->client, source->prefix,
+                                         TIERKV_LEVEL_CONSISTENT, &source->head);
+    if (error != 0) {
+        return cluster_fail(cluster, error);
     }
     return SOURCE_OK;
 }

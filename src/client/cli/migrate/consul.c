@@ -34,7 +34,7 @@
 struct consul {
     struct source source;
     struct fetch *fetch;
-    /* A second connection, which lists the sessions while keys are still arriving. */
+    /* A second connection, which reads the sessions and the catalog while keys are still arriving. */
     struct fetch *side;
     /* A JSON object that maps each Consul session id to what happens to its locked keys when it
      * ends: "release" or "delete". NULL until the current scan needs it. */
@@ -148,6 +148,15 @@ static enum source_status check_response_headers(struct consul *consul, uint64_t
         return SOURCE_AGAIN;
     }
     return source_strange(source, consul->fetch, "its HTTP port is 8500 by default");
+}
+
+struct fetch *source_consul_side(struct source *source, const char **ret_token)
+{
+    struct consul *consul = container_of(source, struct consul, source);
+
+    token_refresh(consul);
+    *ret_token = consul->token[0] != '\0' ? consul->token : NULL;
+    return consul->side;
 }
 
 /* ---- Handling keys that a Consul session has locked ---- */

@@ -61,11 +61,7 @@ struct copy {
 static inline bool copy_source_again(struct copy *copy, enum source_status status)
 {
     copy->is_cut_off = status == SOURCE_AGAIN;
-    if (status == SOURCE_AGAIN) {
-        return retry_wait(&copy->retry, copy->source->error);
-    }
-    retry_reset(&copy->retry);
-    return false;
+    return source_again(copy->source, &copy->retry, status);
 }
 
 /* Runs a comparison, which makes the target equal to the source's current state. Returns early with

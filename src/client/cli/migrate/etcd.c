@@ -142,7 +142,7 @@ json_t *etcd_answer_load(const char *text, size_t n, const struct splitter_reade
 /* Sends one request to the current endpoint, without login or retry. The parameters are those of
  * etcd_ask(). */
 static enum source_status ask_once(struct etcd *etcd, const char *path, const char *body,
-                                   size_t bytes_max, json_t **ret_root, bool *ret_long)
+                                   size_t bytes_max, json_t **ret_root)
 {
     struct fetch *fetch = etcd->fetch;
     enum source_status status = etcd_begin(etcd, fetch, path, body, NULL, etcd->timeout_ms);
@@ -154,8 +154,7 @@ static enum source_status ask_once(struct etcd *etcd, const char *path, const ch
     while (event == FETCH_QUIET || event == FETCH_BYTES) {
         event = fetch_wait(fetch, 200);
         (void)fetch_text(fetch, &n);
-        *ret_long = bytes_max != 0 && n > bytes_max;
-        if (*ret_long) {
+        if (bytes_max != 0 && n > bytes_max) {
             fetch_stop(fetch);
             return SOURCE_OK;
         }
@@ -191,17 +190,12 @@ enum source_status etcd_authenticate(struct etcd *etcd)
         }
     }
     json_t *root = NULL;
-    bool is_long;
-    json_t *request = json_pack("{s:s,s:s}", "name", etcd->user, "password", etcd->password);
-    char *body = NULL;
-    if (request != NULL) {
-        body = json_dumps(request, JSON_COMPACT);
-    }
-    json_decref(request);
+    char *body =
+        row_json_take(json_pack("{s:s,s:s}", "name", etcd->user, "password", etcd->password));
     if (body == NULL) {
         return source_fail(&etcd->source, SOURCE_REFUSED, "the user or its password is not UTF-8");
     }
-    enum source_status status = ask_once(etcd, "auth/authenticate", body, 0, &root, &is_long);
+    enum source_status status = ask_once(etcd, "auth/authenticate", body, 0, &root);
     free(body);
     const char *token = json_string_value(json_object_get(root, "token"));
     if (status == SOURCE_OK && token != NULL) {
@@ -212,15 +206,15 @@ enum source_status etcd_authenticate(struct etcd *etcd)
 }
 
 enum source_status etcd_ask(struct etcd *etcd, const char *path, const char *body, size_t bytes_max,
-                            json_t **ret_root, bool *ret_long)
+                            json_t **ret_root)
 {
     const size_t first = etcd->api;
-    *ret_long = false;
+
     for (;;) {
         const bool had_token = etcd->token[0] != '\0';
         enum source_status status = etcd_authenticate(etcd);
         if (status == SOURCE_OK) {
-            status = ask_once(etcd, path, body, bytes_max, ret_root, ret_long);
+            status = ask_once(etcd, path, body, bytes_max, ret_root);
         }
         if (status == SOURCE_AGAIN && had_token && etcd->token[0] == '\0') {
             continue; /* The token has expired, so log in again without reporting an outage */

@@ -48,11 +48,10 @@ struct etcd {
 /* Posts `body` to /v3/`path`, after logging in if needed, and parses the whole response. The caller
  * releases *ret_root with json_decref().
  *
- * If the response exceeds `bytes_max`, sets *ret_long and returns SOURCE_OK, without setting
- * *ret_root. A `bytes_max` of 0 means no limit.
+ * If the response exceeds `bytes_max`, returns SOURCE_OK without setting *ret_root. A `bytes_max` of 0 means no limit.
  */
 enum source_status etcd_ask(struct etcd *etcd, const char *path, const char *body, size_t bytes_max,
-                            json_t **ret_root, bool *ret_long);
+                            json_t **ret_root);
 /* Parses a response body. A streamed response, with one message on each line, becomes {"stream":
  * [messages]}. Returns NULL if the body is not JSON. With a `reader`, it works as splitter_load(). */
 json_t *etcd_answer_load(const char *text, size_t n, const struct splitter_reader *reader);
@@ -76,10 +75,6 @@ enum source_status etcd_identify(struct etcd *etcd, const struct fetch *fetch,
 /* Parses one of etcd's KeyValue objects into `row`. The caller frees the row with row_close(), even
  * after a failure. */
 enum source_status etcd_row_read(struct etcd *etcd, const json_t *object, struct tierkv_row *row);
-
-/* Returns etcd's range_end for all keys with the source's prefix, in base64. The caller frees the
- * string. Returns NULL if out of memory. */
-char *etcd_range_end_make(const struct source *source);
 
 enum source_status etcd_scan(struct source *source);
 enum source_status etcd_head_read(struct source *source);

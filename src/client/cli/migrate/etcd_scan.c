@@ -16,7 +16,9 @@
 #define LIMIT_FIRST    100
 #define LIMIT_MAX      10000
 
-char *etcd_range_end_make(const struct source *source)
+/* Returns etcd's range_end for all keys with the source's prefix, in base64. The caller frees the
+ * string. Returns NULL if out of memory. */
+static char *range_end_make(const struct source *source)
 {
     size_t n = source->prefix_len;
     while (n > 0 && (unsigned char)source->prefix[n - 1] == 0xff) {
@@ -77,12 +79,12 @@ static enum source_status page_read(struct etcd *etcd)
                      source->omits_values ? ",\"keys_only\":true" : "") < 0) {
             return source_fail(source, SOURCE_REFUSED, "out of memory");
         }
-        status =
-            etcd_ask(etcd, "kv/range", body, etcd->limit > 1 ? PAGE_BYTES_MAX : 0, &root, &is_long);
+        status = etcd_ask(etcd, "kv/range", body, etcd->limit > 1 ? PAGE_BYTES_MAX : 0, &root);
         free(body);
         /* etcd's JSON gateway may also reject the page as too large. */
-        is_long = is_long || (status == SOURCE_AGAIN && etcd->limit > 1 &&
-                              strstr(source->error, "larger than max") != NULL);
+        is_long = (status == SOURCE_OK && root == NULL) ||
+                  (status == SOURCE_AGAIN && etcd->limit > 1 &&
+                   strstr(source->error, "larger than max") != NULL);
         if (is_long) {
             status = SOURCE_OK;
             etcd->limit = etcd->limit > 8 ? etcd->limit / 8 : 1;
@@ -124,9 +126,8 @@ enum source_status etcd_head_read(struct source *source)
         return source_fail(source, SOURCE_REFUSED, "out of memory");
     }
     json_t *root = NULL;
-    bool is_long;
     enum source_status status =
-        etcd_ask(container_of(source, struct etcd, source), "kv/range", body, 0, &root, &is_long);
+        etcd_ask(container_of(source, struct etcd, source), "kv/range", body, 0, &root);
     if (status == SOURCE_OK) {
         source->head = row_number(json_object_get(root, "header"), "revision");
     }
@@ -145,7 +146,7 @@ enum source_status etcd_scan(struct source *source)
     free(etcd->next);
     free(etcd->range_end);
     etcd->next = base64_string(source->prefix, source->prefix_len > 0 ? source->prefix_len : 1);
-    etcd->range_end = etcd_range_end_make(source);
+    etcd->range_end = range_end_make(source);
     etcd->limit = LIMIT_FIRST;
     source->revision = 0;
     if (etcd->next == NULL || etcd->range_end == NULL) {

@@ -42,32 +42,21 @@ static bool was_too_large(const struct etcd_target *own)
            says(own, "too many operations");
 }
 
-/* Returns true, after a pause, if a request that ended with `status` should be retried. */
-static bool again(struct etcd_target *own, enum source_status status)
-{
-    if (status == SOURCE_AGAIN) {
-        return retry_wait(&own->target.retry, own->etcd->source.error);
-    }
-    retry_reset(&own->target.retry);
-    return false;
-}
-
 /* Sends a request, retries while etcd is unavailable, and updates own->revision. If the response
  * exceeds a nonzero `bytes_max`, *ret_root stays NULL. */
 static enum source_status ask(struct etcd_target *own, const char *path, const char *body,
                               size_t bytes_max, json_t **ret_root)
 {
     enum source_status status;
-    bool is_long;
     do {
-        status = etcd_ask(own->etcd, path, body, bytes_max, ret_root, &is_long);
+        status = etcd_ask(own->etcd, path, body, bytes_max, ret_root);
         if (status == SOURCE_AGAIN && (was_too_large(own) || says(own, "space exceeded"))) {
             status = SOURCE_REFUSED;
         } else if (status == SOURCE_AGAIN && says(own, "lease not found")) {
             own->target.leases.n = own->timed = 0;
             status = SOURCE_ANEW;
         }
-    } while (again(own, status));
+    } while (source_again(&own->etcd->source, &own->target.retry, status));
     const uint64_t revision = row_number(json_object_get(*ret_root, "header"), "revision");
     own->revision = revision > own->revision ? revision : own->revision;
     return status;
@@ -94,11 +83,7 @@ int etcd_target_report(struct etcd_target *own, enum source_status status)
 static enum source_status txn_ask(struct etcd_target *own, json_t *request, size_t bytes_max,
                                   json_t **ret_root)
 {
-    char *body = NULL;
-    if (request != NULL) {
-        body = json_dumps(request, JSON_COMPACT);
-    }
-    json_decref(request);
+    char *body = row_json_take(request);
     if (body == NULL) {
         return source_fail(&own->etcd->source, SOURCE_REFUSED, "out of memory");
     }
@@ -142,7 +127,7 @@ static int keys_scan(struct target *target)
     enum source_status status;
     do {
         status = source_scan(&own->etcd->source);
-    } while (again(own, status));
+    } while (source_again(&own->etcd->source, &own->target.retry, status));
     target->scanned = own->revision = own->etcd->source.revision;
     return etcd_target_report(own, status);
 }
@@ -154,7 +139,8 @@ static int key_next(struct target *target, const struct tierkv_row **ret_row)
     enum source_status status;
     do {
         status = source_next(&own->etcd->source, &row);
-    } while (again(own, status) || (status == SOURCE_OK && row != NULL && is_tick(own, row)));
+    } while (source_again(&own->etcd->source, &own->target.retry, status) ||
+             (status == SOURCE_OK && row != NULL && is_tick(own, row)));
     *ret_row = NULL;
     if (status == SOURCE_OK && row != NULL) {
         own->row = *row;

@@ -56,20 +56,19 @@ static json_t *source_ask(struct extras *extras, const char *path, json_t *reque
     /* Retry only briefly, because the user may already have stopped etcd. */
     struct retry retry = retry_make("the source", cli_copy_options.from_etcd, 0);
     struct source *source = extras->source;
-    char *body = json_dumps(request, JSON_COMPACT);
+    char *body = row_json_take(request);
     json_t *root = NULL;
-    bool is_long = false;
+
     enum source_status status = source_fail(source, SOURCE_REFUSED, "out of memory");
-    json_decref(request);
     while (body != NULL &&
            (status = etcd_ask(container_of(source, struct etcd, source), path, body,
-                              ANSWER_BYTES_MAX, &root, &is_long)) == SOURCE_AGAIN &&
+                              ANSWER_BYTES_MAX, &root)) == SOURCE_AGAIN &&
            retry_wait(&retry, source->error)) {
     }
     free(body);
-    if (status != SOURCE_OK || is_long) {
+    if (root == NULL) {
         extras_fail(extras, "%s",
-                    is_long ? "etcd's answer is too long"
+                    status == SOURCE_OK ? "etcd's answer is too long"
                     : status == SOURCE_REFUSED &&
                             fetch_status(container_of(source, struct etcd, source)->fetch) == 403
                         ? "etcd lists them only for an --etcd-user with the role root"

@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "client/cli/migrate/summary.h"
 #include "client/library/call.h"
+#include "client/library/row.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -48,11 +49,8 @@ enum extras_result extras_put(struct extras *extras, const char *path, const cha
                               json_t *body, const char *name)
 {
     struct tierkv_client *client = extras->cli->client;
-    char *text = NULL;
-    if (body != NULL) {
-        text = json_dumps(body, JSON_COMPACT);
-    }
-    json_decref(body);
+    char *text = row_json_take(body);
+
     if (text == NULL || path == NULL) {
         free(text);
         extras_fail(extras, "out of memory");

@@ -7,13 +7,14 @@
 #include "base/number.h"
 #include "client/cli/cli.h"
 #include "client/library/connector.h"
+#include "client/library/endpoint.h"
+#include "client/library/exchange_headers.h"
 #include "client/library/handshake.h"
 
 #include <curl/curl.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define ENDPOINTS_MAX 64
 /* One fetch_wait() buffers about this many new bytes before it pauses the transfer. A larger JSON
  * object takes several calls. */
 #define WAITING_BYTES ((size_t)1 << 20)
@@ -23,9 +24,9 @@
 
 struct fetch {
     struct fetch_options options;
-    /* The servers' URLs, as "http://host:port" or "https://host:port". */
-    char *endpoints[ENDPOINTS_MAX];
-    size_t n_endpoints, at_endpoint;
+    struct endpoints endpoints;
+    size_t at_endpoint;
+    struct endpoint_url url; /* That of the endpoint `at_endpoint` */
     CURL *curl;
     CURLM *multi;
     struct connector connector;
@@ -46,71 +47,13 @@ struct fetch {
     char error[CURL_ERROR_SIZE + 512];
 };
 
-/* ---- Parsing the servers' addresses ---- */
+/* ---- Choosing the server ---- */
 
-/* Normalizes an address to "scheme://host:port", with http and `port` as defaults. The caller frees
- * the result. Returns NULL if the address is invalid, or if out of memory. */
-static char *endpoint_read(const char *text, size_t n, const char *port)
+static void endpoint_choose(struct fetch *fetch, size_t i)
 {
-    static const CURLUPart absent[] = {CURLUPART_USER, CURLUPART_PASSWORD, CURLUPART_QUERY,
-                                       CURLUPART_FRAGMENT};
-    char *given = NULL, *scheme = NULL, *host = NULL, *own_port = NULL, *path = NULL,
-         *result = NULL;
-    CURLU *url = curl_url();
-    if (url == NULL ||
-        asprintf(&given, "%s%.*s", memmem(text, n, "://", 3) ? "" : "http://", (int)n, text) < 0) {
-        given = NULL;
-        goto out;
-    }
-    if (curl_url_set(url, CURLUPART_URL, given, 0) != CURLUE_OK ||
-        curl_url_get(url, CURLUPART_SCHEME, &scheme, 0) != CURLUE_OK ||
-        curl_url_get(url, CURLUPART_HOST, &host, 0) != CURLUE_OK ||
-        curl_url_get(url, CURLUPART_PATH, &path, 0) != CURLUE_OK || strcmp(path, "/") != 0 ||
-        (strcmp(scheme, "http") != 0 && strcmp(scheme, "https") != 0)) {
-        goto out;
-    }
-    for (size_t i = 0; i < sizeof(absent) / sizeof(absent[0]); i++) {
-        char *part = NULL;
-        if (curl_url_get(url, absent[i], &part, 0) == CURLUE_OK) {
-            curl_free(part);
-            goto out;
-        }
-    }
-    bool has_port = curl_url_get(url, CURLUPART_PORT, &own_port, 0) == CURLUE_OK;
-    if (asprintf(&result, "%s://%s:%s", scheme, host, has_port ? own_port : port) < 0) {
-        result = NULL;
-    }
-out:
-    curl_free(scheme);
-    curl_free(host);
-    curl_free(own_port);
-    curl_free(path);
-    curl_url_cleanup(url);
-    free(given);
-    return result;
-}
-
-static bool endpoints_read(struct fetch *fetch)
-{
-    const char *next = fetch->options.endpoints;
-    while (next != NULL) {
-        next += strspn(next, " ");
-        size_t n = strcspn(next, ",");
-        const char *comma = next[n] == ',' ? next + n : NULL;
-        while (n > 0 && next[n - 1] == ' ') {
-            n--;
-        }
-        if (n == 0 || fetch->n_endpoints >= ENDPOINTS_MAX) {
-            return false;
-        }
-        char *endpoint = endpoint_read(next, n, fetch->options.port);
-        if (endpoint == NULL) {
-            return false;
-        }
-        fetch->endpoints[fetch->n_endpoints++] = endpoint;
-        next = comma != NULL ? comma + 1 : NULL;
-    }
-    return true;
+    fetch_stop(fetch);
+    fetch->at_endpoint = i;
+    fetch->url = endpoint_url(fetch->endpoints.texts[i]);
 }
 
 const char *fetch_open(const struct fetch_options *options, struct fetch **ret_fetch)
@@ -126,10 +69,12 @@ const char *fetch_open(const struct fetch_options *options, struct fetch **ret_f
         fetch_close(fetch);
         return "out of memory";
     }
-    if (!endpoints_read(fetch)) {
+    if (endpoints_parse(options->endpoints, ENDPOINT_DEFAULT_PLAIN, options->port,
+                        &fetch->endpoints) != 0) {
         fetch_close(fetch);
         return "must be http://HOST:PORT or https://HOST:PORT, or several with commas between them";
     }
+    endpoint_choose(fetch, 0);
     *ret_fetch = fetch;
     return NULL;
 }
@@ -143,9 +88,7 @@ void fetch_close(struct fetch *fetch)
     curl_easy_cleanup(fetch->curl);
     curl_multi_cleanup(fetch->multi);
     curl_slist_free_all(fetch->headers);
-    for (size_t i = 0; i < fetch->n_endpoints; i++) {
-        free(fetch->endpoints[i]);
-    }
+    endpoints_free(&fetch->endpoints);
     free(fetch->request_body);
     free(fetch->bytes);
     splitter_close(&fetch->splitter);
@@ -154,21 +97,19 @@ void fetch_close(struct fetch *fetch)
 
 void fetch_elsewhere(struct fetch *fetch)
 {
-    fetch_stop(fetch);
-    fetch->at_endpoint = (fetch->at_endpoint + 1) % fetch->n_endpoints;
+    endpoint_choose(fetch, (fetch->at_endpoint + 1) % fetch->endpoints.n);
 }
 
 void fetch_join(struct fetch *fetch, const struct fetch *model)
 {
     if (fetch->at_endpoint != model->at_endpoint) {
-        fetch_stop(fetch);
-        fetch->at_endpoint = model->at_endpoint;
+        endpoint_choose(fetch, model->at_endpoint);
     }
 }
 
 const char *fetch_endpoint(const struct fetch *fetch)
 {
-    return fetch->endpoints[fetch->at_endpoint];
+    return fetch->url.text;
 }
 
 /* ---- Starting a request ---- */
@@ -457,10 +398,7 @@ long fetch_status(const struct fetch *fetch)
 
 const char *fetch_header(const struct fetch *fetch, const char *name)
 {
-    struct curl_header *header = NULL;
-    return curl_easy_header(fetch->curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK
-               ? header->value
-               : NULL;
+    return exchange_header(fetch->curl, name);
 }
 
 enum splitter_part fetch_part(struct fetch *fetch, const char *list, const char **ret_text,

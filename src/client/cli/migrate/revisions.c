@@ -56,12 +56,9 @@ static int call_repeat(struct tierkv_client *client, struct retry *retry, const 
 static int step_post(struct tierkv_client *client, struct retry *retry, json_t *step,
                      uint64_t *ret_revision)
 {
-    char *body = NULL;
+    char *body = row_json_take(step);
     json_t *answer = NULL;
-    if (step != NULL) {
-        body = json_dumps(step, JSON_COMPACT);
-    }
-    json_decref(step);
+
     if (body == NULL) {
         return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
     }

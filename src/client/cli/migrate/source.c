@@ -58,6 +58,15 @@ int source_report(const struct source *source, enum source_status status)
     return status == SOURCE_AGAIN ? CLI_UNAVAILABLE : CLI_REFUSED;
 }
 
+bool source_again(const struct source *source, struct retry *retry, enum source_status status)
+{
+    if (status == SOURCE_AGAIN) {
+        return retry_wait(retry, source->error);
+    }
+    retry_reset(retry);
+    return false;
+}
+
 enum source_status source_unreachable(struct source *source, struct fetch *fetch)
 {
     source_fail(source, SOURCE_AGAIN, "%s", fetch_error(fetch));

@@ -10,6 +10,7 @@
 #include "client/cli/cli.h"
 
 #include "client/cli/migrate/fetch.h"
+#include "client/cli/migrate/retry.h"
 
 enum source_status {
     SOURCE_OK,
@@ -61,6 +62,8 @@ struct source {
 int source_etcd_open(const struct cli *cli, struct source **ret_source);
 int source_consul_open(const struct cli *cli, struct source **ret_source);
 int source_cluster_open(struct cli *cli, struct source **ret_source);
+/* Lends Consul's second connection, and its header line with the token, or NULL for that. */
+struct fetch *source_consul_side(struct source *source, const char **ret_token);
 
 /* Starts reading a snapshot of all keys under the prefix. */
 static inline enum source_status source_scan(struct source *source)
@@ -108,6 +111,8 @@ source_fail(struct source *source, enum source_status status, const char *format
  * compare all keys again. For other failures it prints source->error, unless a signal has stopped
  * the import or export. */
 int source_report(const struct source *source, enum source_status status);
+/* Returns true, after a pause, if a request that ended with `status` should be retried. */
+bool source_again(const struct source *source, struct retry *retry, enum source_status status);
 /* Handles a failed request: stores fetch_error() as the source's error, switches to the next
  * endpoint, and returns SOURCE_AGAIN. */
 enum source_status source_unreachable(struct source *source, struct fetch *fetch);

@@ -124,21 +124,12 @@ bool target_has_written_all(const struct target *target, uint64_t since)
 
 /* ---- Copying and renewing the source's leases ---- */
 
-static bool leases_again(struct target *target, enum source_status status)
-{
-    if (status == SOURCE_AGAIN) {
-        return retry_wait(&target->lease_retry, target->source->error);
-    }
-    retry_reset(&target->lease_retry);
-    return false;
-}
-
 int target_leases_take(struct target *target, uint64_t *ids, size_t n)
 {
     enum source_status status;
     do {
         status = leases_take(&target->leases, ids, n);
-    } while (leases_again(target, status));
+    } while (source_again(target->source, &target->lease_retry, status));
     return source_report(target->source, status);
 }
 
@@ -149,7 +140,7 @@ int target_leases_tend(struct target *target, bool is_last)
         if (!target->source->is_gone) {
             status = leases_tend(&target->leases, is_last);
         }
-    } while (is_last && leases_again(target, status));
+    } while (is_last && source_again(target->source, &target->lease_retry, status));
     if (status == SOURCE_AGAIN && !is_last) {
         return CLI_OK;
     }

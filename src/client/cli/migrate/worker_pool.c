@@ -109,9 +109,8 @@ static enum source_status side_ask(struct worker_pool_worker *worker, enum worke
     if (side == WORKER_SIDE_CLUSTER) {
         return cluster_ask(worker, path, body, reader, ret_root);
     }
-    bool is_long;
     worker->etcd->reader = reader;
-    const enum source_status status = etcd_ask(worker->etcd, path, body, 0, ret_root, &is_long);
+    const enum source_status status = etcd_ask(worker->etcd, path, body, 0, ret_root);
     worker->etcd->reader = NULL;
     if (status != SOURCE_OK) {
         return worker_pool_fail(worker, status, "%s", worker->etcd->source.error);

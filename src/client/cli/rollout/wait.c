@@ -5,6 +5,7 @@
 #include "base/progress.h"
 #include "client/cli/rollout/fleet.h"
 #include "client/cli/rollout/rollout.h"
+#include "client/cli/rows.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -152,17 +153,13 @@ static void returning_mark(struct fleet *fleet, const struct rivals *rivals)
 static int hosts_await(struct cli *cli, struct fleet *fleet, const char *common, uint64_t revision,
                        const struct rivals *rivals, uint64_t timeout_ms)
 {
-    const struct tierkv_list_options options = {
-        .prefix = common, .prefix_len = strlen(common), .limit = 1, .keys_only = 1, .peek = 1};
+
     const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + timeout_ms;
     if (revision == 0) {
-        struct tierkv_rows *page = NULL;
-        const int status = tierkv_list(cli->client, &options, &page);
+        const int status = rows_revision_read(cli->client, common, TIERKV_LEVEL_DEFAULT, &revision);
         if (status != 0) {
             return cli_report(cli, status);
         }
-        revision = page->revision;
-        tierkv_rows_free(page);
     }
     for (size_t n; (n = hosts_count(fleet, revision, PROGRESS_PENDING)) > 0 &&
                    cli_now_ms(CLOCK_MONOTONIC) < until_ms;) {

@@ -246,17 +246,19 @@ TEST(endpoint_lists_are_checked)
     struct endpoints endpoints;
 
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        assert_int_equal(endpoints_parse(bad[i], ENDPOINT_DEFAULT_PLAIN, &endpoints),
+        assert_int_equal(endpoints_parse(bad[i], ENDPOINT_DEFAULT_PLAIN, ENDPOINT_PORT, &endpoints),
                          TIERKV_INVALID);
     }
-    assert_int_equal(endpoints_parse("a:1, http://b/ ,[::1]:3", ENDPOINT_DEFAULT_PLAIN, &endpoints),
+    assert_int_equal(endpoints_parse("a:1, http://b/ ,[::1]:3", ENDPOINT_DEFAULT_PLAIN,
+                                     ENDPOINT_PORT, &endpoints),
                      0);
     assert_int_equal(endpoints.n, 3);
     assert_string_equal(endpoints.texts[0], "a:1");
     assert_string_equal(endpoints.texts[1], "b:8091");
     assert_string_equal(endpoints.texts[2], "[::1]:3");
     endpoints_free(&endpoints);
-    assert_int_equal(endpoints_parse("a:1,http://b:2,https://c", ENDPOINT_DEFAULT_TLS, &endpoints),
+    assert_int_equal(endpoints_parse("a:1,http://b:2,https://c", ENDPOINT_DEFAULT_TLS,
+                                     ENDPOINT_PORT, &endpoints),
                      0);
     assert_string_equal(endpoints.texts[0], "https://a:1");
     assert_string_equal(endpoints.texts[1], "b:2");
