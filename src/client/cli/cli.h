@@ -210,10 +210,10 @@ uint64_t cli_now_ms(clockid_t clock);
 /* Flushes standard output, and reports any write error. */
 int cli_print_finish(void);
 
-/* Prints {"key":…,"value":…,"mod_revision":N}. A key or value that is not UTF-8 is printed as
- * key_base64 or value_base64. */
-int cli_print_record(const void *key, size_t key_len, const void *value, size_t value_len,
-                     uint64_t mod_revision);
+/* Prints a value like cli_print_bytes(), or with --json as {"key":…,"value":…,"mod_revision":N}. A key or
+ * value that is not UTF-8 is then printed as key_base64 or value_base64. */
+int cli_print_value(const struct cli *cli, const char *key, const void *value, size_t value_len,
+                    uint64_t mod_revision);
 /* Prints the bytes unchanged. On a terminal, control characters are escaped (see output_filter.h),
  * and the output ends with a newline. */
 int cli_print_bytes(const void *bytes, size_t length);
@@ -231,15 +231,16 @@ struct cli_size {
 struct cli_size cli_size(uint64_t bytes);
 /* Prints "revision N", or {"revision":N} if `json` is set. */
 int cli_print_revision(uint64_t revision, bool json);
-/* Encodes compact JSON. Numbers that json_exact_load() has parsed keep all their digits. The caller
- * must free() the result. Returns NULL if out of memory. */
-char *cli_json_text(const struct json_t *json);
+/* Prints a tree as compact JSON, and releases it. NULL means that memory ran out. */
+int cli_print_json_new(struct json_t *json);
 /* Prints a JSON text without reformatting it. */
 int cli_print_text(const char *text);
 /* Prints a JSON object as aligned lines of the form "path.to.name value". */
-int cli_print_properties(const char *json);
-/* Prints the array `name` of a JSON object as a table, with one row for each object in the array.
- */
-int cli_print_table(const char *json, const char *name);
+int cli_print_properties(struct json_t *object);
+/* Prints a JSON array as a table, with one row for each object in it. */
+int cli_print_table(const struct json_t *rows);
+/* Prints a node's JSON response, and frees it. With --json it is printed as it is. Otherwise its array
+ * `table` becomes a table, or if that is NULL, its members become aligned lines. */
+int cli_print_response(const struct cli *cli, char *response, const char *table);
 
 #endif

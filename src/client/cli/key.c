@@ -126,12 +126,7 @@ int cli_key_print(struct cli *cli, const char *key)
     if (status != 0) {
         return cli_report(cli, status);
     }
-    int code;
-    if (cli->json) {
-        code = cli_print_record(key, strlen(key), answer.body, answer.body_len, answer.etag);
-    } else {
-        code = cli_print_bytes(answer.body, answer.body_len);
-    }
+    const int code = cli_print_value(cli, key, answer.body, answer.body_len, answer.etag);
     exchange_answer_free(&answer);
     return code;
 }

@@ -3,7 +3,6 @@
 #include "client/cli/cli.h"
 #include "client/cli/output_filter.h"
 #include "client/library/row.h"
-#include "document/json/exact.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -16,16 +15,10 @@
 #define COLUMNS_MAX    16
 #define PATH_BYTES_MAX 256
 
-static int report_output_failure(void)
-{
-    fprintf(stderr, "tierkv: standard output: %s\n", strerror(errno));
-    return CLI_FAILED;
-}
-
 int cli_print_finish(void)
 {
     if (fflush(stdout) != 0 || ferror(stdout)) {
-        return report_output_failure();
+        return cli_report_errno("standard output");
     }
     return CLI_OK;
 }
@@ -36,34 +29,27 @@ static int report_not_understood(void)
     return CLI_FAILED;
 }
 
-int cli_print_record(const void *key, size_t key_len, const void *value, size_t value_len,
-                     uint64_t mod_revision)
+int cli_print_value(const struct cli *cli, const char *key, const void *value, size_t value_len,
+                    uint64_t mod_revision)
 {
-    int code = CLI_FAILED;
-    char *text = NULL;
+    if (!cli->json) {
+        return cli_print_bytes(value, value_len);
+    }
     json_t *object = json_object();
-
-    if (object != NULL && row_bytes_set(object, "key", key, key_len) &&
-        row_bytes_set(object, "value", value, value_len) &&
-        json_object_set_new(object, "mod_revision", json_integer((json_int_t)mod_revision)) == 0) {
-        text = json_dumps(object, JSON_COMPACT);
+    if (object == NULL || !row_bytes_set(object, "key", key, strlen(key)) ||
+        !row_bytes_set(object, "value", value, value_len) ||
+        json_object_set_new(object, "mod_revision", json_integer((json_int_t)mod_revision)) != 0) {
+        json_decref(object);
+        return cli_no_memory();
     }
-    json_decref(object);
-    if (text != NULL) {
-        puts(text);
-        code = cli_print_finish();
-    } else {
-        code = cli_no_memory();
-    }
-    free(text);
-    return code;
+    return cli_print_json_new(object);
 }
 
 int cli_print_bytes(const void *bytes, size_t length)
 {
     if (!isatty(STDOUT_FILENO)) {
         if (file_write(STDOUT_FILENO, bytes, length, FILE_STREAM) != 0) {
-            return report_output_failure();
+            return cli_report_errno("standard output");
         }
         return CLI_OK;
     }
@@ -155,9 +141,15 @@ int cli_print_revision(uint64_t revision, bool json)
     return cli_print_finish();
 }
 
-char *cli_json_text(const json_t *json)
+int cli_print_json_new(json_t *json)
 {
-    return json_exact_dump(json);
+    char *text = row_json_take(json);
+    if (text == NULL) {
+        return cli_no_memory();
+    }
+    const int code = cli_print_text(text);
+    free(text);
+    return code;
 }
 
 int cli_print_text(const char *text)
@@ -219,7 +211,7 @@ static bool walk_properties(json_t *object, const char *path, int width, int *re
     return true;
 }
 
-static int properties_print(json_t *root)
+int cli_print_properties(json_t *root)
 {
     int longest = 0;
     if (!json_is_object(root)) {
@@ -230,14 +222,6 @@ static int properties_print(json_t *root)
         return cli_no_memory();
     }
     return cli_print_finish();
-}
-
-int cli_print_properties(const char *json)
-{
-    json_t *root = json_loads(json, 0, NULL);
-    const int code = properties_print(root);
-    json_decref(root);
-    return code;
 }
 
 struct columns {
@@ -299,7 +283,7 @@ static bool walk_rows(const json_t *rows, struct columns *columns, bool print)
     return true;
 }
 
-static int table_print(const json_t *rows)
+int cli_print_table(const json_t *rows)
 {
     struct columns columns = {.n = 0};
 
@@ -320,10 +304,19 @@ static int table_print(const json_t *rows)
     return cli_print_finish();
 }
 
-int cli_print_table(const char *json, const char *name)
+int cli_print_response(const struct cli *cli, char *response, const char *table)
 {
-    json_t *root = json_loads(json, 0, NULL);
-    const int code = table_print(json_object_get(root, name));
+    json_t *root = json_loads(response, 0, NULL);
+    int code;
+
+    if (cli->json) {
+        code = cli_print_text(response);
+    } else if (table != NULL) {
+        code = cli_print_table(json_object_get(root, table));
+    } else {
+        code = cli_print_properties(root);
+    }
     json_decref(root);
+    free(response);
     return code;
 }

@@ -49,14 +49,7 @@ static int lease_get(struct cli *cli, uint64_t lease)
     if (status != 0) {
         return cli_report(cli, status);
     }
-    int code;
-    if (cli->json) {
-        code = cli_print_text(text);
-    } else {
-        code = cli_print_properties(text);
-    }
-    free(text);
-    return code;
+    return cli_print_response(cli, text, NULL);
 }
 
 int cli_run_lease(struct cli *cli, char **arguments, int)

@@ -130,12 +130,7 @@ int cli_run_get(struct cli *cli, char **arguments, int)
     if (status != 0) {
         return cli_report(cli, status);
     }
-    int code;
-    if (cli->json) {
-        code = cli_print_record(arguments[0], key_len, value, length, mod_revision);
-    } else {
-        code = cli_print_bytes(value, length);
-    }
+    const int code = cli_print_value(cli, arguments[0], value, length, mod_revision);
     free(value);
     return code;
 }
@@ -148,14 +143,7 @@ int cli_run_status(struct cli *cli, char **, int)
     if (status != 0) {
         return cli_report(cli, status);
     }
-    int code;
-    if (cli->json) {
-        code = cli_print_text(text);
-    } else {
-        code = cli_print_properties(text);
-    }
-    free(text);
-    return code;
+    return cli_print_response(cli, text, NULL);
 }
 
 /* Copies the leader's name from the JSON member list to `ret_name`, so that the caller can ask
@@ -210,14 +198,7 @@ static int members_list(struct cli *cli)
         return cli_report(cli, status);
     }
     leader_ask(cli, &text);
-    int code;
-    if (cli->json) {
-        code = cli_print_text(text);
-    } else {
-        code = cli_print_table(text, "members");
-    }
-    free(text);
-    return code;
+    return cli_print_response(cli, text, "members");
 }
 
 /* Parses the arguments ID HTTP-ADDRESS RAFT-ADDRESS [INCARNATION]. Returns false if INCARNATION is

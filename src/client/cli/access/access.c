@@ -122,7 +122,7 @@ int access_ask(struct cli *cli, struct access_request request, json_t **ret_answ
     char *target = target_make(&request);
     char *body = NULL;
     if (request.body != NULL) {
-        body = cli_json_text(request.body);
+        body = json_exact_dump(request.body);
     }
     const bool write =
         request.method != NULL && request.query == NULL && strcmp(request.kind, "login") != 0;
@@ -152,7 +152,7 @@ int access_ask(struct cli *cli, struct access_request request, json_t **ret_answ
 
 int access_json_print(const json_t *answer)
 {
-    char *text = cli_json_text(answer);
+    char *text = json_exact_dump(answer);
     int code;
     if (text != NULL) {
         code = cli_print_text(text);

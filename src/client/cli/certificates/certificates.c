@@ -206,21 +206,6 @@ static int former_read(struct job *job)
 
 /* ---- Printing the result ---- */
 
-/* Prints `root` as compact JSON, and releases the caller's reference to it. */
-static int object_print(json_t *root)
-{
-    char *text = json_dumps(root, JSON_COMPACT);
-    int code;
-    if (text != NULL) {
-        code = cli_print_text(text);
-    } else {
-        code = cli_no_memory();
-    }
-    free(text);
-    json_decref(root);
-    return code;
-}
-
 static int json_print(const struct job *job, const char *end)
 {
     json_t *hosts = NULL;
@@ -233,10 +218,10 @@ static int json_print(const struct job *job, const char *end)
             json_array_append_new(hosts, json_string(host));
         }
     }
-    return object_print(json_pack("{s:s,s:s,s:s,s:s,s:o*,s:s*}", "certificate",
-                                  job->paths.certificate, "key", job->paths.key, "authority",
-                                  job->authority_paths.certificate, "expires", end, "hosts", hosts,
-                                  "replaced", *job->kept_path != '\0' ? job->kept_path : NULL));
+    return cli_print_json_new(
+        json_pack("{s:s,s:s,s:s,s:s,s:o*,s:s*}", "certificate", job->paths.certificate, "key",
+                  job->paths.key, "authority", job->authority_paths.certificate, "expires", end,
+                  "hosts", hosts, "replaced", *job->kept_path != '\0' ? job->kept_path : NULL));
 }
 
 static void node_advice_print(const struct job *job)
@@ -302,8 +287,8 @@ static int revocation_print(const struct job *job, int n_replaced)
 {
     const char *path = job->paths.certificate, *authority = job->authority_paths.certificate;
     if (job->cli->json) {
-        return object_print(json_pack("{s:s,s:i,s:s}", "revoked", path, "revoked_replaced",
-                                      n_replaced, "authority", authority));
+        return cli_print_json_new(json_pack("{s:s,s:i,s:s}", "revoked", path, "revoked_replaced",
+                                            n_replaced, "authority", authority));
     }
     printf("Revoked %s", path);
     if (n_replaced > 0) {

@@ -27,15 +27,9 @@ static int erasure_print(const struct cli *cli, const struct tierkv_erasure *era
     for (size_t i = 0; i < erasure->n_lagging; i++) {
         json_array_append_new(lagging, json_string(erasure->lagging[i]));
     }
-    json_t *object = json_pack("{sI sI so*}", "revision", (json_int_t)erasure->revision, "erasure",
-                               (json_int_t)erasure->serial, "lagging", lagging);
-    if (object == NULL) {
-        return cli_no_memory();
-    }
-    json_dumpf(object, stdout, JSON_COMPACT);
-    json_decref(object);
-    putchar('\n');
-    return cli_print_finish();
+    return cli_print_json_new(json_pack("{sI sI so*}", "revision", (json_int_t)erasure->revision,
+                                        "erasure", (json_int_t)erasure->serial, "lagging",
+                                        lagging));
 }
 
 static void lagging_tell(const struct tierkv_erasure *erasure)

@@ -241,18 +241,6 @@ static int revisions_print(const struct cli *cli, const json_t *revisions)
     return cli_print_finish();
 }
 
-static int authors_print(const json_t *page)
-{
-    char *text = cli_json_text(page);
-
-    if (text == NULL) {
-        return cli_no_memory();
-    }
-    const int code = cli_print_table(text, "authors");
-    free(text);
-    return code;
-}
-
 /* Puts the result into the last page, and prints that. */
 static int result_print(const struct reading *reading)
 {
@@ -279,7 +267,7 @@ static int result_print(const struct reading *reading)
     if (cli->json) {
         code = access_json_print(page);
     } else if (reading->count != NULL) {
-        code = authors_print(page);
+        code = cli_print_table(result);
     } else {
         code = revisions_print(cli, result);
     }

@@ -142,19 +142,8 @@ static int status_json_print(json_t *plan, const struct fleet *fleet, struct out
     if (outlook.is_left_known) {
         left_s = json_integer((json_int_t)outlook.left_s);
     }
-    json_t *root = json_pack("{sO so sb so}", "plan", plan, "left_s", left_s, "overtaken",
-                             outlook.is_overtaken, "hosts", hosts);
-    if (root == NULL) {
-        return cli_no_memory();
-    }
-    char *text = cli_json_text(root);
-    json_decref(root);
-    if (text == NULL) {
-        return cli_no_memory();
-    }
-    const int code = cli_print_text(text);
-    free(text);
-    return code;
+    return cli_print_json_new(json_pack("{sO so sb so}", "plan", plan, "left_s", left_s,
+                                        "overtaken", outlook.is_overtaken, "hosts", hosts));
 }
 
 /* Fetches the reports of the hosts that follow the prefix. Drops the hosts that have stopped,

@@ -56,19 +56,14 @@ static int verdict_print(struct cli *cli, const struct tierkv_operation *put, co
     if (rules != NULL && !has_form) {
         fputs("tierkv: note: no rule demands a format for this key\n", stderr);
     }
-    char *text = NULL;
-    if (good) {
-        text = json_dumps(verdict, JSON_COMPACT);
+    if (good && cli->json) {
+        return cli_print_json_new(verdict);
     }
-    int code;
-    if (text == NULL) {
-        code = cli_no_memory();
-    } else {
-        code = cli_print_text(cli->json ? text : "ok");
-    }
-    free(text);
     json_decref(verdict);
-    return code;
+    if (!good) {
+        return cli_no_memory();
+    }
+    return cli_print_text("ok");
 }
 
 int cli_run_check(struct cli *cli, char **arguments, int)

@@ -11,6 +11,7 @@
 #include "client/cli/rules/bundle.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/cli/rules/stored_keys.h"
+#include "document/json/exact.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -57,23 +58,19 @@ static json_t *cells_make(const json_t *rule)
 static int rule_print(json_t *rule)
 {
     json_t *cells = cells_make(rule);
+    if (cells == NULL) {
+        return cli_no_memory();
+    }
     const json_t *schema = json_object_get(rule, "schema");
     char *text = NULL;
     if (schema != NULL) {
-        text = cli_json_text(schema);
+        text = json_exact_dump(schema);
     }
     if (text != NULL) {
         json_object_set_new(cells, "schema", json_string(text));
     }
     free(text);
-    text = json_dumps(cells, JSON_COMPACT);
-    int code;
-    if (text == NULL) {
-        code = cli_no_memory();
-    } else {
-        code = cli_print_properties(text);
-    }
-    free(text);
+    const int code = cli_print_properties(cells);
     json_decref(cells);
     return code;
 }
@@ -81,23 +78,15 @@ static int rule_print(json_t *rule)
 static int rules_print(json_t *answer)
 {
     const json_t *rules = json_object_get(answer, "rules");
-    json_t *table = json_pack("{s[]}", "rules");
-    bool good = table != NULL;
-    for (size_t i = 0; i < json_array_size(rules) && good; i++) {
-        good = json_array_append_new(json_object_get(table, "rules"),
-                                     cells_make(json_array_get(rules, i))) == 0;
+    json_t *table = json_array();
+
+    for (size_t i = 0; i < json_array_size(rules); i++) {
+        if (json_array_append_new(table, cells_make(json_array_get(rules, i))) != 0) {
+            json_decref(table);
+            return cli_no_memory();
+        }
     }
-    char *text = NULL;
-    if (good) {
-        text = json_dumps(table, JSON_COMPACT);
-    }
-    int code;
-    if (text == NULL) {
-        code = cli_no_memory();
-    } else {
-        code = cli_print_table(text, "rules");
-    }
-    free(text);
+    const int code = cli_print_table(table);
     json_decref(table);
     return code;
 }
@@ -409,7 +398,7 @@ static void warn_about_mistakes(struct cli *cli, const json_t *old, const json_t
                  *kept = json_object_get(rule, "schema");
     char *text = NULL;
     if (kept != NULL && (differs(old, rule, "schema") || differs(old, rule, "format"))) {
-        text = cli_json_text(given != NULL ? given : kept);
+        text = json_exact_dump(given != NULL ? given : kept);
     }
     struct document_schema *schema = NULL;
     if (text != NULL && document_schema_new(text, strlen(text), &schema,

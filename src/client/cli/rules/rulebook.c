@@ -10,6 +10,7 @@
 #include "client/cli/own_rights.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
+#include "document/json/exact.h"
 #include "document/schema/secrecy.h"
 
 #include <stdlib.h>
@@ -184,7 +185,7 @@ int rulebook_form_read(const json_t *rule, struct document_rule *ret_form)
     struct document_fault fault;
     enum document_result result = DOCUMENT_FITS;
     if (schema != NULL) {
-        char *text = cli_json_text(schema);
+        char *text = json_exact_dump(schema);
         if (text == NULL) {
             return cli_no_memory();
         }
