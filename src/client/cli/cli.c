@@ -7,6 +7,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* Whether a node has refused a token that is a JWT. A JWT begins with {" in Base64. */
@@ -102,6 +103,12 @@ char *cli_folder(const char *prefix)
     const bool is_open = *prefix != '\0' && !ispunct((unsigned char)prefix[strlen(prefix) - 1]);
     char *folder;
     return asprintf(&folder, "%s%s", prefix, is_open ? "/" : "") >= 0 ? folder : NULL;
+}
+
+const char *cli_variable(const char *name, const char *otherwise)
+{
+    const char *value = getenv(name);
+    return value != NULL && *value != '\0' ? value : otherwise;
 }
 
 uint64_t cli_now_ms(clockid_t clock)

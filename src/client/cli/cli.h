@@ -198,6 +198,8 @@ int cli_run_complete(struct cli *cli, char **arguments, int n);
  */
 char *cli_folder(const char *prefix);
 
+/* Returns the value of an environment variable, or `otherwise` if it is unset or empty. */
+const char *cli_variable(const char *name, const char *otherwise);
 /* Prints "out of memory" on standard error. Returns CLI_FAILED. */
 int cli_no_memory(void);
 

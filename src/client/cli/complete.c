@@ -11,6 +11,7 @@
 #include "client/cli/identity.h"
 #include "client/cli/options.h"
 #include "client/cli/shell.h"
+#include "client/library/call.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -61,11 +62,18 @@ static void verbs_print(const char *word)
     }
 }
 
+/* Opens cli->client, without asking for a password. */
+static bool client_open(struct cli *cli)
+{
+    return identity_read(cli, false) == CLI_OK &&
+           identity_client_open(cli, cli->endpoints, cli->timeout_ms, &cli->client) == 0;
+}
+
 /* Prints the keys that begin with the typed word. As with file paths, a candidate ends at the next
  * slash. */
 static void keys_print(struct cli *cli, const struct place *place)
 {
-    struct tierkv_client *client = NULL;
+
     struct tierkv_rows *rows = NULL;
     const struct tierkv_list_options list = {.prefix = place->word,
                                              .prefix_len = strlen(place->word),
@@ -73,11 +81,10 @@ static void keys_print(struct cli *cli, const struct place *place)
                                              .limit = KEYS_MAX,
                                              .keys_only = 1,
                                              .delimiter = "/"};
-    if (identity_read(cli, false) != CLI_OK ||
-        identity_client_open(cli, cli->endpoints, cli->timeout_ms, &client) != 0) {
+    if (!client_open(cli)) {
         return;
     }
-    if (tierkv_list(client, &list, &rows) == 0) {
+    if (tierkv_list(cli->client, &list, &rows) == 0) {
         for (size_t i = 0; i < rows->n_prefixes; i++) {
             name_print(place, rows->prefixes[i]);
         }
@@ -88,7 +95,6 @@ static void keys_print(struct cli *cli, const struct place *place)
         }
     }
     tierkv_rows_free(rows);
-    tierkv_client_close(client);
 }
 
 static void words_print(const char *words, const char *word)
@@ -107,8 +113,7 @@ static void words_print(const char *words, const char *word)
 static void names_print(struct cli *cli, const char *kind, const struct place *place)
 {
     json_t *answer = NULL;
-    if (identity_read(cli, false) != CLI_OK ||
-        identity_client_open(cli, cli->endpoints, cli->timeout_ms, &cli->client) != 0 ||
+    if (!client_open(cli) ||
         access_ask(cli, (struct access_request){.kind = kind}, &answer) != CLI_OK) {
         return;
     }
@@ -121,19 +126,17 @@ static void names_print(struct cli *cli, const char *kind, const struct place *p
 
 static void members_print(struct cli *cli, const struct place *place)
 {
-    char *text;
-    if (identity_read(cli, false) != CLI_OK ||
-        identity_client_open(cli, cli->endpoints, cli->timeout_ms, &cli->client) != 0 ||
-        tierkv_members(cli->client, &text) != 0) {
+    const struct call call = {.method = "GET", .target = "/members", .anywhere = true};
+    json_t *answer = NULL;
+
+    if (!client_open(cli) || call_write(cli->client, &call, &answer) != 0) {
         return;
     }
-    json_t *answer = json_loads(text, 0, NULL);
     const json_t *list = json_object_get(answer, "members");
     for (size_t i = 0; i < json_array_size(list); i++) {
         name_print(place, row_text(json_array_get(list, i), "id"));
     }
     json_decref(answer);
-    free(text);
 }
 
 /* Completes words[at] for a verb whose first argument is an action, as in `tierkv user add`.

@@ -57,7 +57,7 @@ static int old_save(const struct draft *draft, const char *path)
  * exit code. */
 static int draft_open(struct draft *draft)
 {
-    const char *temporary = getenv("TMPDIR");
+
     const size_t key_len = strlen(draft->key);
     char name[NAME_BYTES_MAX + 1];
 
@@ -69,7 +69,7 @@ static int draft_open(struct draft *draft)
         }
     }
     snprintf(draft->folder, sizeof(draft->folder), "%s/tierkv-edit-XXXXXX",
-             temporary != NULL && *temporary != '\0' ? temporary : "/tmp");
+             cli_variable("TMPDIR", "/tmp"));
     if (mkdtemp(draft->folder) == NULL) {
         return cli_report_errno(draft->folder);
     }
@@ -137,13 +137,9 @@ static bool editor_run(void)
     if (!plain_command_is_required()) {
         return command_await(command_start("the editor", EDITOR_COMMAND, STDOUT_FILENO));
     }
-    const char *editor = getenv("VISUAL");
-    if (editor == NULL || *editor == '\0') {
-        editor = getenv("EDITOR");
-    }
+    const char *editor = cli_variable("VISUAL", cli_variable("EDITOR", "vi"));
     char *command;
-    if (asprintf(&command, "%s \"$" FILE_VARIABLE "\"",
-                 editor != NULL && *editor != '\0' ? editor : "vi") < 0) {
+    if (asprintf(&command, "%s \"$" FILE_VARIABLE "\"", editor) < 0) {
         return false;
     }
     const bool has_succeeded = command_await(command_start("the editor", command, STDOUT_FILENO));

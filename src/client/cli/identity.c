@@ -12,27 +12,19 @@
 #include "client/cli/secret.h"
 #include "client/library/call.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* Returns the value of an environment variable, or NULL if it is unset or empty. */
-static const char *variable(const char *name)
-{
-    const char *value = getenv(name);
-    return value != NULL && *value != '\0' ? value : NULL;
-}
 
 static void files_complete(struct tierkv_security *security)
 {
     if (security->authority == NULL) {
-        security->authority = variable("TIERKV_AUTHORITY");
+        security->authority = cli_variable("TIERKV_AUTHORITY", NULL);
     }
     if (security->certificate == NULL) {
-        security->certificate = variable("TIERKV_CERTIFICATE");
+        security->certificate = cli_variable("TIERKV_CERTIFICATE", NULL);
     }
     if (security->key == NULL && security->certificate != NULL) {
-        security->key = variable("TIERKV_KEY_FILE");
+        security->key = cli_variable("TIERKV_KEY_FILE", NULL);
     }
 }
 
@@ -59,7 +51,7 @@ static void names_complete(struct cli *cli)
         {"TIERKV_USER", &security->user},
     };
     for (size_t i = 0; i < sizeof(variables) / sizeof(variables[0]) && names_count(cli) == 0; i++) {
-        *variables[i].value = variable(variables[i].name);
+        *variables[i].value = cli_variable(variables[i].name, NULL);
     }
 }
 
@@ -67,10 +59,10 @@ void identity_login_complete(struct cli *cli)
 {
     struct tierkv_security *security = &cli->security;
     if (security->user == NULL && security->id_token_file == NULL) {
-        security->id_token_file = variable("TIERKV_ID_TOKEN_FILE");
+        security->id_token_file = cli_variable("TIERKV_ID_TOKEN_FILE", NULL);
     }
     if (security->user == NULL && security->id_token_file == NULL) {
-        security->user = variable("TIERKV_USER");
+        security->user = cli_variable("TIERKV_USER", NULL);
     }
 }
 
@@ -86,10 +78,10 @@ static int password_complete(struct cli *cli, bool may_ask)
                                "");
     }
     const char *file = cli->password_file;
-    if (file == NULL && (security->password = variable("TIERKV_PASSWORD")) != NULL) {
+    if (file == NULL && (security->password = cli_variable("TIERKV_PASSWORD", NULL)) != NULL) {
         return CLI_OK;
     }
-    file = file != NULL ? file : variable("TIERKV_PASSWORD_FILE");
+    file = file != NULL ? file : cli_variable("TIERKV_PASSWORD_FILE", NULL);
     if (file == NULL && !(may_ask && secret_has_terminal())) {
         return cli_usage_error("--user needs a password: set TIERKV_PASSWORD, or name a "
                                "--password-file",
@@ -146,11 +138,7 @@ static void remark_encode(char *header, const char *name, const char *text, size
         return;
     }
     const size_t n = utf8_prefix(text, strnlen(text, bytes_max));
-    header = stpcpy(header, name);
-    for (size_t i = 0; i < n; i++) {
-        const unsigned char byte = (unsigned char)text[i];
-        header += snprintf(header, 4, byte < 0x80 && isalnum(byte) ? "%c" : "%%%02X", byte);
-    }
+    endpoint_escape(stpcpy(header, name), text, n, "");
 }
 
 void identity_remarks_set(struct tierkv_client *client, const char *by, const char *note)

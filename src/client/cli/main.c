@@ -175,9 +175,7 @@ int main(int argc, char **argv)
         return CLI_FAILED;
     }
     descriptors_note();
-    const char *endpoints = getenv("TIERKV_ENDPOINTS");
-    struct cli cli = {.endpoints = endpoints != NULL && *endpoints != '\0' ? endpoints
-                                                                           : CLI_ENDPOINTS_DEFAULT,
+    struct cli cli = {.endpoints = cli_variable("TIERKV_ENDPOINTS", CLI_ENDPOINTS_DEFAULT),
                       .timeout_ms = 5000};
     const struct cli_verb *verb = NULL;
     int first = 0;

@@ -2,23 +2,13 @@
  * may read any key that begins with it. */
 #include "client/cli/own_rights.h"
 
+#include "base/clock.h"
 #include "base/key.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-static bool has_word(const json_t *words, const char *word)
-{
-    for (size_t i = 0; i < json_array_size(words); i++) {
-        const char *text = json_string_value(json_array_get(words, i));
-        if (text != NULL && strcmp(text, word) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
 
 /* Where one bound of a grant lies, as seen from the keys with a prefix. */
 enum place {
@@ -75,9 +65,8 @@ static const json_t *self_read(struct cli *cli, bool insists)
                                  client->session != NULL || cli->security.certificate != NULL;
     if (cli->self == NULL && (has_credentials || insists)) {
         /* In an outage, the command's own request waits too, and reports the failure. */
-        const struct call call = {.method = "GET",
-                                  .target = "/whoami",
-                                  .until_ms = exchange_now_ms() + cli->timeout_ms / 3};
+        const struct call call = {
+            .method = "GET", .target = "/whoami", .until_ms = clock_now_ms() + cli->timeout_ms / 3};
         if (call_write(cli->client, &call, &cli->self) != 0) {
             cli->self = json_null();
         }
@@ -89,12 +78,12 @@ bool own_rights_may_list(struct cli *cli, const void *prefix, size_t prefix_len)
 {
     const json_t *self = self_read(cli, false), *grants = json_object_get(self, "grants");
     if (!json_is_true(json_object_get(self, "checked")) || !json_is_array(grants) ||
-        has_word(json_object_get(self, "allow"), "admin")) {
+        row_list_has(json_object_get(self, "allow"), "admin")) {
         return true;
     }
     for (size_t i = 0; i < json_array_size(grants); i++) {
         const json_t *grant = json_array_get(grants, i);
-        if (has_word(json_object_get(grant, "allow"), "read") &&
+        if (row_list_has(json_object_get(grant, "allow"), "read") &&
             overlaps(grant, prefix, prefix_len)) {
             return true;
         }
@@ -107,13 +96,13 @@ static bool is_covered(const json_t *self, const char *other, const void *prefix
 {
     const json_t *grants = json_object_get(self, "grants");
     if (json_is_false(json_object_get(self, "checked")) ||
-        has_word(json_object_get(self, "allow"), "admin")) {
+        row_list_has(json_object_get(self, "allow"), "admin")) {
         return true;
     }
     for (size_t i = 0; i < json_array_size(grants); i++) {
         const json_t *grant = json_array_get(grants, i), *allowed = json_object_get(grant, "allow");
         const enum place folder = place_of(grant, "prefix", prefix, prefix_len);
-        if (has_word(allowed, "read") && has_word(allowed, other) &&
+        if (row_list_has(allowed, "read") && row_list_has(allowed, other) &&
             (folder == PLACE_ABOVE || folder == PLACE_EQUAL)) {
             return true;
         }

@@ -78,8 +78,7 @@ int secret_read(const char *path, char **ret_secret)
     }
     const int fd = file_open(AT_FDCWD, path, O_RDONLY, 0);
     if (fd < 0) {
-        fprintf(stderr, "tierkv: %s: %s\n", path, strerror(errno));
-        return CLI_FAILED;
+        return cli_report_errno(path);
     }
     const int code = line_read(fd, path, ret_secret);
     close(fd);
@@ -142,8 +141,7 @@ static int read_without_echo(const char *question, const char *name, char **ret_
     /* Disable Ctrl-Z: if this process were suspended, the shell would turn the echo on again. */
     silent.c_cc[VSUSP] = _POSIX_VDISABLE;
     if (tcsetattr(terminal_fd, TCSAFLUSH, &silent) != 0) {
-        fprintf(stderr, "tierkv: " TERMINAL ": %s\n", strerror(errno));
-        return CLI_FAILED;
+        return cli_report_errno(TERMINAL);
     }
     dprintf(terminal_fd, "%s %s: ", question, name);
     const int code = line_read(terminal_fd, "the password", ret_secret);
@@ -155,10 +153,11 @@ int secret_ask(const char *question, const char *name, char **ret_secret)
 {
     static const int signals[] = {SIGINT, SIGQUIT, SIGTERM, SIGHUP};
     enum { SIGNALS_N = sizeof(signals) / sizeof(signals[0]) };
-    int code = CLI_FAILED;
+    int code;
+
     terminal_fd = file_open(AT_FDCWD, TERMINAL, O_RDWR, 0);
     if (terminal_fd < 0 || tcgetattr(terminal_fd, &terminal_before) != 0) {
-        fprintf(stderr, "tierkv: " TERMINAL ": %s\n", strerror(errno));
+        code = cli_report_errno(TERMINAL);
     } else {
         struct sigaction before[SIGNALS_N];
         for (size_t i = 0; i < SIGNALS_N; i++) {

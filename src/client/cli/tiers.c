@@ -1,6 +1,7 @@
 /* tierkv tiers: where one node keeps its data, and which tier answers its reads. */
 #include "client/cli/cli.h"
 
+#include "base/clock.h"
 #include "base/number.h"
 #include "client/cli/size_advice.h"
 #include "client/library/call.h"
@@ -188,7 +189,7 @@ static json_t *prediction_ask(const struct cli *cli, const char *path)
     const uint64_t wait_ms = number_min(cli->timeout_ms, PREDICTION_MS_MAX);
     json_t *page = NULL;
 
-    (void)page_ask(cli, strdup(path), exchange_now_ms() + wait_ms, &page);
+    (void)page_ask(cli, strdup(path), clock_now_ms() + wait_ms, &page);
     return page;
 }
 

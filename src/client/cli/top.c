@@ -6,6 +6,7 @@
  */
 #include "client/cli/cli.h"
 
+#include "base/clock.h"
 #include "base/key.h"
 #include "base/number.h"
 #include "client/cli/cluster/survey.h"
@@ -64,7 +65,7 @@ static int page_ask(const struct cli *cli, const char *name, uint64_t wait_ms, j
 
     const int error = call_write_at(
         cli->client, target,
-        (struct call){.method = "GET", .anywhere = true, .until_ms = exchange_now_ms() + wait_ms},
+        (struct call){.method = "GET", .anywhere = true, .until_ms = clock_now_ms() + wait_ms},
         &page);
     if (error != 0) {
         return error;

@@ -8,6 +8,7 @@
 #include "client/cli/rollout/rollout.h"
 #include "client/cli/rows.h"
 
+#include "base/clock.h"
 #include "client/library/call.h"
 
 #include <inttypes.h>
@@ -182,7 +183,7 @@ static void leader_ask(const struct cli *cli, char **text)
     const struct call call = {.method = "GET",
                               .target = target,
                               .anywhere = true,
-                              .until_ms = exchange_now_ms() + SURVEY_RELAY_MS_MAX};
+                              .until_ms = clock_now_ms() + SURVEY_RELAY_MS_MAX};
     if (*name != '\0' && call_run(cli->client, &call, &answer) == 0 && answer.body != NULL) {
         free(*text);
         *text = answer.body;

@@ -31,6 +31,7 @@
  */
 #include "client/library/call.h"
 
+#include "base/clock.h"
 #include "base/number.h"
 #include "client/library/call_verdict.h"
 
@@ -69,7 +70,7 @@ static void make_idempotency_key(char *header, size_t size)
 {
     uint64_t random[2] = {0};
     if (getrandom(random, sizeof(random), 0) < 0) {
-        random[0] = exchange_now_ms();
+        random[0] = clock_now_ms();
         random[1] = (uint64_t)(uintptr_t)header;
     }
     snprintf(header, size, "Idempotency-Key: %016" PRIx64 "%016" PRIx64, random[0], random[1]);
@@ -116,10 +117,10 @@ int call_target(struct tierkv_client *client, const char *prefix, const void *ke
 
 void call_sleep(const struct tierkv_client *client, uint64_t ms)
 {
-    const uint64_t until_ms = exchange_now_ms() + ms;
+    const uint64_t until_ms = clock_now_ms() + ms;
 
     for (uint64_t now_ms;
-         (now_ms = exchange_now_ms()) < until_ms && !exchange_cancelled(client->exchange);) {
+         (now_ms = clock_now_ms()) < until_ms && !exchange_cancelled(client->exchange);) {
         const uint64_t slice_ms = number_min(until_ms - now_ms, SLEEP_SLICE_MS);
         nanosleep(&(struct timespec){.tv_nsec = (long)slice_ms * 1000000L}, NULL);
     }
@@ -143,7 +144,7 @@ static bool pause_between_rounds(struct tierkv_client *client, struct call_progr
         return false;
     }
     const uint64_t wait_ms = number_max(progress->pause_ms, progress->retry_after_ms);
-    if (exchange_now_ms() + wait_ms >= progress->deadline_ms) {
+    if (clock_now_ms() + wait_ms >= progress->deadline_ms) {
         return false;
     }
     call_wait_tell(client);
@@ -165,7 +166,7 @@ static bool node_responds(struct tierkv_client *client, const struct lookout_att
     if (client->endpoints.n == 1 || exchange_is_connected(client->exchange, write->endpoint)) {
         return true;
     }
-    const uint64_t began_ms = exchange_now_ms();
+    const uint64_t began_ms = clock_now_ms();
     const struct exchange_request request = {.method = "GET",
                                              .endpoint = write->endpoint,
                                              .target = "/livez",
@@ -175,7 +176,7 @@ static bool node_responds(struct tierkv_client *client, const struct lookout_att
     progress->left = lookout_run(&client->lookout, client->exchange, attempt, &request, ret_answer);
     exchange_answer_free(ret_answer);
     ret_answer->sent = ret_answer->resent = false;
-    write->timeout_ms -= number_min(exchange_now_ms() - began_ms, write->timeout_ms - 1);
+    write->timeout_ms -= number_min(clock_now_ms() - began_ms, write->timeout_ms - 1);
     return ret_answer->failure != EXCHANGE_TIMEOUT;
 }
 
@@ -216,14 +217,14 @@ static void call_attempt(struct tierkv_client *client, const struct call *call,
         request.timeout_ms = call->wait_ms + left_ms / 3 + 1;
     }
     if (call->until_ms != 0) {
-        const uint64_t now_ms = exchange_now_ms();
+        const uint64_t now_ms = clock_now_ms();
         const uint64_t rest_ms = call->until_ms > now_ms ? call->until_ms - now_ms : 1;
         request.timeout_ms = request.timeout_ms < rest_ms ? request.timeout_ms : rest_ms;
     }
     char waited[64];
     if (call->queued_ms != 0) {
         snprintf(waited, sizeof(waited), "tierkv-waited: %" PRIu64 "ms",
-                 exchange_now_ms() - call->queued_ms);
+                 clock_now_ms() - call->queued_ms);
         request.header = waited;
     }
     struct lookout_attempt attempt = {.endpoints = &client->endpoints,
@@ -347,7 +348,7 @@ static bool may_retry(const struct call *call, enum call_verdict verdict,
 
 uint64_t call_deadline_ms(const struct tierkv_client *client, const struct call *call)
 {
-    const uint64_t until_ms = exchange_now_ms() + client->timeout_ms;
+    const uint64_t until_ms = clock_now_ms() + client->timeout_ms;
     return call->until_ms != 0 ? number_min(call->until_ms, until_ms) : until_ms;
 }
 
@@ -361,7 +362,7 @@ int call_send(struct tierkv_client *client, const struct call *call, uint64_t un
     call_error_clear(client);
     uint64_t doubted_ms = 0; /* Start of the first attempt that may have been applied */
     for (;;) {
-        uint64_t now = exchange_now_ms();
+        uint64_t now = clock_now_ms();
         const bool may_be_done = progress.unknown || progress.doubted;
         if (now >= progress.deadline_ms ||
             (progress.has_id && may_be_done && now - doubted_ms >= ONCE_MS_MAX)) {
@@ -375,7 +376,7 @@ int call_send(struct tierkv_client *client, const struct call *call, uint64_t un
                progress.at_leader ? client->leader : client->endpoints.texts[client->cursor],
                sizeof(endpoint));
         call_attempt(client, call, endpoint, progress.deadline_ms - now, &progress, &answer);
-        progress.took_ms = exchange_now_ms() - now;
+        progress.took_ms = clock_now_ms() - now;
         enum call_verdict verdict = call_judge(client, call, endpoint, &answer, &progress);
         verdict = forwarding_choose(client, &answer, verdict, &progress);
         node_leave(client, call, &answer, &progress);

@@ -91,8 +91,8 @@ struct call {
     bool is_dry;      /* The request is the dry run of a write */
     bool anywhere;    /* Any node may answer: ask the endpoints, not the leader */
     uint64_t wait_ms; /* Extra time beyond the client's timeout, as for a long poll */
-    uint64_t until_ms; /* Deadline by exchange_now_ms(), which also limits `wait_ms`; 0 for none */
-    /* For a request that waits in a queue on the leader: when the wait began, by exchange_now_ms().
+    uint64_t until_ms; /* Deadline by clock_now_ms(), which also limits `wait_ms`; 0 for none */
+    /* For a request that waits in a queue on the leader: when the wait began, by clock_now_ms().
      * Otherwise 0. The waiting time is sent in a header that replaces `header`. */
     uint64_t queued_ms;
     bool signs_in; /* A sign-in without a password, which may wait out a rate limit */
@@ -119,10 +119,10 @@ int call_run(struct tierkv_client *client, const struct call *call,
              struct exchange_answer *ret_answer);
 
 /* The part of call_run() that sends the request, with the client's present credentials and
- * idempotency key. Starts no attempt after `until_ms`, by exchange_now_ms(). */
+ * idempotency key. Starts no attempt after `until_ms`, by clock_now_ms(). */
 int call_send(struct tierkv_client *client, const struct call *call, uint64_t until_ms,
               struct exchange_answer *ret_answer);
-/* Returns the deadline of a call that begins now, by exchange_now_ms(). */
+/* Returns the deadline of a call that begins now, by clock_now_ms(). */
 uint64_t call_deadline_ms(const struct tierkv_client *client, const struct call *call);
 
 /* Runs a read or write like call_run(), and parses the response as JSON. Call json_decref() on

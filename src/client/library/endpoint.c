@@ -203,21 +203,13 @@ static bool invites_cleaning(const unsigned char *key, size_t key_len)
     return false;
 }
 
-char *endpoint_key_target(const char *prefix, const void *key, size_t key_len, const char *query)
+char *endpoint_escape(char *out, const void *text, size_t n, const char *punctuation)
 {
     static const char hex[] = "0123456789ABCDEF";
-    const unsigned char *bytes = key;
-    size_t prefix_len = strlen(prefix), query_len = strlen(query);
-    const bool is_in_path = prefix_len > 0 && prefix[prefix_len - 1] == '/';
-    const bool hides_parts = is_in_path && key_len > 0 && invites_cleaning(bytes, key_len);
+    const unsigned char *bytes = text;
 
-    char *target = malloc(prefix_len + 3 * key_len + query_len + 1);
-    if (target == NULL) {
-        return NULL;
-    }
-    char *out = stpcpy(target, prefix);
-    for (size_t i = 0; i < key_len; i++) {
-        if (stands_for_itself(bytes[i], hides_parts ? "-_~" : "-_~./")) {
+    for (size_t i = 0; i < n; i++) {
+        if (stands_for_itself(bytes[i], punctuation)) {
             *out++ = (char)bytes[i];
         } else {
             *out++ = '%';
@@ -225,6 +217,22 @@ char *endpoint_key_target(const char *prefix, const void *key, size_t key_len, c
             *out++ = hex[bytes[i] & 15];
         }
     }
+    *out = '\0';
+    return out;
+}
+
+char *endpoint_key_target(const char *prefix, const void *key, size_t key_len, const char *query)
+{
+    size_t prefix_len = strlen(prefix), query_len = strlen(query);
+    const bool is_in_path = prefix_len > 0 && prefix[prefix_len - 1] == '/';
+    const bool hides_parts = is_in_path && key_len > 0 && invites_cleaning(key, key_len);
+
+    char *target = malloc(prefix_len + 3 * key_len + query_len + 1);
+    if (target == NULL) {
+        return NULL;
+    }
+    char *out =
+        endpoint_escape(stpcpy(target, prefix), key, key_len, hides_parts ? "-_~" : "-_~./");
     memcpy(out, query, query_len + 1);
     return target;
 }

@@ -47,6 +47,9 @@ struct endpoint_url endpoint_url(const char *endpoint);
  * or https URL. */
 bool endpoint_of_url(const char *text, char ret_endpoint[ENDPOINT_BYTES_MAX]);
 
+/* Percent-encodes `n` bytes, except letters, digits and the signs in `punctuation`. `out` needs room for
+ * 3 * n bytes and a NUL. Returns the address of that NUL. */
+char *endpoint_escape(char *out, const void *text, size_t n, const char *punctuation);
 /* Builds a request target by joining `prefix` (such as "/key/"), the percent-encoded key, and
  * `query`, which may be empty. Only unreserved characters and slashes stay unencoded. If
  * `prefix` ends with a slash, the key is a part of the path. Then its slashes and dots are encoded too

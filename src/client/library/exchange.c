@@ -18,6 +18,7 @@
 #include "client/library/exchange.h"
 
 #include "base/array.h"
+#include "base/clock.h"
 #include "base/number.h"
 #include "client/library/connector.h"
 #include "client/library/exchange_headers.h"
@@ -92,13 +93,6 @@ struct reception {
 
 static pthread_once_t global_once = PTHREAD_ONCE_INIT;
 static CURLcode global_status;
-
-uint64_t exchange_now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 static void global_open(void)
 {
@@ -261,7 +255,7 @@ static bool is_from_node(struct reception *reception, long status, const char *b
         return body != NULL && is_node_error(request->target, body);
     }
     const char *type = exchange_header(reception->curl, "Content-Type");
-    const uint64_t now_ms = exchange_now_ms();
+    const uint64_t now_ms = clock_now_ms();
     if (exchange->is_second || reception->probed || now_ms >= reception->end_ms ||
         (type != NULL && strcasestr(type, "html") != NULL)) {
         return false;
@@ -467,7 +461,7 @@ static uint64_t look_run(struct reception *reception)
     if (steps != reception->steps) {
         reception->steps = steps;
         progress->n_moves++;
-        progress->moved_ms = exchange_now_ms();
+        progress->moved_ms = clock_now_ms();
     }
     progress->is_connected = is_connected;
     progress->is_sent = reception->sent;
@@ -526,7 +520,7 @@ static CURLcode perform(struct exchange *exchange, struct reception *reception)
 /* Returns the time until `end_ms`, but at least 1 ms, because libcurl treats 0 as no timeout. */
 static uint64_t ms_until(uint64_t end_ms)
 {
-    const uint64_t now_ms = exchange_now_ms();
+    const uint64_t now_ms = clock_now_ms();
     return end_ms > now_ms ? end_ms - now_ms : 1;
 }
 
@@ -542,13 +536,13 @@ static CURLcode connect_and_perform(struct exchange *exchange, struct reception 
 {
     const struct exchange_request *request = reception->request;
     struct connector *connector = &exchange->connector;
-    const uint64_t end_ms = exchange_now_ms() + request->timeout_ms;
+    const uint64_t end_ms = clock_now_ms() + request->timeout_ms;
     connector_begin(connector, exchange->curl);
     CURLcode code = perform(exchange, reception);
     if (code != CURLE_COULDNT_CONNECT || connector->n_addresses == 0) {
         return code;
     }
-    const uint64_t dialed_ms = exchange_now_ms();
+    const uint64_t dialed_ms = clock_now_ms();
     code = connector_dial(connector, number_min(request->connect_timeout_ms, ms_until(end_ms)),
                           dial_goes_on, reception);
     if (code == CURLE_ABORTED_BY_CALLBACK && !exchange_cancelled(exchange)) {
@@ -557,7 +551,7 @@ static CURLcode connect_and_perform(struct exchange *exchange, struct reception 
     if (code != CURLE_OK) {
         return code;
     }
-    exchange->round_trip_ms = exchange_now_ms() - dialed_ms;
+    exchange->round_trip_ms = clock_now_ms() - dialed_ms;
     reception->fd = connector->fd;
     if (request->sink == NULL) {
         curl_easy_setopt(exchange->curl, CURLOPT_TIMEOUT_MS, (long)ms_until(end_ms));
@@ -629,8 +623,8 @@ static CURLcode request_send(struct exchange *exchange, const struct exchange_re
     struct reception reception = {.request = request,
                                   .exchange = exchange,
                                   .curl = exchange->curl,
-                                  .end_ms = exchange_now_ms() + request->timeout_ms,
-                                  .progress.moved_ms = exchange_now_ms(),
+                                  .end_ms = clock_now_ms() + request->timeout_ms,
+                                  .progress.moved_ms = clock_now_ms(),
                                   .fd = -1};
     struct exchange_answer answer = {.failure = EXCHANGE_NO_MEMORY, .cause = "out of memory"};
     struct curl_slist *headers = exchange_headers_make(
@@ -713,7 +707,7 @@ static bool lacks_http2(struct exchange *exchange, const struct exchange_request
 static void versions_try(struct exchange *exchange, const struct exchange_request *request,
                          struct exchange_answer *ret_answer)
 {
-    const uint64_t end_ms = exchange_now_ms() + request->timeout_ms;
+    const uint64_t end_ms = clock_now_ms() + request->timeout_ms;
     struct dialect *dialect = &exchange->dialect;
     bool was_sent;
     const CURLcode code = request_send(exchange, request, ret_answer, &was_sent);

@@ -121,7 +121,4 @@ void exchange_cancel(struct exchange *exchange);
 bool exchange_cancelled(const struct exchange *exchange);
 void exchange_answer_free(struct exchange_answer *answer);
 
-/* Returns the monotonic time in milliseconds. All of the client's deadlines use this clock. */
-uint64_t exchange_now_ms(void);
-
 #endif

@@ -5,6 +5,7 @@
  */
 #include "client/library/lock.h"
 
+#include "base/clock.h"
 #include "base/number.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
@@ -26,16 +27,16 @@
 
 struct lock_turns lock_turns_begin(uint64_t wait_ms)
 {
-    return (struct lock_turns){.began_ms = exchange_now_ms(), .wait_ms = wait_ms};
+    return (struct lock_turns){.began_ms = clock_now_ms(), .wait_ms = wait_ms};
 }
 
 static uint64_t left_ms(const struct lock_turns *turns)
 {
-    const uint64_t waited_ms = exchange_now_ms() - turns->began_ms;
+    const uint64_t waited_ms = clock_now_ms() - turns->began_ms;
     return turns->wait_ms > waited_ms ? turns->wait_ms - waited_ms : 0;
 }
 
-/* Returns the deadline for the last turn, by exchange_now_ms(). Returns 0 if there is no wait, or
+/* Returns the deadline for the last turn, by clock_now_ms(). Returns 0 if there is no wait, or
  * if more than one full turn is left. The deadline is never earlier than the start of the wait plus
  * the client's normal timeout. */
 static uint64_t end_ms(const struct tierkv_client *client, const struct lock_turns *turns)
@@ -125,9 +126,9 @@ static bool refusal_lasts(const struct tierkv_client *client, struct lock_turns 
         return false;
     }
     if (turns->refused_ms == 0) {
-        turns->refused_ms = exchange_now_ms();
+        turns->refused_ms = clock_now_ms();
     }
-    return exchange_now_ms() - turns->refused_ms >= client->timeout_ms;
+    return clock_now_ms() - turns->refused_ms >= client->timeout_ms;
 }
 
 int lock_turns_run(struct tierkv_client *client, const void *key, size_t key_len,
@@ -142,7 +143,7 @@ int lock_turns_run(struct tierkv_client *client, const void *key, size_t key_len
     turns->met = turns->met || client->met;
     bool may_hold = false;
     for (;;) {
-        const uint64_t turn_began_ms = exchange_now_ms();
+        const uint64_t turn_began_ms = clock_now_ms();
         const uint64_t wait_ms = session_limit_wait(client->session, left_ms(turns));
         status = turn_take(
             client, target, options, turns,
@@ -155,7 +156,7 @@ int lock_turns_run(struct tierkv_client *client, const void *key, size_t key_len
         if (!lock_turns_go_on(client, turns, status)) {
             break;
         }
-        const uint64_t turn_ms = exchange_now_ms() - turn_began_ms, rest_ms = left_ms(turns);
+        const uint64_t turn_ms = clock_now_ms() - turn_began_ms, rest_ms = left_ms(turns);
         const uint64_t pause_ms = turn_ms < TURN_MS_MIN ? TURN_MS_MIN - turn_ms : 0;
         call_wait_tell(client);
         call_sleep(client, pause_ms < rest_ms ? pause_ms : rest_ms);

@@ -20,6 +20,7 @@
  */
 #include "client/library/lookout.h"
 
+#include "base/clock.h"
 #include "base/number.h"
 #include "client/library/side_check.h"
 
@@ -49,7 +50,7 @@
 /* How often a client asks whether a preferred endpoint is back. */
 #define HOME_EVERY_MS 10000
 
-/* The state of one attempt. Times are by exchange_now_ms(). */
+/* The state of one attempt. Times are by clock_now_ms(). */
 struct vigil {
     const struct lookout *lookout;
     const struct exchange *exchange;
@@ -269,7 +270,7 @@ static bool witnesses_hear(struct vigil *vigil)
 static uint64_t look(void *context, const struct exchange_progress *progress)
 {
     struct vigil *vigil = context;
-    const uint64_t now_ms = exchange_now_ms();
+    const uint64_t now_ms = clock_now_ms();
     if (progress->n_moves != vigil->progress.n_moves || progress->n_moves == 0) {
         progress_note(vigil, progress);
     }
@@ -301,7 +302,7 @@ struct lookout_outcome lookout_run(struct lookout *lookout, struct exchange *exc
                                    const struct exchange_request *request,
                                    struct exchange_answer *ret_answer)
 {
-    const uint64_t began_ms = exchange_now_ms();
+    const uint64_t began_ms = clock_now_ms();
     struct vigil vigil = {.lookout = lookout,
                           .exchange = exchange,
                           .attempt = attempt,
@@ -319,7 +320,7 @@ struct lookout_outcome lookout_run(struct lookout *lookout, struct exchange *exc
         lookout->term = ret_answer->term;
         lookout->usual_ms /= 2;
         if (attempt->wait_ms == 0) {
-            const uint64_t took_ms = number_min(exchange_now_ms() - began_ms, CHECK_EVERY_MS_MAX);
+            const uint64_t took_ms = number_min(clock_now_ms() - began_ms, CHECK_EVERY_MS_MAX);
             lookout->usual_ms = number_max(lookout->usual_ms, took_ms);
         }
     }
@@ -351,7 +352,7 @@ size_t lookout_prefer(struct lookout *lookout, const struct exchange *exchange,
         lookout->home.due_ms = 0;
         return 0;
     }
-    const uint64_t now_ms = exchange_now_ms();
+    const uint64_t now_ms = clock_now_ms();
     if (now_ms < lookout->home.due_ms || lookout->home.check != NULL) {
         return cursor;
     }

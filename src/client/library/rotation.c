@@ -3,6 +3,7 @@
  * are checked for changes, so that the call can be retried. */
 #include "client/library/rotation.h"
 
+#include "base/clock.h"
 #include "client/library/call.h"
 
 #include <stdlib.h>
@@ -84,7 +85,7 @@ bool rotation_mends(struct tierkv_client *client, int status, uint64_t until_ms)
             return true;
         }
         if (!may_come || !rotation->is_patient || !rotation->has_worked ||
-            exchange_now_ms() + LOOK_EVERY_MS >= until_ms) {
+            clock_now_ms() + LOOK_EVERY_MS >= until_ms) {
             rotation->has_worked = false;
             break;
         }

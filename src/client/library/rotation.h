@@ -30,7 +30,7 @@ void rotation_begin(struct tierkv_client *client, struct rotation rotation);
 /* Reloads the token or password from its file. Returns true if it has changed. */
 bool rotation_refresh(struct tierkv_client *client);
 /* Returns true if a call with the result `status` should be retried, because its credentials failed
- * and new ones are now loaded. May wait for new ones until `until_ms`, by exchange_now_ms(). */
+ * and new ones are now loaded. May wait for new ones until `until_ms`, by clock_now_ms(). */
 bool rotation_mends(struct tierkv_client *client, int status, uint64_t until_ms);
 
 #endif

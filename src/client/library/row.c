@@ -85,6 +85,27 @@ bool row_says(const json_t *object, const char *name, const char *text)
     return strcmp(row_text(object, name), text) == 0;
 }
 
+json_t *row_find(const json_t *array, const char *name, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(array); i++) {
+        if (row_says(json_array_get(array, i), name, text)) {
+            return json_array_get(array, i);
+        }
+    }
+    return NULL;
+}
+
+bool row_list_has(const json_t *array, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(array); i++) {
+        const char *own = json_string_value(json_array_get(array, i));
+        if (own != NULL && strcmp(own, text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 uint64_t row_number(const json_t *object, const char *name)
 {
     const json_t *number = json_object_get(object, name);

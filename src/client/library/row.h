@@ -22,6 +22,10 @@ uint64_t row_number(const json_t *object, const char *name);
 const char *row_text(const json_t *object, const char *name);
 /* Whether row_text() equals `text`. */
 bool row_says(const json_t *object, const char *name, const char *text);
+/* Returns the first object of an array for which row_says() holds, or NULL. */
+json_t *row_find(const json_t *array, const char *name, const char *text);
+/* Whether an array has this string. */
+bool row_list_has(const json_t *array, const char *text);
 
 /* Parses a row. Call row_close() on it, even after a failure. Returns 0, TIERKV_PROTOCOL or
  * TIERKV_NO_MEMORY. */

@@ -15,6 +15,7 @@
  */
 #include "client/library/session.h"
 
+#include "base/clock.h"
 #include "base/number.h"
 #include "client/library/call.h"
 #include "client/library/id_token.h"
@@ -49,7 +50,7 @@ struct session {
     char token[TOKEN_BYTES];
     uint64_t serial; /* Counts the session tokens; 0 before the first one */
     uint64_t life_ms;
-    uint64_t renew_ms, end_ms;     /* By exchange_now_ms() */
+    uint64_t renew_ms, end_ms;     /* By clock_now_ms() */
     char id_token[ID_TOKEN_BYTES]; /* The last token that the file had */
     struct {
         uint64_t pause_ms, until_ms;
@@ -128,7 +129,7 @@ static int token_store(struct tierkv_client *client, const struct exchange_answe
         json_decref(root);
         return call_fail(client, TIERKV_PROTOCOL, "the answer names no session");
     }
-    const uint64_t now_ms = exchange_now_ms();
+    const uint64_t now_ms = clock_now_ms();
     pthread_mutex_lock(&session->mutex);
     if (!is_renewal || session->serial == client->session_serial) {
         snprintf(session->token, sizeof(session->token), "%s", token);
@@ -172,7 +173,7 @@ static int login_send(struct tierkv_client *client, const struct call *call, con
 /* Tries to renew the session, in a third of the time that `call` has left. */
 static void token_renew(struct tierkv_client *client, const struct call *call, uint64_t until_ms)
 {
-    const uint64_t now_ms = number_min(exchange_now_ms(), until_ms);
+    const uint64_t now_ms = number_min(clock_now_ms(), until_ms);
     struct exchange_answer answer;
     if (login_send(client, call, "{}", now_ms + (until_ms - now_ms) / 3, &answer) != 0) {
         return;
@@ -220,7 +221,7 @@ static int body_write(struct tierkv_client *client, char *ret_body, size_t size)
                  "cannot use the file of the ID token: %s", fault);
         return TIERKV_INVALID;
     }
-    if (exchange_now_ms() < session->refusal.until_ms) {
+    if (clock_now_ms() < session->refusal.until_ms) {
         client->status = 401;
         snprintf(client->code, sizeof(client->code), SESSION_TOKEN_CODE);
         return call_fail(client, TIERKV_REFUSED, session->refusal.text);
@@ -238,7 +239,7 @@ static void refusal_store(const struct tierkv_client *client, const char *body)
     if (strstr(body, session->id_token) != NULL) {
         const uint64_t pause_ms = number_max(2 * session->refusal.pause_ms, REFUSAL_PAUSE_MS_MIN);
         session->refusal.pause_ms = number_min(pause_ms, REFUSAL_PAUSE_MS_MAX);
-        session->refusal.until_ms = exchange_now_ms() + session->refusal.pause_ms;
+        session->refusal.until_ms = clock_now_ms() + session->refusal.pause_ms;
         memcpy(session->refusal.text, client->error_text, sizeof(session->refusal.text));
     }
     pthread_mutex_unlock(&session->mutex);
@@ -324,7 +325,7 @@ bool session_was_refused(const struct tierkv_client *client)
 static int token_prepare(struct tierkv_client *client, const struct call *call, uint64_t until_ms)
 {
     struct session *session = client->session;
-    const uint64_t now_ms = exchange_now_ms();
+    const uint64_t now_ms = clock_now_ms();
     pthread_mutex_lock(&session->mutex);
     const bool has_ended = now_ms >= session->end_ms;
     const bool is_due = now_ms >= session->renew_ms;

@@ -1,6 +1,7 @@
 /* Runs GET /readyz on a thread of its own. See side_check.h. */
 #include "client/library/side_check.h"
 
+#include "base/clock.h"
 #include "base/thread.h"
 
 #include <stdio.h>
@@ -65,7 +66,7 @@ void side_check_begin(struct side_check *check)
     }
     check->is_pending = true;
     check->has_ended = false;
-    check->result = (struct side_check_result){.began_ms = exchange_now_ms(),
+    check->result = (struct side_check_result){.began_ms = clock_now_ms(),
                                                .answer.failure = EXCHANGE_NO_MEMORY};
     if (thread_start(&check->thread, "tierkv check", request_run, check) != 0) {
         check->has_ended = true;

@@ -23,7 +23,7 @@ void side_check_begin(struct side_check *check);
 bool side_check_is_pending(const struct side_check *check);
 
 struct side_check_result {
-    uint64_t began_ms;             /* By exchange_now_ms() */
+    uint64_t began_ms;             /* By clock_now_ms() */
     struct exchange_answer answer; /* Without the body */
 };
 

@@ -5,6 +5,7 @@
  *
  * The asynchronous watch has its own thread and client.
  */
+#include "base/clock.h"
 #include "base/number.h"
 #include "base/thread.h"
 #include "client/library/call.h"
@@ -147,14 +148,14 @@ int tierkv_watch(struct tierkv_client *client, const struct tierkv_watch_options
         return TIERKV_INVALID;
     }
     while (watch.result == 0) {
-        const uint64_t began_ms = exchange_now_ms();
+        const uint64_t began_ms = clock_now_ms();
         int status = poll_run(&watch);
         answered = answered || status == 0;
         watch.was_cut = status != 0 && client->was_cut && !watch.was_cut;
         if (status != 0 && !((answered || watch.was_cut) && is_transient(status))) {
             return status;
         }
-        const uint64_t took_ms = exchange_now_ms() - began_ms;
+        const uint64_t took_ms = clock_now_ms() - began_ms;
         if (status != 0 && took_ms < RETRY_MS) {
             call_wait_tell(client);
             call_sleep(client, RETRY_MS - took_ms);

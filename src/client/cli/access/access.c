@@ -7,7 +7,6 @@
 #include "client/library/call.h"
 #include "document/json/exact.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -41,6 +40,30 @@ bool access_list_split(json_t *array, const char *text)
     }
 }
 
+int access_names_set(const struct cli *cli, const char *option, bool allows_none,
+                     const char *member, json_t *body)
+{
+    if (cli_item(cli, option) == NULL) {
+        return CLI_OK;
+    }
+    json_t *names = json_array();
+    if (json_object_set_new(body, member, names) != 0) {
+        return cli_no_memory();
+    }
+    for (size_t i = 0; i < cli->n_items; i++) {
+        const struct cli_item *item = &cli->items[i];
+        if (strcmp(item->option, option) == 0 && !(allows_none && *item->text == '\0') &&
+            !access_list_split(names, item->text)) {
+            fprintf(
+                stderr,
+                "tierkv: --%s must be names with commas between them, not %s; see tierkv --help\n",
+                option, item->text);
+            return CLI_USAGE;
+        }
+    }
+    return CLI_OK;
+}
+
 /* ---- Strings and claims ---- */
 
 int access_text_set(json_t *body, const char *member, const char *text)
@@ -50,6 +73,20 @@ int access_text_set(json_t *body, const char *member, const char *text)
         return CLI_USAGE;
     }
     return CLI_OK;
+}
+
+int access_secret_set(const struct cli *cli, const char *option, const char *member, json_t *body)
+{
+    if (cli_item(cli, option) == NULL) {
+        return CLI_OK;
+    }
+    char *secret = NULL;
+    int code = secret_read("-", &secret);
+    if (code == CLI_OK) {
+        code = access_text_set(body, member, secret);
+    }
+    secret_free(secret);
+    return code;
 }
 
 void access_claims_print(const json_t *trust)
@@ -80,23 +117,20 @@ void access_claims_print(const json_t *trust)
 static char *target_make(const struct access_request *request)
 {
     const char *const parts[] = {request->kind, request->name, request->part, request->item, NULL};
-    char *target = NULL;
-    size_t n = 0;
-    FILE *out = open_memstream(&target, &n);
-    if (out == NULL) {
+    const char *query = request->query != NULL ? request->query : "";
+    size_t size = strlen(query) + 1;
+
+    for (const char *const *part = parts; *part != NULL; part++) {
+        size += 1 + 3 * strlen(*part);
+    }
+    char *target = malloc(size), *end = target;
+    if (target == NULL) {
         return NULL;
     }
     for (const char *const *part = parts; *part != NULL; part++) {
-        fputc('/', out);
-        for (const unsigned char *at = (const unsigned char *)*part; *at != '\0'; at++) {
-            fprintf(out, isalnum(*at) ? "%c" : "%%%02X", *at);
-        }
+        end = endpoint_escape(stpcpy(end, "/"), *part, strlen(*part), "");
     }
-    fputs(request->query != NULL ? request->query : "", out);
-    if (fclose(out) != 0) {
-        free(target);
-        return NULL;
-    }
+    stpcpy(end, query);
     return target;
 }
 
@@ -215,6 +249,17 @@ static void warnings_tell(const json_t *answer)
 
 int access_change(struct cli *cli, struct access_request request)
 {
+    if (request.fill != NULL) {
+        request.body = json_object();
+        if (request.body == NULL) {
+            return cli_no_memory();
+        }
+        const int filled = request.fill(cli, request.name, request.body);
+        if (filled != CLI_OK) {
+            json_decref(request.body);
+            return filled;
+        }
+    }
     json_t *answer = NULL;
     int code = access_ask(cli, request, &answer);
     if (code == CLI_OK) {

@@ -17,6 +17,8 @@ struct access_request {
     const char *query;  /* Query string with its "?", only for dry runs; otherwise NULL */
     const char *header; /* One more HTTP header line, or NULL */
     json_t *body;       /* JSON body, or NULL. Sending the request releases it */
+    /* For access_change(), in place of `body`: fills an empty object, which is then sent. */
+    int (*fill)(struct cli *cli, const char *name, json_t *body);
     /* The request is not idempotent, so it is not retried if it may have been executed. */
     bool fragile;
 };
@@ -45,6 +47,12 @@ bool access_list_split(json_t *array, const char *text);
 
 /* Sets a string member of a request body. Fails if `text` is not UTF-8. */
 int access_text_set(json_t *body, const char *member, const char *text);
+/* If the flag `option` is given, reads a secret from standard input, and sets it as a string member. */
+int access_secret_set(const struct cli *cli, const char *option, const char *member, json_t *body);
+/* If `option` is given, sets `member` to the array of all its comma-separated names. With
+ * `allows_none`, an empty argument adds no name. */
+int access_names_set(const struct cli *cli, const char *option, bool allows_none,
+                     const char *member, json_t *body);
 /* Prints the claims of a trust as the options that name them, and ends the line. */
 void access_claims_print(const json_t *trust);
 

@@ -5,7 +5,6 @@
 #include "client/cli/input_file.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
-#include "client/cli/secret.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -123,21 +122,7 @@ static int texts_set(const struct cli *cli, json_t *body)
 
 static int scopes_set(const struct cli *cli, json_t *body)
 {
-    if (cli_item(cli, "scope") == NULL) {
-        return CLI_OK;
-    }
-    json_t *scopes = json_array();
-    if (json_object_set_new(body, "scopes", scopes) != 0) {
-        return cli_no_memory();
-    }
-    for (size_t i = 0; i < cli->n_items; i++) {
-        const struct cli_item *item = &cli->items[i];
-        if (strcmp(item->option, "scope") == 0 && !access_list_split(scopes, item->text)) {
-            return cli_usage_error("--scope must be names with commas between them, not ",
-                                   item->text);
-        }
-    }
-    return CLI_OK;
+    return access_names_set(cli, "scope", false, "scopes", body);
 }
 
 static int audit_claims_set(const struct cli *cli, json_t *body)
@@ -239,16 +224,7 @@ static int keys_set(const struct cli *cli, json_t *body)
 
 static int secret_set(const struct cli *cli, json_t *body)
 {
-    if (cli_item(cli, "client-secret-stdin") == NULL) {
-        return CLI_OK;
-    }
-    char *secret = NULL;
-    int code = secret_read("-", &secret);
-    if (code == CLI_OK) {
-        code = access_text_set(body, "client_secret", secret);
-    }
-    secret_free(secret);
-    return code;
+    return access_secret_set(cli, "client-secret-stdin", "client_secret", body);
 }
 
 /* Sets each member that --unset names to null. */
@@ -304,13 +280,7 @@ static int stored_merge(struct cli *cli, const char *name, json_t *body)
     if (code != CLI_OK) {
         return code;
     }
-    const json_t *issuers = json_object_get(answer, "issuers");
-    size_t i = 0;
-    while (i < json_array_size(issuers) &&
-           strcmp(row_text(json_array_get(issuers, i), "name"), name) != 0) {
-        i++;
-    }
-    code = unnamed_keep(json_array_get(issuers, i), body);
+    code = unnamed_keep(row_find(json_object_get(answer, "issuers"), "name", name), body);
     json_decref(answer);
     return code;
 }
@@ -343,18 +313,9 @@ static int body_fill(struct cli *cli, const char *name, json_t *body)
 
 static int issuer_set(struct cli *cli, char **arguments)
 {
-    json_t *body = json_object();
-    if (body == NULL) {
-        return cli_no_memory();
-    }
-    const int code = body_fill(cli, arguments[0], body);
-    if (code != CLI_OK) {
-        json_decref(body);
-        return code;
-    }
     return access_change(
         cli, (struct access_request){
-                 .method = "PUT", .kind = "issuers", .name = arguments[0], .body = body});
+                 .method = "PUT", .kind = "issuers", .name = arguments[0], .fill = body_fill});
 }
 
 static int issuer_remove(struct cli *cli, char **arguments)

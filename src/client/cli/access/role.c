@@ -95,28 +95,25 @@ static int role_show(struct cli *cli, char **arguments)
 
 /* ---- Building request bodies ---- */
 
-static bool is_among(const char *word, const char *const *words)
+static bool is_among(const json_t *right, const char *words)
 {
-    while (*words != NULL && strcmp(*words, word) != 0) {
-        words++;
-    }
-    return *words != NULL;
+    return strchr(json_string_value(right), ' ') == NULL &&
+           cli_words_have(words, json_string_value(right));
 }
 
 /* Splits the comma-separated rights in `text` into rights on the cluster and rights on ranges.
  * `text` may be NULL. Returns an exit code. */
 static int rights_sort(const char *text, json_t *on_cluster, json_t *on_ranges)
 {
-    static const char *const of_cluster[] = {"monitor", "join", "admin", NULL};
-    static const char *const of_ranges[] = {"read", "write", "watch", "lock", "schema", NULL};
+
     json_t *all = json_array();
     bool good = text == NULL || access_list_split(all, text);
     for (size_t i = 0; i < json_array_size(all) && good; i++) {
         json_t *right = json_array_get(all, i);
         json_t *list = NULL;
-        if (is_among(json_string_value(right), of_cluster)) {
+        if (is_among(right, "monitor join admin")) {
             list = on_cluster;
-        } else if (is_among(json_string_value(right), of_ranges)) {
+        } else if (is_among(right, "read write watch lock schema")) {
             list = on_ranges;
         }
         good = json_array_append(list, right) == 0;
@@ -157,22 +154,30 @@ static int rights_check(bool revokes, const json_t *on_ranges, const json_t *bod
 {
     const bool has_rights = json_array_size(on_ranges) > 0;
     const bool has_ranges = json_array_size(json_object_get(body, "grants")) > 0;
-    const char *fault = NULL;
+
     if (revokes && has_rights) {
-        fault = "revoke takes all rights on a range: name only the range. To keep some, grant "
-                "these again";
-    } else if (revokes && !has_ranges && json_array_size(json_object_get(body, "allow")) == 0) {
-        fault = "revoke needs rights on the cluster, or a range such as --prefix app/";
-    } else if (!revokes && has_rights && !has_ranges) {
-        fault = "read, write, watch and lock need a range, such as --prefix app/ or --exact KEY; "
-                "schema needs --prefix; --prefix '' is all keys";
-    } else if (!revokes && has_ranges && !has_rights) {
-        fault = "a range needs some of the rights read, write, watch, lock and schema";
+        fputs("tierkv: revoke takes all rights on a range: name only the range. To keep some, "
+              "grant these again\n",
+              stderr);
+        return CLI_USAGE;
     }
-    if (fault != NULL) {
-        fprintf(stderr, "tierkv: %s\n", fault);
+    if (revokes && !has_ranges && json_array_size(json_object_get(body, "allow")) == 0) {
+        fputs("tierkv: revoke needs rights on the cluster, or a range such as --prefix app/\n",
+              stderr);
+        return CLI_USAGE;
     }
-    return fault == NULL ? CLI_OK : CLI_USAGE;
+    if (!revokes && has_rights && !has_ranges) {
+        fputs("tierkv: read, write, watch and lock need a range, such as --prefix app/ or --exact "
+              "KEY; schema needs --prefix; --prefix '' is all keys\n",
+              stderr);
+        return CLI_USAGE;
+    }
+    if (!revokes && has_ranges && !has_rights) {
+        fputs("tierkv: a range needs some of the rights read, write, watch, lock and schema\n",
+              stderr);
+        return CLI_USAGE;
+    }
+    return CLI_OK;
 }
 
 static int prefixes_check(const struct cli *cli)
@@ -236,7 +241,7 @@ static int claim_add(json_t *claims, const char *text)
 }
 
 /* Fills the request body from --issuer and --claim. Returns an exit code. */
-static int trust_fill(const struct cli *cli, json_t *body)
+static int trust_fill(struct cli *cli, const char *, json_t *body)
 {
     const char *issuer = cli_item(cli, "issuer");
     if (issuer == NULL) {
@@ -308,15 +313,7 @@ static int trust_send(struct cli *cli, const char *role, struct access_request r
     request.method = "POST";
     request.kind = "roles";
     request.name = role;
-    request.body = json_object();
-    if (request.body == NULL) {
-        return cli_no_memory();
-    }
-    const int code = trust_fill(cli, request.body);
-    if (code != CLI_OK) {
-        json_decref(request.body);
-        return code;
-    }
+    request.fill = trust_fill;
     return access_change(cli, request);
 }
 

@@ -188,41 +188,16 @@ static int password_set(const struct cli *cli, const char *name, bool asks, json
         }
         return CLI_OK;
     }
-    if (!from_input && !asks) {
-        return CLI_OK;
+    if (from_input || !asks) {
+        return access_secret_set(cli, "password-stdin", "password", body);
     }
     char *password = NULL;
-    int code;
-    if (from_input) {
-        code = secret_read("-", &password);
-    } else {
-        code = password_ask(name, &password);
-    }
+    int code = password_ask(name, &password);
     if (code == CLI_OK) {
         code = access_text_set(body, "password", password);
     }
     secret_free(password);
     return code;
-}
-
-static int roles_set(const struct cli *cli, json_t *body)
-{
-    if (cli_item(cli, "role") == NULL) {
-        return CLI_OK;
-    }
-    json_t *roles = json_array();
-    if (json_object_set_new(body, "roles", roles) != 0) {
-        return cli_no_memory();
-    }
-    for (size_t i = 0; i < cli->n_items; i++) {
-        const struct cli_item *item = &cli->items[i];
-        if (strcmp(item->option, "role") == 0 && *item->text != '\0' &&
-            !access_list_split(roles, item->text)) {
-            return cli_usage_error("--role must be names with commas between them, not ",
-                                   item->text);
-        }
-    }
-    return CLI_OK;
 }
 
 /* ---- Actions that change a user ---- */
@@ -234,7 +209,7 @@ static int user_put(struct cli *cli, const char *name, bool asks, struct access_
     if (request.body == NULL) {
         return cli_no_memory();
     }
-    int code = roles_set(cli, request.body);
+    int code = access_names_set(cli, "role", true, "roles", request.body);
     if (code == CLI_OK) {
         code = password_set(cli, name, asks, request.body);
     }
@@ -325,7 +300,7 @@ static int token_remove(struct cli *cli, char **arguments)
 
 /* Fills the request body for a new token from --ttl, --label and --secret-stdin. Returns an exit
  * code. */
-static int token_body_fill(const struct cli *cli, json_t *body)
+static int token_body_fill(struct cli *cli, const char *, json_t *body)
 {
     if (cli->ttl_ms != 0 &&
         json_object_set_new(body, "ttl_ms", json_integer((json_int_t)cli->ttl_ms)) != 0) {
@@ -338,34 +313,17 @@ static int token_body_fill(const struct cli *cli, json_t *body)
             return code;
         }
     }
-    if (cli_item(cli, "secret-stdin") == NULL) {
-        return CLI_OK;
-    }
-    char *secret = NULL;
-    int code = secret_read("-", &secret);
-    if (code == CLI_OK) {
-        code = access_text_set(body, "secret", secret);
-    }
-    secret_free(secret);
-    return code;
+    return access_secret_set(cli, "secret-stdin", "secret", body);
 }
 
 static int token_add(struct cli *cli, char **arguments)
 {
-    json_t *body = json_object();
-    if (body == NULL) {
-        return cli_no_memory();
-    }
-    const int code = token_body_fill(cli, body);
-    if (code != CLI_OK) {
-        json_decref(body);
-        return code;
-    }
+
     return access_change(cli, (struct access_request){.method = "POST",
                                                       .kind = "users",
                                                       .name = arguments[0],
                                                       .part = "tokens",
-                                                      .body = body,
+                                                      .fill = token_body_fill,
                                                       .fragile = true});
 }
 

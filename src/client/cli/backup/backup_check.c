@@ -69,14 +69,14 @@ static int state_read(void *context, void *bytes, size_t n)
  * `own`. */
 static const char *temporary_folder(const char *path, char own[PATH_MAX])
 {
-    const char *given = getenv("TMPDIR");
+
     snprintf(own, PATH_MAX, "%s", path);
     const char *const folders[] = {"/var/tmp", dirname(own), "/tmp"};
     size_t i = 0;
     while (i < 2 && access(folders[i], W_OK) != 0) {
         i++;
     }
-    return given != NULL && *given != '\0' ? given : folders[i];
+    return cli_variable("TMPDIR", folders[i]);
 }
 
 static bool fail(const struct check *check, const char *text, const char *reason)

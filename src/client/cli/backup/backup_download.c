@@ -470,16 +470,11 @@ static const char *loss_cause(const struct download *download)
                : "the server no longer has the snapshot of the interrupted backup";
 }
 
-/* Call download_close() even after a failure. Returns an exit code. */
+/* The caller frees the `buffer`, even after a failure. Returns an exit code. */
 static int download_open(const struct backup_order *order, struct download *ret_download)
 {
     *ret_download = (struct download){.order = *order, .buffer = malloc(BUFFER_BYTES)};
     return ret_download->buffer != NULL ? history_plan(ret_download) : cli_no_memory();
-}
-
-static void download_close(struct download *download)
-{
-    free(download->buffer);
 }
 
 static int stream_fill(struct download *download)
@@ -513,7 +508,7 @@ int backup_download_to_stream(const struct backup_order *order)
     if (code == CLI_OK) {
         code = stream_fill(&download);
     }
-    download_close(&download);
+    free(download.buffer);
     return code;
 }
 
@@ -547,6 +542,6 @@ int backup_download_to_file(const struct backup_order *order, struct backup_resu
     if (code == CLI_OK) {
         *ret_result = (struct backup_result){.head = download.head, .bytes = download.bytes};
     }
-    download_close(&download);
+    free(download.buffer);
     return code;
 }

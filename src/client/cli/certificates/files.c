@@ -5,6 +5,7 @@
 #include "base/file.h"
 #include "client/cli/cli.h"
 #include "client/cli/input_file.h"
+#include "client/cli/rows.h"
 
 #include <errno.h>
 #include <openssl/pem.h>
@@ -15,12 +16,6 @@
 
 #define DRAFT_SUFFIX ".XXXXXX"
 
-static int file_fail(const char *path, const char *reason)
-{
-    fprintf(stderr, "tierkv: %s: %s\n", path, reason);
-    return CLI_FAILED;
-}
-
 int certificates_pair_paths_make(const char *folder, const char *name,
                                  struct certificates_pair_paths *ret_paths)
 {
@@ -28,7 +23,7 @@ int certificates_pair_paths_make(const char *folder, const char *name,
     ret_paths->folder = *folder != '\0' ? folder : ".";
     if (snprintf(ret_paths->certificate, PATH_MAX, "%s%s%s.pem", folder, slash, name) >= PATH_MAX ||
         snprintf(ret_paths->key, PATH_MAX, "%s%s%s.key", folder, slash, name) >= PATH_MAX) {
-        return file_fail(folder, strerror(ENAMETOOLONG));
+        return cli_file_fail(folder, "%s", strerror(ENAMETOOLONG));
     }
     return CLI_OK;
 }
@@ -76,7 +71,7 @@ int certificates_pair_read(const struct certificates_pair_paths *paths, bool wit
     ret_pair->certificate = PEM_read_bio_X509(content, NULL, NULL, NULL);
     BIO_free(content);
     if (ret_pair->certificate == NULL) {
-        return file_fail(paths->certificate, "this is no certificate in the format PEM");
+        return cli_file_fail(paths->certificate, "this is no certificate in the format PEM");
     }
     if (!with_key) {
         return CLI_OK;
@@ -88,10 +83,10 @@ int certificates_pair_read(const struct certificates_pair_paths *paths, bool wit
     ret_pair->key = PEM_read_bio_PrivateKey(content, NULL, NULL, NULL);
     BIO_free(content);
     if (ret_pair->key == NULL) {
-        return file_fail(paths->key, "this is no key in the format PEM");
+        return cli_file_fail(paths->key, "this is no key in the format PEM");
     }
     if (X509_check_private_key(ret_pair->certificate, ret_pair->key) != 1) {
-        return file_fail(paths->key, "this is not the key of the certificate beside it");
+        return cli_file_fail(paths->key, "this is not the key of the certificate beside it");
     }
     return CLI_OK;
 }
@@ -135,13 +130,13 @@ static int draft_write(struct draft *draft, const struct issue_key_pair *pair)
     const int fd = mkostemp(draft->temporary, O_CLOEXEC);
     if (fd < 0) {
         draft->temporary[0] = '\0';
-        return file_fail(draft->path, strerror(errno));
+        return cli_report_errno(draft->path);
     }
     BIO *out = BIO_new_fd(fd, BIO_NOCLOSE);
     int code = CLI_OK;
     if (out == NULL || !content_write(fd, out, draft, pair) || !access_set(fd, draft) ||
         file_sync(fd) != 0) {
-        code = file_fail(draft->path, strerror(errno));
+        code = cli_report_errno(draft->path);
     }
     BIO_free(out);
     close(fd);
@@ -158,7 +153,7 @@ static int draft_publish(const struct draft *draft, bool replaces)
         result = link(draft->temporary, draft->path);
     }
     if (result != 0) {
-        return file_fail(draft->path, strerror(errno));
+        return cli_report_errno(draft->path);
     }
     return CLI_OK;
 }
@@ -169,7 +164,7 @@ static int drafts_commit(const struct certificates_pair_paths *paths, struct dra
                          size_t n, const struct issue_key_pair *pair, bool replaces)
 {
     if (file_folder_make(AT_FDCWD, paths->folder, 0755) != 0 && errno != EEXIST) {
-        return file_fail(paths->folder, strerror(errno));
+        return cli_report_errno(paths->folder);
     }
     int code = CLI_OK;
     for (size_t i = 0; i < n && code == CLI_OK; i++) {
@@ -187,7 +182,7 @@ static int drafts_commit(const struct certificates_pair_paths *paths, struct dra
         return code;
     }
     if (file_path_sync(paths->folder) != 0) {
-        return file_fail(paths->folder, strerror(errno));
+        return cli_report_errno(paths->folder);
     }
     return CLI_OK;
 }

@@ -2,6 +2,7 @@
  * fails, the command reports it and continues with the other nodes. */
 #include "client/cli/cluster/survey.h"
 
+#include "base/clock.h"
 #include "base/number.h"
 #include "client/cli/options.h"
 #include "client/library/call.h"
@@ -57,7 +58,7 @@ static void failure_add(struct tour *tour, const char *name, int error, const ch
  * short and names the member, so this works through any proxy. */
 static int start_and_poll(struct tierkv_client *client, const char *name, json_t **ret_answer)
 {
-    const uint64_t began_ms = exchange_now_ms();
+    const uint64_t began_ms = clock_now_ms();
     char target[SURVEY_NAME_BYTES + 64];
     const struct call call = {.method = "POST",
                               .target = target,
@@ -70,8 +71,7 @@ static int start_and_poll(struct tierkv_client *client, const char *name, json_t
     snprintf(target, sizeof(target), "/defragment?node=%s&ticket=%" PRIu64, name,
              row_number(first, "ticket"));
     while (error == 0 && json_object_get(last, "after") == NULL) {
-        call_sleep(client,
-                   number_min(LOOK_MS_MIN + (exchange_now_ms() - began_ms) / 10, LOOK_MS_MAX));
+        call_sleep(client, number_min(LOOK_MS_MIN + (clock_now_ms() - began_ms) / 10, LOOK_MS_MAX));
         json_decref(last);
         last = NULL;
         error = call_write(client, &call, &last);
@@ -79,7 +79,7 @@ static int start_and_poll(struct tierkv_client *client, const char *name, json_t
     if (error == 0) {
         *ret_answer = json_pack(
             "{s:s,s:O,s:O,s:I}", "id", name, "before", json_object_get(first, "before"), "after",
-            json_object_get(last, "after"), "took_ms", (json_int_t)(exchange_now_ms() - began_ms));
+            json_object_get(last, "after"), "took_ms", (json_int_t)(clock_now_ms() - began_ms));
     }
     json_decref(first);
     json_decref(last);

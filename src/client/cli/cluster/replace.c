@@ -89,7 +89,7 @@ static void relay_begin(struct replacement *job, const char *gateway)
 static const json_t *leader_ask(struct replacement *job)
 {
     struct survey_node *leader = &job->leader;
-    const json_t *found = NULL;
+
     survey_node_ask(job->cli, leader);
     *leader->member = '\0';
     for (size_t i = 0; i < json_array_size(leader->members); i++) {
@@ -97,9 +97,8 @@ static const json_t *leader_ask(struct replacement *job)
         if (json_is_true(json_object_get(row, "leader"))) {
             snprintf(leader->member, sizeof(leader->member), "%s", row_text(row, "id"));
         }
-        found = row_says(row, "id", job->node.name) ? row : found;
     }
-    return found;
+    return row_find(leader->members, "id", job->node.name);
 }
 
 static bool is_within(const json_t *row, const char *age, uint64_t ms)

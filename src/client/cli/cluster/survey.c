@@ -15,6 +15,7 @@
  */
 #include "client/cli/cluster/survey.h"
 
+#include "base/clock.h"
 #include "base/number.h"
 #include "base/thread.h"
 #include "client/cli/identity.h"
@@ -35,7 +36,7 @@
 static char *page_get(struct tierkv_client *client, const char *target, uint64_t until_ms,
                       long *ret_status)
 {
-    const uint64_t now_ms = exchange_now_ms(), left_ms = until_ms > now_ms ? until_ms - now_ms : 1;
+    const uint64_t now_ms = clock_now_ms(), left_ms = until_ms > now_ms ? until_ms - now_ms : 1;
     const struct exchange_request request = {.method = "GET",
                                              .endpoint = client->endpoints.texts[0],
                                              .target = target,
@@ -46,7 +47,7 @@ static char *page_get(struct tierkv_client *client, const char *target, uint64_t
     do {
         exchange_run(client->exchange, &request, &answer);
     } while ((answer.failure == EXCHANGE_FOREIGN || answer.failure == EXCHANGE_BROKEN) &&
-             ++n < PAGE_TRIES_MAX && exchange_now_ms() < until_ms);
+             ++n < PAGE_TRIES_MAX && clock_now_ms() < until_ms);
     *ret_status = answer.failure == EXCHANGE_ANSWERED ? answer.status : 0;
     return answer.body;
 }
@@ -83,7 +84,7 @@ static void readiness_get(struct tierkv_client *client, struct survey_node *node
 /* Fetches a node's status, readiness, member list and metrics. Returns 0 or a TIERKV_ code. */
 static int pages_get(struct tierkv_client *client, struct survey_node *node)
 {
-    const uint64_t until_ms = exchange_now_ms() + client->timeout_ms;
+    const uint64_t until_ms = clock_now_ms() + client->timeout_ms;
     const bool is_relayed = *node->member != '\0';
     char target[SURVEY_NAME_BYTES + 32];
     snprintf(target, sizeof(target), "/status?metrics%s%s", is_relayed ? "&node=" : "",
@@ -96,7 +97,7 @@ static int pages_get(struct tierkv_client *client, struct survey_node *node)
     }
     /* Allow some time for /readyz even after the deadline. If the node is rebuilding its state, the
      * retries of the /status request have used up the whole timeout. */
-    const uint64_t least_ms = exchange_now_ms() + client->timeout_ms / 4;
+    const uint64_t least_ms = clock_now_ms() + client->timeout_ms / 4;
     readiness_get(client, node, error != 0 && least_ms > until_ms ? least_ms : until_ms);
     if (error == TIERKV_NOT_FOUND ||
         (error == 0 && *row_text(node->status, "incarnation") == '\0')) {
@@ -156,11 +157,11 @@ static bool may_be_misrouted(const struct cli *cli, const struct survey_node *no
 
 void survey_node_ask(const struct cli *cli, struct survey_node *node)
 {
-    const uint64_t until_ms = exchange_now_ms() + cli->timeout_ms / 4;
+    const uint64_t until_ms = clock_now_ms() + cli->timeout_ms / 4;
     int n = 0;
     do {
         node_try(cli, node);
-    } while (may_be_misrouted(cli, node) && ++n < NODE_TRIES_MAX && exchange_now_ms() < until_ms);
+    } while (may_be_misrouted(cli, node) && ++n < NODE_TRIES_MAX && clock_now_ms() < until_ms);
 }
 
 void survey_node_close(struct survey_node *node)

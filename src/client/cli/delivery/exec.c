@@ -23,16 +23,6 @@ struct exec {
     int file; /* A memfd with the new variables, for --check; or -1 */
 };
 
-static bool are_equal(const struct settings *a, const struct settings *b)
-{
-    bool is_equal = a->n == b->n;
-    for (size_t i = 0; is_equal && i < a->n; i++) {
-        is_equal = strcmp(a->list[i].name, b->list[i].name) == 0 &&
-                   strcmp(a->list[i].value, b->list[i].value) == 0;
-    }
-    return is_equal;
-}
-
 static size_t list_bytes(char *const *list)
 {
     size_t bytes = 0;
@@ -83,7 +73,7 @@ static bool exec_is_same(struct delivery_output *output, const struct snapshot *
     struct settings first = {0}, second = {0};
     const bool is_same = variables_make(output->cli, a, &first) == CLI_OK &&
                          variables_make(output->cli, b, &second) == CLI_OK &&
-                         are_equal(&first, &second);
+                         snapshot_settings_equal(&first, &second);
     settings_free(&first);
     settings_free(&second);
     return is_same;
@@ -97,7 +87,7 @@ static int exec_prepare(struct delivery_output *output, const struct snapshot *s
     if (code == CLI_OK) {
         code = size_check(exec);
     }
-    *ret_differs = !output->has_state || !are_equal(&exec->present, &exec->next);
+    *ret_differs = !output->has_state || !snapshot_settings_equal(&exec->present, &exec->next);
     if (code != CLI_OK || !*ret_differs || cli_delivery_options.check_command == NULL) {
         return code;
     }

@@ -4,6 +4,7 @@
 #include "client/cli/delivery/mirror.h"
 
 #include "base/file.h"
+#include "client/cli/cli.h"
 #include "client/cli/delivery/disk.h"
 
 #include <dirent.h>
@@ -16,12 +17,6 @@
 #include <unistd.h>
 
 #define STEM_BYTES 64
-
-static const char *temporary_folder(void)
-{
-    const char *folder = getenv("TMPDIR");
-    return folder != NULL && *folder != '\0' ? folder : "/tmp";
-}
 
 static bool path_join(const char *folder, const char *name, char ret_path[PATH_MAX])
 {
@@ -83,7 +78,8 @@ bool mirror_make(const char *target, char ret_candidate[PATH_MAX])
     if (!target_locate(target, folder, stem)) {
         return false;
     }
-    const int root_len = snprintf(copy, sizeof(copy), "%s/%sXXXXXX", temporary_folder(), stem);
+    const int root_len =
+        snprintf(copy, sizeof(copy), "%s/%sXXXXXX", cli_variable("TMPDIR", "/tmp"), stem);
     errno = ENAMETOOLONG;
     if (root_len >= PATH_MAX || mkdtemp(copy) == NULL) {
         return false;
@@ -127,15 +123,15 @@ void mirrors_remove(const char *target)
     if (!target_locate(target, path, stem)) {
         return;
     }
-    DIR *entries = opendir(temporary_folder());
+    DIR *entries = opendir(cli_variable("TMPDIR", "/tmp"));
     if (entries == NULL) {
         return;
     }
     for (const struct dirent *entry; (entry = readdir(entries)) != NULL;) {
         struct stat status;
         if (strncmp(entry->d_name, stem, strlen(stem)) == 0 &&
-            path_join(temporary_folder(), entry->d_name, path) && lstat(path, &status) == 0 &&
-            S_ISDIR(status.st_mode) && status.st_uid == geteuid()) {
+            path_join(cli_variable("TMPDIR", "/tmp"), entry->d_name, path) &&
+            lstat(path, &status) == 0 && S_ISDIR(status.st_mode) && status.st_uid == geteuid()) {
             tree_remove(path);
         }
     }

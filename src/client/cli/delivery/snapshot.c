@@ -7,7 +7,9 @@
  */
 #include "client/cli/delivery/snapshot.h"
 
+#include "base/clock.h"
 #include "base/file.h"
+#include "base/key.h"
 #include "client/cli/delivery/disk.h"
 #include "client/cli/overlays/shape.h"
 #include "client/cli/own_rights.h"
@@ -33,6 +35,18 @@ bool snapshot_position_is_before(struct snapshot_position a, struct snapshot_pos
 {
     return a.revision < b.revision &&
            (a.cluster_id == b.cluster_id || a.cluster_id == 0 || b.cluster_id == 0);
+}
+
+bool snapshot_settings_equal(const struct settings *a, const struct settings *b)
+{
+    bool is_equal = a->n == b->n;
+
+    for (size_t i = 0; is_equal && i < a->n; i++) {
+        is_equal = strcmp(a->list[i].name, b->list[i].name) == 0 &&
+                   key_compare(a->list[i].value, a->list[i].value_len, b->list[i].value,
+                               b->list[i].value_len) == 0;
+    }
+    return is_equal;
 }
 
 void snapshot_free(struct snapshot *snapshot)
@@ -216,7 +230,7 @@ static int snapshot_try(struct cli *cli, const struct snapshot_prefixes *prefixe
 int snapshot_read(struct cli *cli, const struct snapshot_prefixes *prefixes,
                   snapshot_prelude prelude, void *context, struct snapshot *snapshot)
 {
-    const uint64_t until_ms = exchange_now_ms() + cli->timeout_ms;
+    const uint64_t until_ms = clock_now_ms() + cli->timeout_ms;
     for (;;) {
         uint64_t least = 0;
         snapshot->unreadable = NULL;
@@ -231,7 +245,7 @@ int snapshot_read(struct cli *cli, const struct snapshot_prefixes *prefixes,
          * list, and at boot the nodes may not be listening yet. */
         const bool may_pass =
             status == TIERKV_GONE || (status == TIERKV_UNREACHABLE && !cli->client->met);
-        if (!may_pass || exchange_now_ms() + START_PAUSE_MS >= until_ms) {
+        if (!may_pass || clock_now_ms() + START_PAUSE_MS >= until_ms) {
             return status == TIERKV_GONE ? TIERKV_UNAVAILABLE : status;
         }
         snapshot_free(snapshot);

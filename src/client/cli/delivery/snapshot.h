@@ -61,5 +61,7 @@ bool snapshot_load(const char *path, const struct snapshot_prefixes *prefixes,
 int snapshot_save(const char *path, const struct snapshot_prefixes *prefixes,
                   const struct snapshot *snapshot);
 void snapshot_free(struct snapshot *snapshot);
+/* Whether two sorted lists have the same names and values. */
+bool snapshot_settings_equal(const struct settings *a, const struct settings *b);
 
 #endif

@@ -251,13 +251,7 @@ static int secrecy_check(const struct sync *sync, int tree, const struct snapsho
 static bool sync_is_same(struct delivery_output *, const struct snapshot *a,
                          const struct snapshot *b)
 {
-    bool is_same = a->layers[0].n == b->layers[0].n;
-    for (size_t i = 0; is_same && i < a->layers[0].n; i++) {
-        const struct setting *first = &a->layers[0].list[i], *second = &b->layers[0].list[i];
-        is_same = strcmp(first->name, second->name) == 0 && first->value_len == second->value_len &&
-                  memcmp(first->value, second->value, first->value_len) == 0;
-    }
-    return is_same;
+    return snapshot_settings_equal(&a->layers[0], &b->layers[0]);
 }
 
 static int sync_prepare(struct delivery_output *output, const struct snapshot *snapshot,

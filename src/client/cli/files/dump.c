@@ -11,6 +11,7 @@
 
 #include "base/key.h"
 #include "base/number.h"
+#include "base/progress.h"
 #include "base/utf8.h"
 #include "client/cli/files/pace.h"
 #include "client/cli/input_file.h"
@@ -398,7 +399,7 @@ int dump_scan(struct dump *dump, const char *path, struct spool *file)
     if (code == CLI_OK) {
         code = root_scan(&scan);
     }
-    pace_end();
+    progress_clear();
     const bool has_left_window =
         scan.reader.end < file->n &&
         scan.reader.offset + spool_available(&scan.reader) == scan.reader.end;

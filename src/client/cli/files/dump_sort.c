@@ -9,6 +9,7 @@
 #include "base/array.h"
 #include "base/key.h"
 #include "base/number.h"
+#include "base/progress.h"
 #include "client/cli/cli.h"
 #include "client/cli/files/pace.h"
 
@@ -211,7 +212,7 @@ int dump_sort(struct dump *dump)
     if (code == CLI_OK) {
         code = runs_merge(&sort, &sorted);
     }
-    pace_end();
+    progress_clear();
     for (size_t i = 0; i < sort.n_runs; i++) {
         free(sort.runs[i].reader.buffer.bytes);
     }

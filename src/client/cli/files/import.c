@@ -386,7 +386,7 @@ static int all_schedule(struct changes *changes, struct schedule *schedule)
             break;
         }
     }
-    pace_end();
+    progress_clear();
     rows_close(&rows);
     return input_cursor_close(&cursor, code);
 }

@@ -9,6 +9,7 @@
 
 #include "base/key.h"
 #include "base/number.h"
+#include "base/progress.h"
 #include "client/cli/files/dump_sort.h"
 #include "client/cli/files/import_flags.h"
 #include "client/cli/files/pace.h"
@@ -703,7 +704,7 @@ int input_cursor_compare(struct cli *cli, struct input_cursor *cursor, input_dif
         code = folders_compare(&comparing);
     }
     part_list_close(&comparing.list);
-    pace_end();
+    progress_clear();
     return code;
 }
 

@@ -38,8 +38,3 @@ void pace_show(struct pace *pace, size_t n_keys, uint64_t done, uint64_t total)
     }
     progress_show(done, total, "%s: key %zu%s%s", pace->name, n_keys, all, speed);
 }
-
-void pace_end(void)
-{
-    progress_clear();
-}

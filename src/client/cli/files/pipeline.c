@@ -12,6 +12,7 @@
 #include "base/container.h"
 #include "base/key.h"
 #include "base/number.h"
+#include "base/progress.h"
 #include "client/cli/files/pace.h"
 #include "client/cli/files/sender.h"
 #include "client/cli/files/worst_case.h"
@@ -194,7 +195,7 @@ static int steps_each(const struct change_set *change_set, enum change_set_purpo
         change_set_free(&step);
     }
     code = drain(&pipeline, code);
-    pace_end();
+    progress_clear();
     if (is_unreadable) {
         /* Only now the count has the steps that were in flight. A failed write reports it itself. */
         changes_tell_earlier(change_set->changes);

@@ -23,8 +23,8 @@
  * in memory. The container image has only $STATE_DIRECTORY. */
 static const char *folder_choose(void)
 {
-    const char *given = getenv("TMPDIR");
-    if (given != NULL && *given != '\0') {
+    const char *given = cli_variable("TMPDIR", NULL);
+    if (given != NULL) {
         return given;
     }
     const char *const folders[] = {"/var/tmp", ".", "/tmp", getenv("STATE_DIRECTORY")};

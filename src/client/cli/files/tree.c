@@ -255,7 +255,9 @@ int tree_list(const char *path, struct tree_choice choice, struct settings *file
 
 /* ---- Writing keys as a directory tree ---- */
 
-const char *tree_name_fault(const struct settings *settings, const struct setting *setting)
+/* Returns the reason why `setting` cannot be a file, or NULL if it can. `settings` is the sorted
+ * list that contains it. */
+static const char *name_fault(const struct settings *settings, const struct setting *setting)
 {
     if (strlen(setting->name) < setting->name_len) {
         return "it has a NUL";
@@ -282,7 +284,7 @@ const char *tree_name_fault(const struct settings *settings, const struct settin
 int tree_check(const struct settings *settings)
 {
     for (size_t i = 0; i < settings->n; i++) {
-        const char *fault = tree_name_fault(settings, &settings->list[i]);
+        const char *fault = name_fault(settings, &settings->list[i]);
         if (fault != NULL) {
             fputs("tierkv: \"", stderr);
             cli_write_line(stderr, settings->list[i].name, settings->list[i].name_len, SIZE_MAX);

@@ -26,9 +26,6 @@ int tree_file_read(const char *root, const char *name, const void *stamp, char *
                    size_t *ret_n);
 /* Whether a part of the relative path is one of git's own files, such as .git or .gitignore. */
 bool tree_belongs_to_git(const char *name);
-/* Returns the reason why `setting` cannot be a file, or NULL if it can. `settings` is the sorted
- * list that contains it. */
-const char *tree_name_fault(const struct settings *settings, const struct setting *setting);
 /* Checks that the sorted settings can be files: no name may lead out of the tree, or be both a file
  * and a folder. */
 int tree_check(const struct settings *settings);

@@ -1,6 +1,7 @@
 /* tierkv erase: erases the earlier versions of a key or a prefix. Then tells the user where data
  * remains: in current values, and on members that have not confirmed the erasure. With --wait, it
  * waits until the erased bytes have left the files of all members. */
+#include "base/clock.h"
 #include "client/cli/cluster/survey.h"
 #include "client/cli/options.h"
 #include "client/cli/prefix.h"
@@ -152,16 +153,16 @@ static bool leftovers_tell(const struct survey *survey)
 static int members_wait(const struct cli *cli, uint64_t serial)
 {
     static struct survey survey;
-    const uint64_t hint_ms = exchange_now_ms() + HINT_MS;
+    const uint64_t hint_ms = clock_now_ms() + HINT_MS;
     bool has_hinted = false;
     size_t n_told = 0;
 
-    for (uint64_t pending_ms = exchange_now_ms();; call_sleep(cli->client, LOOK_MS)) {
+    for (uint64_t pending_ms = clock_now_ms();; call_sleep(cli->client, LOOK_MS)) {
         int code = survey_take(cli, &survey);
         const size_t n_pending = members_count(&survey, serial, PROGRESS_PENDING, NULL);
         const size_t n_silent = members_count(&survey, serial, PROGRESS_SILENT, NULL);
         if (n_pending > 0) {
-            pending_ms = exchange_now_ms();
+            pending_ms = clock_now_ms();
         }
         if (n_pending != n_told) {
             n_told = members_count(&survey, serial, PROGRESS_PENDING,
@@ -173,7 +174,7 @@ static int members_wait(const struct cli *cli, uint64_t serial)
                   stderr);
             has_hinted = true;
         }
-        if (n_pending == 0 && n_silent > 0 && exchange_now_ms() - pending_ms >= cli->timeout_ms) {
+        if (n_pending == 0 && n_silent > 0 && clock_now_ms() - pending_ms >= cli->timeout_ms) {
             members_count(&survey, serial, PROGRESS_SILENT,
                           "tierkv: the bytes may still be in the files of members that do not "
                           "answer: ");

@@ -67,7 +67,7 @@ static void consul_close(struct source *source)
 /* Reloads the token from CONSUL_HTTP_TOKEN_FILE. Returns whether the token has changed. */
 static bool token_refresh(struct consul *consul)
 {
-    const char *path = source_variable("CONSUL_HTTP_TOKEN_FILE");
+    const char *path = cli_variable("CONSUL_HTTP_TOKEN_FILE", NULL);
     if (path == NULL) {
         return false;
     }
@@ -395,14 +395,14 @@ static const struct source_type type = {.name = "Consul",
  * code. */
 static int token_read(struct consul *consul)
 {
-    const char *path = source_variable("CONSUL_HTTP_TOKEN_FILE");
+    const char *path = cli_variable("CONSUL_HTTP_TOKEN_FILE", NULL);
     char *text = NULL;
     size_t n;
     int code = CLI_OK;
     if (path != NULL) {
         code = input_file_read_text(path, INPUT_FILE_SECRET, &text, &n);
     }
-    const char *token = text != NULL ? text : source_variable("CONSUL_HTTP_TOKEN");
+    const char *token = text != NULL ? text : cli_variable("CONSUL_HTTP_TOKEN", NULL);
     if (code == CLI_OK && token != NULL &&
         snprintf(consul->token, sizeof(consul->token), "X-Consul-Token: %.*s",
                  (int)strcspn(token, "\r\n"), token) >= (int)sizeof(consul->token)) {
@@ -443,9 +443,9 @@ int source_consul_open(const struct cli *cli, struct source **ret_source)
     prefix += strspn(prefix, "/");
     const struct fetch_options options = {.endpoints = cli_copy_options.from_consul,
                                           .port = "8500",
-                                          .authority = source_variable("CONSUL_CACERT"),
-                                          .certificate = source_variable("CONSUL_CLIENT_CERT"),
-                                          .key = source_variable("CONSUL_CLIENT_KEY"),
+                                          .authority = cli_variable("CONSUL_CACERT", NULL),
+                                          .certificate = cli_variable("CONSUL_CLIENT_CERT", NULL),
+                                          .key = cli_variable("CONSUL_CLIENT_KEY", NULL),
                                           .authority_variable = "CONSUL_CACERT"};
     struct consul *consul = calloc(1, sizeof(*consul));
     if (consul == NULL) {

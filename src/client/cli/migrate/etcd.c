@@ -318,9 +318,9 @@ static struct fetch_options options_make(const char *endpoints)
 {
     return (struct fetch_options){.endpoints = endpoints,
                                   .port = "2379",
-                                  .authority = source_variable("ETCDCTL_CACERT"),
-                                  .certificate = source_variable("ETCDCTL_CERT"),
-                                  .key = source_variable("ETCDCTL_KEY"),
+                                  .authority = cli_variable("ETCDCTL_CACERT", NULL),
+                                  .certificate = cli_variable("ETCDCTL_CERT", NULL),
+                                  .key = cli_variable("ETCDCTL_KEY", NULL),
                                   .authority_variable = "ETCDCTL_CACERT"};
 }
 
@@ -384,7 +384,7 @@ int source_etcd_open(const struct cli *cli, struct source **ret_source)
     }
     etcd->source = (struct source){.type = &type, .prefix = prefix, .prefix_len = strlen(prefix)};
     etcd->source.has_credentials =
-        cli_copy_options.etcd_user != NULL || source_variable("ETCDCTL_CERT") != NULL;
+        cli_copy_options.etcd_user != NULL || cli_variable("ETCDCTL_CERT", NULL) != NULL;
     etcd->timeout_ms = cli->timeout_ms;
     etcd->endpoints = options.endpoints;
     int code = password_read(etcd);

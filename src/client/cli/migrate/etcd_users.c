@@ -13,6 +13,7 @@
 #include "client/cli/migrate/summary.h"
 
 #include "base/base64.h"
+#include "client/library/endpoint.h"
 #include "client/library/row.h"
 
 #include <stdlib.h>
@@ -35,17 +36,6 @@ struct users {
 static void name_add(json_t *list, const char *name)
 {
     (void)json_array_append_new(list, json_string(name));
-}
-
-static bool list_has(const json_t *list, const char *text)
-{
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const char *own = json_string_value(json_array_get(list, i));
-        if (own != NULL && strcmp(own, text) == 0) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* ---- Requests to etcd and to the cluster ---- */
@@ -108,11 +98,8 @@ static enum extras_result item_add(struct users *users, const char *kind, const 
 {
     char *path = malloc(strlen(kind) + 3 * strlen(name) + 1);
     if (path != NULL) {
-        char *at = stpcpy(path, kind);
-        /* Percent-encode every byte, because a name may contain slashes. */
-        for (const char *c = name; *c != '\0'; c++) {
-            at += snprintf(at, 4, "%%%02X", (unsigned char)*c);
-        }
+        /* A name may contain slashes. */
+        endpoint_escape(stpcpy(path, kind), name, strlen(name), "");
     }
     const enum extras_result result =
         extras_put(users->extras, path, "If-None-Match: *", body, name);
@@ -254,7 +241,7 @@ static bool list_covers(const json_t *list, const json_t *others)
     bool covers = true;
     for (size_t i = 0; i < json_array_size(others) && covers; i++) {
         const char *name = json_string_value(json_array_get(others, i));
-        covers = name != NULL && list_has(list, name);
+        covers = name != NULL && row_list_has(list, name);
     }
     return covers;
 }
@@ -278,8 +265,9 @@ static json_t *obstacle_of(const struct users *users, const char *name, const js
     /* Do not create the cluster's first administrator. Until there is one, a client certificate for
      * the name root has the rights to set up RBAC. A user named root would take those rights away,
      * so skip that user too. */
-    return !users->has_admin && (list_has(roles, ROOT) || strcmp(name, ROOT) == 0) ? users->admins
-                                                                                   : NULL;
+    return !users->has_admin && (row_list_has(roles, ROOT) || strcmp(name, ROOT) == 0)
+               ? users->admins
+               : NULL;
 }
 
 static bool user_copy(struct users *users, const char *name)
@@ -318,7 +306,7 @@ static bool admin_exists(const struct users *users)
         for (size_t i = 0; i < json_array_size(roles); i++) {
             const json_t *role =
                 json_object_get(users->roles_here, json_string_value(json_array_get(roles, i)));
-            if (list_has(json_object_get(role, "allow"), "admin") &&
+            if (row_list_has(json_object_get(role, "allow"), "admin") &&
                 strcmp(json_object_iter_key(at), "anonymous") != 0) {
                 return true;
             }
@@ -345,7 +333,7 @@ static bool cluster_read(struct users *users)
     users->has_admin = admin_exists(users);
     /* Stop if this client has the certificate for root, and the cluster has no administrator yet.
      * Any change of users or roles would then create the user root, and so switch RBAC on. */
-    const bool founds = !users->has_admin && list_has(json_object_get(self, "roles"), ROOT);
+    const bool founds = !users->has_admin && row_list_has(json_object_get(self, "roles"), ROOT);
     json_decref(self);
     if (founds) {
         return extras_fail(extras, "with the certificate of root they would switch RBAC on: "

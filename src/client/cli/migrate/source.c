@@ -11,17 +11,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-const char *source_variable(const char *name)
-{
-    const char *value = getenv(name);
-    return value != NULL && *value != '\0' ? value : NULL;
-}
-
 int source_pems_admit(const char *authority, const char *certificate, const char *key)
 {
     const char *const variables[] = {authority, certificate, key};
     for (size_t i = 0; i < sizeof(variables) / sizeof(*variables); i++) {
-        const char *given = source_variable(variables[i]), *path = given;
+        const char *given = cli_variable(variables[i], NULL), *path = given;
         const int code = input_file_pem_admit(&path);
         if (code != CLI_OK) {
             return code;

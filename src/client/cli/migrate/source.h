@@ -99,8 +99,7 @@ static inline void source_close(struct source *source)
 /* Returns the 64-bit FNV-1a hash. The algorithm must not change, because the cluster's history
  * stores source ids that were made with it. */
 uint64_t source_hash(const void *text, size_t n);
-/* Returns the value of an environment variable, or NULL if it is unset or empty. */
-const char *source_variable(const char *name);
+
 /* Applies input_file_pem_admit() to the files that these environment variables name. Returns an
  * exit code. */
 int source_pems_admit(const char *authority, const char *certificate, const char *key);

@@ -10,6 +10,7 @@
 #include "client/cli/rollout/fleet.h"
 
 #include "base/array.h"
+#include "base/clock.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "client/library/call.h"
@@ -99,7 +100,7 @@ static int part_ask(struct tierkv_client *client, const char *key, bool is_prefi
                                        strlen(key), query);
     const struct call call = {.method = "GET",
                               .anywhere = true,
-                              .until_ms = member != NULL ? exchange_now_ms() + MEMBER_MS : 0};
+                              .until_ms = member != NULL ? clock_now_ms() + MEMBER_MS : 0};
     return call_write_at(client, endpoint_text_add(target, "node", member), call, ret_root);
 }
 

@@ -22,11 +22,11 @@ bool rollout_is_asked(const struct cli *cli)
 
 /* Parses a number or percentage of hosts, such as "3" or "10%". Returns the rest of `text`, or NULL
  * if `text` does not begin with a valid one. */
-static const char *share_read(const char *text, struct rollout_share *ret_share)
+static const char *share_read(const char *text, struct judge_share *ret_share)
 {
     text += strspn(text, " ");
     const size_t n = strspn(text, "0123456789");
-    *ret_share = (struct rollout_share){strtoull(text, NULL, 10), text[n] == '%'};
+    *ret_share = (struct judge_share){strtoull(text, NULL, 10), text[n] == '%'};
     text += n + ret_share->is_percent;
     return n > 0 && n < 10 && (!ret_share->is_percent || ret_share->number <= 100)
                ? text + strspn(text, " ")
@@ -39,7 +39,7 @@ static bool steps_read(const char *text, struct rollout_options *options)
 {
     uint64_t last[2] = {0};
     for (;; text++) {
-        struct rollout_share step;
+        struct judge_share step;
         if (options->n_steps == ROLLOUT_STEPS_MAX || (text = share_read(text, &step)) == NULL ||
             step.number <= last[step.is_percent] || last[true] == 100) {
             return false;

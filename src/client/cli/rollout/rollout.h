@@ -5,15 +5,10 @@
 #ifndef TIERKV_CLIENT_CLI_ROLLOUT_ROLLOUT_H
 #define TIERKV_CLIENT_CLI_ROLLOUT_ROLLOUT_H
 
+#include "client/cli/rollout/judge.h"
 #include "client/cli/rollout/rivals.h"
 
 #define ROLLOUT_STEPS_MAX 32
-
-/* A number of hosts, or a percentage of them. */
-struct rollout_share {
-    uint64_t number;
-    bool is_percent;
-};
 
 /* The state of the cluster that a command read before it compared its input with the stored keys.
  * It serves to detect concurrent changes. */
@@ -29,7 +24,7 @@ struct rollout_options {
     struct rollout_outset *outset;
     /* The values of --rollout, --hosts and --gate; NULL if not given. */
     const char *steps_text, *hosts, *gate;
-    struct rollout_share steps[ROLLOUT_STEPS_MAX], tolerated;
+    struct judge_share steps[ROLLOUT_STEPS_MAX], tolerated;
     size_t n_steps;
     uint64_t bake_ms, step_timeout_ms, hold_ms;
 };

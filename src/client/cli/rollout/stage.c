@@ -77,13 +77,10 @@ void stage_rank(const char *id, const char *host, char ret_rank[static STAGE_RAN
 
 bool stage_selects(const json_t *plan, const char *host)
 {
-    const json_t *hosts = json_object_get(plan, "hosts");
+
     char rank[STAGE_RANK_BYTES];
-    for (size_t i = 0; i < json_array_size(hosts); i++) {
-        const char *name = json_string_value(json_array_get(hosts, i));
-        if (name != NULL && strcmp(name, host) == 0) {
-            return true;
-        }
+    if (row_list_has(json_object_get(plan, "hosts"), host)) {
+        return true;
     }
     stage_rank(row_text(plan, "id"), host, rank);
     return strcmp(rank, row_text(plan, "threshold")) <= 0;

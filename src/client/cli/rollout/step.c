@@ -189,9 +189,7 @@ static bool look_run(struct driver *driver, uint64_t ms, bool begins_step)
     }
     qsort(hosts, n, sizeof(struct judge_host *), ranks_compare);
     if (begins_step) {
-        const struct rollout_share share = driver->options->steps[driver->step];
-        judge_step_begin(&driver->judge, (struct judge_share){share.number, share.is_percent},
-                         hosts, n);
+        judge_step_begin(&driver->judge, driver->options->steps[driver->step], hosts, n);
     }
     driver->verdict = judge_look(&driver->judge, hosts, n, ms, *driver->fleet.silent != '\0');
     free(hosts);
@@ -211,8 +209,7 @@ bool driver_step_choose(struct driver *driver)
     driver->fleet.lists_left = true;
     driver->judge.bake_ms = options->bake_ms;
     driver->judge.timeout_ms = options->step_timeout_ms;
-    driver->judge.tolerated =
-        (struct judge_share){options->tolerated.number, options->tolerated.is_percent};
+    driver->judge.tolerated = options->tolerated;
     return look_run(driver, 0, true);
 }
 

@@ -212,32 +212,12 @@ static int changes_read(const struct cli *cli, const char *pattern, json_t *chan
 
 /* ---- Finding a rule ---- */
 
-static const json_t *rule_named(const json_t *rules, const char *name)
-{
-    for (size_t i = 0; i < json_array_size(rules); i++) {
-        if (row_says(json_array_get(rules, i), "name", name)) {
-            return json_array_get(rules, i);
-        }
-    }
-    return NULL;
-}
-
-static bool has_option(const struct cli *cli, const char *option)
-{
-    for (size_t i = 0; i < cli->n_items; i++) {
-        if (strcmp(cli->items[i].option, option) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Prints a hint for each rule that has the wanted prefix and suffix, unless the user gave --name.
  * Returns whether it printed any. */
 static bool suggest_rule_names(const struct cli *cli, const json_t *rules, const json_t *wanted)
 {
     bool has_told = false;
-    for (size_t i = 0; i < json_array_size(rules) && !has_option(cli, "name"); i++) {
+    for (size_t i = 0; i < json_array_size(rules) && cli_item(cli, "name") == NULL; i++) {
         const json_t *rule = json_array_get(rules, i);
         if (strcmp(row_text(rule, "prefix"), row_text(wanted, "prefix")) == 0 &&
             strcmp(row_text(rule, "suffix"), row_text(wanted, "suffix")) == 0) {
@@ -254,7 +234,7 @@ static bool suggest_rule_names(const struct cli *cli, const json_t *rules, const
 static int name_resolve(const struct cli *cli, const json_t *rules, const char *argument,
                         json_t *wanted)
 {
-    if (cli->n_items == 0 && rule_named(rules, argument) != NULL) {
+    if (cli->n_items == 0 && row_find(rules, "name", argument) != NULL) {
         if (json_object_set_new(wanted, "name", json_string(argument)) != 0) {
             return cli_no_memory();
         }
@@ -264,7 +244,7 @@ static int name_resolve(const struct cli *cli, const json_t *rules, const char *
     if (code != CLI_OK) {
         return code;
     }
-    const json_t *rule = rule_named(rules, row_text(wanted, "name"));
+    const json_t *rule = row_find(rules, "name", row_text(wanted, "name"));
     if (rule == NULL) {
         return suggest_rule_names(cli, rules, wanted) ? CLI_NO : CLI_OK;
     }
@@ -281,7 +261,7 @@ static int name_resolve(const struct cli *cli, const json_t *rules, const char *
 static int named_run(struct cli *cli, const char *argument,
                      int (*run)(struct cli *cli, const char *name))
 {
-    if (argument == NULL && !has_option(cli, "name")) {
+    if (argument == NULL && cli_item(cli, "name") == NULL) {
         return cli_usage_error("name a rule, or its prefix", "");
     }
     json_t *wanted = json_object(), *answer = NULL;
@@ -559,7 +539,7 @@ static int rule_set(struct cli *cli, char **arguments)
         goto done;
     }
     const json_t *rules = json_object_get(answer, "rules");
-    const json_t *old = rule_named(rules, row_text(changes, "name"));
+    const json_t *old = row_find(rules, "name", row_text(changes, "name"));
     if (old == NULL && needs_old(changes) && suggest_rule_names(cli, rules, changes)) {
         code = CLI_NO;
         goto done;
