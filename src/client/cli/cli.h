@@ -226,6 +226,14 @@ size_t cli_columns(void);
  * escaped. */
 void cli_print_line(const void *value, size_t n, size_t columns);
 void cli_write_line(FILE *out, const void *value, size_t n, size_t columns);
+/* The same line as an argument of a message. It has room for any key, and for as much as a message
+ * on standard error may have. It is empty if out of memory. */
+struct cli_line {
+    char text[16 << 10];
+};
+struct cli_line cli_line(const void *value, size_t n, size_t columns);
+/* The same for a whole string. */
+struct cli_line cli_line_of(const char *text);
 /* A number of bytes as readable text, such as "1.5 MiB". */
 struct cli_size {
     char text[32];

@@ -58,9 +58,8 @@ void prefix_separators_advise(const struct cli *cli, const char *prefix)
         struct tierkv_rows *rows = NULL;
         status = tierkv_list(cli->client, &first, &rows);
         if (status == 0 && (rows->n > 0 || prefix_history_search(cli, longer, 1) == PREFIX_FOUND)) {
-            fputs("tierkv: there are keys with the prefix '", stderr);
-            cli_write_line(stderr, longer, strlen(longer), SIZE_MAX);
-            fputs("'\n", stderr);
+            fprintf(stderr, "tierkv: there are keys with the prefix '%s'\n",
+                    cli_line_of(longer).text);
         }
         tierkv_rows_free(rows);
     }
@@ -77,12 +76,10 @@ static int half_name_refuse(const struct cli *cli, const char *prefix, const cha
     if (is_whole || cli->force) {
         return CLI_OK;
     }
-    fputs("tierkv: the prefix ", stderr);
-    cli_write_line(stderr, prefix, strlen(prefix), SIZE_MAX);
     fprintf(stderr,
-            " also matches longer names, so nothing was changed. %s. For all that begins so, add "
-            "--force\n",
-            advice);
+            "tierkv: the prefix %s also matches longer names, so nothing was changed. %s. For all "
+            "that begins so, add --force\n",
+            cli_line_of(prefix).text, advice);
     return CLI_USAGE;
 }
 

@@ -121,6 +121,23 @@ void cli_print_line(const void *value, size_t n, size_t columns)
     cli_write_line(stdout, value, n, columns);
 }
 
+struct cli_line cli_line(const void *value, size_t n, size_t columns)
+{
+    struct cli_line line = {""};
+
+    FILE *out = fmemopen(line.text, sizeof(line.text) - 1, "w");
+    if (out != NULL) {
+        cli_write_line(out, value, n, columns);
+        fclose(out);
+    }
+    return line;
+}
+
+struct cli_line cli_line_of(const char *text)
+{
+    return cli_line(text, strlen(text), SIZE_MAX);
+}
+
 struct cli_size cli_size(uint64_t bytes)
 {
     static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};

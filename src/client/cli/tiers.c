@@ -77,9 +77,7 @@ static void placement_print(const json_t *page)
     const json_t *placement = json_object_get(page, "placement");
     const char *name = row_text(placement, "rule");
 
-    fputs("\nPlacement policy: ", stdout);
-    cli_print_line(name, strlen(name), SIZE_MAX);
-    putchar('\n');
+    printf("\nPlacement policy: %s\n", cli_line_of(name).text);
 }
 
 static void limit_print(const char *medium, const json_t *fit)

@@ -244,8 +244,7 @@ static void load_print(const struct load *load, const json_t *merged)
             for (const char *const *each = load->figures; *each != NULL; each++) {
                 printf("%10.1f  ", figure(row, *each));
             }
-            cli_print_line(name.key, name.key_len, SIZE_MAX);
-            putchar('\n');
+            printf("%s\n", cli_line(name.key, name.key_len, SIZE_MAX).text);
         }
         row_close(&name);
     }

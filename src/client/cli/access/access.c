@@ -96,15 +96,12 @@ void access_claims_print(const json_t *trust)
     const json_t *value;
     json_object_foreach(claims, name, value)
     {
-        fputs(" --claim ", stdout);
-        cli_print_line(name, strlen(name), SIZE_MAX);
-        putchar('=');
-        cli_print_line(json_string_value(value), json_string_length(value), SIZE_MAX);
+        printf(" --claim %s=%s", cli_line_of(name).text,
+               cli_line(json_string_value(value), json_string_length(value), SIZE_MAX).text);
     }
     const char *cause = json_string_value(json_object_get(trust, "disabled"));
     if (cause != NULL) {
-        fputs("  # disabled: ", stdout);
-        cli_print_line(cause, strlen(cause), SIZE_MAX);
+        printf("  # disabled: %s", cli_line_of(cause).text);
     }
     putchar('\n');
 }

@@ -36,9 +36,7 @@ static const struct {
 static void setting_print(const char *label, const char *text)
 {
     if (*text != '\0') {
-        printf("  %-14s ", label);
-        cli_print_line(text, strlen(text), SIZE_MAX);
-        putchar('\n');
+        printf("  %-14s %s\n", label, cli_line_of(text).text);
     }
 }
 
@@ -69,8 +67,7 @@ static void time_print(const char *label, uint64_t ms)
 static void issuer_print(const json_t *issuer)
 {
     const char *name = row_text(issuer, "name");
-    cli_print_line(name, strlen(name), SIZE_MAX);
-    putchar('\n');
+    printf("%s\n", cli_line_of(name).text);
     for (size_t i = 0; i < TEXTS_N; i++) {
         setting_print(settings[i].option, row_text(issuer, settings[i].member));
     }

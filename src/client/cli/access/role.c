@@ -29,8 +29,8 @@ static void range_print(const json_t *grant)
         char *bytes = NULL;
         size_t n = 0;
         if (row_bytes_read(grant, forms[i].member, &bytes, &n) == 0 && bytes != NULL) {
-            printf(" --%s %s", forms[i].option, n == 0 ? "''" : "");
-            cli_print_line(bytes, n, SIZE_MAX);
+            printf(" --%s %s%s", forms[i].option, n == 0 ? "''" : "",
+                   cli_line(bytes, n, SIZE_MAX).text);
         }
         free(bytes);
     }

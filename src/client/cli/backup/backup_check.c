@@ -27,10 +27,9 @@ struct check {
 
 static void key_tell(const struct check *check, const char *what, const struct tiers_damaged *value)
 {
-    fprintf(stderr, "tierkv: %s %s value of %s", check->name, what,
-            value->space == TIERS_SPACE_USER ? "" : "the internal key ");
-    cli_write_line(stderr, value->key, value->key_len, SIZE_MAX);
-    fputc('\n', stderr);
+    fprintf(stderr, "tierkv: %s %s value of %s%s\n", check->name, what,
+            value->space == TIERS_SPACE_USER ? "" : "the internal key ",
+            cli_line(value->key, value->key_len, SIZE_MAX).text);
 }
 
 static int lost_tell(void *context, const struct tiers_damaged *value)

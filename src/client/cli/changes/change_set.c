@@ -60,9 +60,7 @@ void change_set_change_print(struct changes *changes, const struct tierkv_row *s
         operation->flags != stored->flags) {
         input_difference_print(changes->cli, stored, wanted);
     } else if (operation->ttl_ms == CALL_PERMANENT && stored->expires_ms != 0) {
-        fputs("~ ", stdout);
-        cli_print_line(stored->key, stored->key_len, SIZE_MAX);
-        puts("\tloses its TTL");
+        printf("~ %s\tloses its TTL\n", cli_line(stored->key, stored->key_len, SIZE_MAX).text);
     }
 }
 

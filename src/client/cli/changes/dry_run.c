@@ -51,9 +51,8 @@ bool dry_run_assume_write(struct changes *changes)
 
 static void size_tell(const struct tierkv_operation *put)
 {
-    fputs("tierkv: the value of ", stderr);
-    cli_write_line(stderr, put->key, put->key_len, SIZE_MAX);
-    fprintf(stderr, " has %zu bytes\n", put->value_len);
+    fprintf(stderr, "tierkv: the value of %s has %zu bytes\n",
+            cli_line(put->key, put->key_len, SIZE_MAX).text, put->value_len);
 }
 
 /* Makes a dry run of `n` operations from the index `first`, and bisects them to find each refused

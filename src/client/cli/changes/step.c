@@ -88,8 +88,7 @@ static int request_send(struct tierkv_client *client, struct step *step)
 static void name_tell(const char *before, const char *name)
 {
     if (*name != '\0') {
-        fputs(before, stderr);
-        cli_write_line(stderr, name, strlen(name), SIZE_MAX);
+        fprintf(stderr, "%s%s", before, cli_line_of(name).text);
     }
 }
 
@@ -100,9 +99,8 @@ void step_stay_tell(const void *key, size_t key_len, bool is_deleted, const json
     const char *user = row_text(change, "user"), *author = row_text(change, "by");
 
     progress_clear();
-    fputs("tierkv: stays: ", stderr);
-    cli_write_line(stderr, key, key_len, SIZE_MAX);
-    fputs(is_deleted ? " was deleted" : " was written", stderr);
+    fprintf(stderr, "tierkv: stays: %s%s", cli_line(key, key_len, SIZE_MAX).text,
+            is_deleted ? " was deleted" : " was written");
     name_tell(" by ", *author != '\0' ? author : user);
     name_tell(" as user ", *author != '\0' ? user : "");
     name_tell(" at ", *time != '\0' ? history_time(time).text : "");

@@ -48,9 +48,8 @@ void transient_name(size_t *n, const char *before, const struct tierkv_row *row,
 {
     if (++*n <= NAMED_MAX) {
         progress_clear();
-        fprintf(stderr, "tierkv: %s", before);
-        cli_write_line(stderr, row->key, row->key_len, KEY_COLUMNS);
-        fprintf(stderr, " %s\n", after);
+        fprintf(stderr, "tierkv: %s%s %s\n", before,
+                cli_line(row->key, row->key_len, KEY_COLUMNS).text, after);
     }
 }
 

@@ -48,10 +48,11 @@
 int delivery_secret_refuse(const struct delivery_output *output, const char *prefix,
                            const struct setting *setting, mode_t mode)
 {
-    fprintf(stderr, "tierkv: everybody could read secret keys in %s, such as %s", output->path,
-            prefix);
-    cli_write_line(stderr, setting->name, setting->name_len, KEY_COLUMNS);
-    fprintf(stderr, ". Add --mode 0600, or --mode %04o to allow that\n", mode & ACCESSPERMS);
+    fprintf(stderr,
+            "tierkv: everybody could read secret keys in %s, such as %s%s. Add --mode 0600, or "
+            "--mode %04o to allow that\n",
+            output->path, prefix, cli_line(setting->name, setting->name_len, KEY_COLUMNS).text,
+            mode & ACCESSPERMS);
     return CLI_NO;
 }
 

@@ -146,11 +146,10 @@ static int difference_add(void *context, const struct tierkv_row *own,
     }
     if (own == NULL && input->may_be_page && !cli->force &&
         (input->n == 0 || row_compare(stored, &input->ends[0]) < 0)) {
-        fputs("tierkv: --delete is refused: the file may be the last page of a list, and lacks the "
-              "earlier key ",
-              stderr);
-        cli_write_line(stderr, row->key, row->key_len, 200);
-        fputs(". Use tierkv export, or add --force if the list is complete\n", stderr);
+        fprintf(stderr,
+                "tierkv: --delete is refused: the file may be the last page of a list, and lacks "
+                "the earlier key %s. Use tierkv export, or add --force if the list is complete\n",
+                cli_line(row->key, row->key_len, 200).text);
         return CLI_FAILED;
     }
     if (own != NULL) {
@@ -160,9 +159,8 @@ static int difference_add(void *context, const struct tierkv_row *own,
         change_set_change_print(change_set->changes, stored, own, &operation);
     }
     if (cli->dry_run && operation.ttl_ms != 0 && operation.ttl_ms != CALL_PERMANENT) {
-        fputs("~ ", stdout);
-        cli_print_line(row->key, row->key_len, SIZE_MAX);
-        printf("\texpires in %" PRIu64 " s\n", (operation.ttl_ms + 999) / 1000);
+        printf("~ %s\texpires in %" PRIu64 " s\n", cli_line(row->key, row->key_len, SIZE_MAX).text,
+               (operation.ttl_ms + 999) / 1000);
     }
     return change_add(comparison, &operation, stored != NULL ? stored->revision : 0);
 }
@@ -221,9 +219,9 @@ static int hotfix_name(void *context, const struct tierkv_row *own, const struct
     assert(row != NULL);
     if ((own != NULL || hotfixes->cli->delete) && transient_kind(row) == NULL &&
         ++hotfixes->n <= HOTFIXES_NAMED_MAX) {
-        fputs("tierkv: warning: another client's write stays, and differs from the file: ", stderr);
-        cli_write_line(stderr, row->key, row->key_len, 200);
-        fputc('\n', stderr);
+        fprintf(stderr,
+                "tierkv: warning: another client's write stays, and differs from the file: %s\n",
+                cli_line(row->key, row->key_len, 200).text);
     }
     return CLI_OK;
 }

@@ -16,9 +16,10 @@
 static void foreign_warn(const struct input *input, size_t i, size_t *n_warnings)
 {
     if (++*n_warnings <= WARNINGS_MAX) {
-        fputs("tierkv: warning: ", stderr);
-        cli_write_line(stderr, input->rows[i].key, input->rows[i].key_len, 200);
-        fputs(" has the flags of an application, so it cannot keep its order and type\n", stderr);
+        fprintf(stderr,
+                "tierkv: warning: %s has the flags of an application, so it cannot keep its order "
+                "and type\n",
+                cli_line(input->rows[i].key, input->rows[i].key_len, 200).text);
     } else if (*n_warnings == WARNINGS_MAX + 1) {
         fputs("tierkv: further warnings are omitted\n", stderr);
     }

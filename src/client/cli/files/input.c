@@ -192,9 +192,8 @@ static int losses_judge(const char *path, const struct settings *settings)
     for (size_t i = 0; i < settings->n; i++) {
         const struct setting *setting = &settings->list[i];
         if (setting->loss != NULL && ++n_losses <= LOSSES_NAMED_MAX) {
-            fprintf(stderr, "tierkv: line %zu: ", setting->line);
-            cli_write_line(stderr, setting->name, setting->name_len, 200);
-            fprintf(stderr, " %s\n", setting->loss);
+            fprintf(stderr, "tierkv: line %zu: %s %s\n", setting->line,
+                    cli_line(setting->name, setting->name_len, 200).text, setting->loss);
         }
     }
     if (n_losses > 0) {
@@ -723,8 +722,7 @@ void input_difference_print(struct cli *cli, const struct tierkv_row *before,
         (format_flags_have_shape(before->flags) || format_flags_have_shape(after->flags) ||
          (!format_flags_are_foreign(before->flags) && !format_flags_are_foreign(after->flags) &&
           before->flags != after->flags))) {
-        fputs("~ ", stdout);
-        cli_print_line(after->key, after->key_len, SIZE_MAX);
+        printf("~ %s", cli_line(after->key, after->key_len, SIZE_MAX).text);
         const bool is_alike = format_flags_of_key(before->flags, after->key, after->key_len) ==
                               format_flags_of_key(after->flags, after->key, after->key_len);
         const bool stays = format_flags_place(before->flags) == format_flags_place(after->flags);

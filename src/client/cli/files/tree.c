@@ -181,9 +181,9 @@ static const char *obstacle_of(const FTSENT *entry, struct tree_choice choice)
 
 static void obstacle_tell(const FTSENT *entry, const char *obstacle, bool is_left_out)
 {
-    fputs(is_left_out ? "tierkv: left out: " : "tierkv: ", stderr);
-    cli_write_line(stderr, entry->fts_path, strlen(entry->fts_path), SIZE_MAX);
-    fprintf(stderr, " %s\n", obstacle);
+    fprintf(stderr, "%s%s %s\n",
+            is_left_out ? "tierkv: left out: " : "tierkv: ", cli_line_of(entry->fts_path).text,
+            obstacle);
 }
 
 /* Whether the entry is left out, which is then said. Counts in *n_obstacles each entry that needs
@@ -286,9 +286,9 @@ int tree_check(const struct settings *settings)
     for (size_t i = 0; i < settings->n; i++) {
         const char *fault = name_fault(settings, &settings->list[i]);
         if (fault != NULL) {
-            fputs("tierkv: \"", stderr);
-            cli_write_line(stderr, settings->list[i].name, settings->list[i].name_len, SIZE_MAX);
-            fprintf(stderr, "\" cannot be a file: %s\n", fault);
+            fprintf(stderr, "tierkv: \"%s\" cannot be a file: %s\n",
+                    cli_line(settings->list[i].name, settings->list[i].name_len, SIZE_MAX).text,
+                    fault);
             return CLI_FAILED;
         }
     }
@@ -332,9 +332,8 @@ int tree_write(const char *path, const struct settings *settings, mode_t mode)
     }
     if (i < settings->n) {
         const char *cause = strerror(errno);
-        fprintf(stderr, "tierkv: %s/", path);
-        cli_write_line(stderr, settings->list[i].name, settings->list[i].name_len, SIZE_MAX);
-        fprintf(stderr, ": %s\n", cause);
+        fprintf(stderr, "tierkv: %s/%s: %s\n", path,
+                cli_line(settings->list[i].name, settings->list[i].name_len, SIZE_MAX).text, cause);
     }
     umask(mask);
     close(root);

@@ -132,10 +132,9 @@ static bool leftovers_tell(const struct survey *survey)
         const json_t *paths = json_object_get(member->node->status, "leftovers");
         for (size_t k = 0; k < json_array_size(paths); k++) {
             const json_t *path = json_array_get(paths, k);
-            fprintf(stderr, "tierkv: the bytes may still be on %s, in ",
-                    row_text(member->row, "id"));
-            cli_write_line(stderr, json_string_value(path), json_string_length(path), PATH_MAX);
-            fputc('\n', stderr);
+            fprintf(stderr, "tierkv: the bytes may still be on %s, in %s\n",
+                    row_text(member->row, "id"),
+                    cli_line(json_string_value(path), json_string_length(path), PATH_MAX).text);
             has_any = true;
         }
     }

@@ -104,8 +104,7 @@ static int cell_print(const char *text, int width)
         return 0;
     }
     text = *text != '\0' ? text : "-";
-    cli_print_line(text, strlen(text), SIZE_MAX);
-    printf("%*s  ", width - characters_count(text), "");
+    printf("%s%*s  ", cli_line_of(text).text, width - characters_count(text), "");
     return width + 2;
 }
 

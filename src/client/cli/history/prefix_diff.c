@@ -36,13 +36,6 @@ struct side {
     const struct tierkv_row *row; /* The next key to compare; NULL at the end */
 };
 
-static void folder_write(const char *folder)
-{
-    fputc('"', stderr);
-    cli_write_line(stderr, folder, strlen(folder), SIZE_MAX);
-    fputc('"', stderr);
-}
-
 /* ---- Checking the rights ---- */
 
 /* Checks that the user has the right `read` on the whole folder, and returns an exit code. */
@@ -54,9 +47,10 @@ static int right_check(struct cli *cli, const struct side *side)
     }
     const int code = cli_report(cli, status);
     if (strcmp(tierkv_client_error_code(cli->client), "forbidden") == 0) {
-        fputs("tierkv: diff needs the right read on all keys below ", stderr);
-        folder_write(side->folder);
-        fputs(", or it would miss differences\n", stderr);
+        fprintf(stderr,
+                "tierkv: diff needs the right read on all keys below \"%s\", or it would miss "
+                "differences\n",
+                cli_line_of(side->folder).text);
     }
     return code;
 }
@@ -126,8 +120,7 @@ static int side_next(struct side *side)
 
 static int empty_report(const struct cli *cli, const struct side *side)
 {
-    fputs("tierkv: there is no key below ", stderr);
-    folder_write(side->folder);
+    fprintf(stderr, "tierkv: there is no key below \"%s\"", cli_line_of(side->folder).text);
     if (cli->revision != 0) {
         fprintf(stderr, " at revision %" PRIu64, cli->revision);
     }
@@ -145,11 +138,8 @@ static int side_begin(struct cli *cli, struct side *side, const struct side *oth
     if (other->folder_len > side->folder_len &&
         text_begins(other->folder, other->folder_len, side->folder)) {
         side->inner = other->folder;
-        fputs("tierkv: note: the keys below ", stderr);
-        folder_write(other->folder);
-        fputs(" do not count as keys of ", stderr);
-        folder_write(side->folder);
-        fputc('\n', stderr);
+        fprintf(stderr, "tierkv: note: the keys below \"%s\" do not count as keys of \"%s\"\n",
+                cli_line_of(other->folder).text, cli_line_of(side->folder).text);
     }
     rows_open(&side->rows, cli, side->folder, strlen(side->folder), revision);
     side->rows.silent = true;
@@ -237,9 +227,7 @@ static bool difference_print(struct cli *cli, const struct tierkv_row *a,
         return false;
     }
     progress_clear();
-    fputs("~ ", stdout);
-    cli_print_line(b->key, b->key_len, SIZE_MAX);
-    printf("\t%s\n", difference);
+    printf("~ %s\t%s\n", cli_line(b->key, b->key_len, SIZE_MAX).text, difference);
     return true;
 }
 

@@ -173,9 +173,8 @@ static int change_print(const json_t *change)
     if (status != 0) {
         return status;
     }
-    printf("    %-8s", row_says(change, "type", "delete") ? "delete" : "put");
-    cli_print_line(key, key_len, SIZE_MAX);
-    putchar('\n');
+    printf("    %-8s%s\n", row_says(change, "type", "delete") ? "delete" : "put",
+           cli_line(key, key_len, SIZE_MAX).text);
     free(key);
     return 0;
 }
@@ -258,10 +257,8 @@ static int result_print(const struct reading *reading)
     }
     const bool has_none = json_array_size(result) == 0 && cli->before_text == NULL;
     if (has_none) {
-        fprintf(stderr, "tierkv: found no change%s of a key that begins with \"",
-                cli->author != NULL ? " by that author" : "");
-        cli_write_line(stderr, reading->prefix, strlen(reading->prefix), SIZE_MAX);
-        fputs("\"\n", stderr);
+        fprintf(stderr, "tierkv: found no change%s of a key that begins with \"%s\"\n",
+                cli->author != NULL ? " by that author" : "", cli_line_of(reading->prefix).text);
     }
     int code;
     if (cli->json) {

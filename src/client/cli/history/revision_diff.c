@@ -219,9 +219,10 @@ bool revision_diff_is_withheld(const struct cli *cli)
 int revision_diff_secret_report(const struct cli *cli, const struct tierkv_row *row, int status)
 {
     const int code = cli_report(cli, status);
-    fputs("tierkv: the secret key ", stderr);
-    cli_write_line(stderr, row->key, row->key_len, SIZE_MAX);
-    fputs(" has changed since then. Ask an administrator, or choose a prefix without it\n", stderr);
+    fprintf(stderr,
+            "tierkv: the secret key %s has changed since then. Ask an administrator, or choose a "
+            "prefix without it\n",
+            cli_line(row->key, row->key_len, SIZE_MAX).text);
     return code;
 }
 

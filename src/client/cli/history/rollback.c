@@ -49,9 +49,9 @@ static int prefix_rollback(const struct undo *undo, struct changes *changes)
     /* A mistyped prefix must not look like a finished rollback. */
     if (changes->total == 0 && !rivals.has_displaced &&
         prefix_is_unknown(changes->cli, undo->prefix)) {
-        fputs("tierkv: neither the store nor its history has a key that begins with \"", stderr);
-        cli_write_line(stderr, undo->prefix, strlen(undo->prefix), SIZE_MAX);
-        fputs("\"\n", stderr);
+        fprintf(stderr,
+                "tierkv: neither the store nor its history has a key that begins with \"%s\"\n",
+                cli_line_of(undo->prefix).text);
         return CLI_NO;
     }
     return changes_report(changes);

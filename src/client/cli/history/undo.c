@@ -136,8 +136,8 @@ static void transient_tell(struct transients *transients, const struct entry *en
 static void key_tell(const char *before, const struct entry *entry, const char *after)
 {
     const char *message = row_text(entry->object, "message");
-    fprintf(stderr, "tierkv: %s: ", before);
-    cli_write_line(stderr, entry->name.key, entry->name.key_len, SIZE_MAX);
+    fprintf(stderr, "tierkv: %s: %s", before,
+            cli_line(entry->name.key, entry->name.key_len, SIZE_MAX).text);
     if (*message != '\0') {
         fprintf(stderr, " (rule \"%s\": %s)", row_text(entry->object, "rule"), message);
     }

@@ -288,11 +288,10 @@ int baselines_judge(const struct baselines *baselines, struct target *target,
         return code;
     }
     progress_clear();
-    fputs("tierkv: the key ", stderr);
-    cli_write_line(stderr, row->key, row->key_len, 200);
     fprintf(stderr,
-            " was %s in %s since the last copy, and this one would undo that. If %s is "
-            "right, add --overwrite\n",
-            here == NULL ? "deleted" : "written", target->type->name, target->source->type->name);
+            "tierkv: the key %s was %s in %s since the last copy, and this one would undo that. If "
+            "%s is right, add --overwrite\n",
+            cli_line(row->key, row->key_len, 200).text, here == NULL ? "deleted" : "written",
+            target->type->name, target->source->type->name);
     return CLI_REFUSED;
 }

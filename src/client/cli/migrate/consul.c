@@ -214,9 +214,10 @@ static enum source_status handle_locked_key(struct consul *consul, const char *s
     consul->row.holder = row_says(consul->behaviors, session, "delete");
     if (consul->row.holder == 0 && !consul->has_told_of_locks) {
         consul->has_told_of_locks = true;
-        fputs("tierkv: note: sessions are not copied, so locks such as ", stderr);
-        cli_write_line(stderr, consul->row.key, consul->row.key_len, 200);
-        fputs(" arrive free. Stop their holders before clients move\n", stderr);
+        fprintf(stderr,
+                "tierkv: note: sessions are not copied, so locks such as %s arrive free. Stop "
+                "their holders before clients move\n",
+                cli_line(consul->row.key, consul->row.key_len, 200).text);
     }
     return SOURCE_OK;
 }

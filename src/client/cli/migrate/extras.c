@@ -25,14 +25,6 @@ bool extras_fail(struct extras *extras, const char *format, ...)
     return false;
 }
 
-/* Prints `before` and `text` to standard error. `text` comes from another store, so it is sanitized
- * for the terminal. */
-static void text_tell(const char *before, const char *text)
-{
-    fputs(before, stderr);
-    cli_write_line(stderr, text, strlen(text), SIZE_MAX);
-}
-
 /* ---- Requests to the cluster ---- */
 
 json_t *extras_get(struct extras *extras, const char *path)
@@ -78,9 +70,8 @@ enum extras_result extras_put(struct extras *extras, const char *path, const cha
         extras_fail(extras, "the cluster: %s", tierkv_client_error_text(client));
         return EXTRAS_FAILED;
     }
-    text_tell("tierkv: note: the cluster refuses ", name);
-    text_tell(": ", tierkv_client_error_text(client));
-    fputc('\n', stderr);
+    fprintf(stderr, "tierkv: note: the cluster refuses %s: %s\n", cli_line_of(name).text,
+            cli_line_of(tierkv_client_error_text(client)).text);
     return EXTRAS_REFUSED;
 }
 
@@ -90,7 +81,8 @@ static void names_tell(const char *verdict, const char *what, const json_t *name
 {
     fprintf(stderr, "tierkv: %s: %s", verdict, what);
     for (size_t i = 0; i < json_array_size(names); i++) {
-        text_tell(i > 0 ? ", " : ": ", json_string_value(json_array_get(names, i)));
+        fprintf(stderr, "%s%s", i > 0 ? ", " : ": ",
+                cli_line_of(json_string_value(json_array_get(names, i))).text);
     }
     fputc('\n', stderr);
 }

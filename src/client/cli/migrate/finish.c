@@ -366,9 +366,8 @@ static int writers_refuse(struct copy *copy, uint64_t asked)
     }
     fprintf(stderr, "tierkv: clients still write to %s", source->type->name);
     if (row != NULL) {
-        fputs(": the key ", stderr);
-        cli_write_line(stderr, row->key, row->key_len, 200);
-        fputs(" has changed after the end was asked for", stderr);
+        fprintf(stderr, ": the key %s has changed after the end was asked for",
+                cli_line(row->key, row->key_len, 200).text);
     }
     fputs(". Stop them and repeat this command, or accept the loss with --source-gone\n", stderr);
     return CLI_REFUSED;
@@ -512,9 +511,7 @@ int extras_copy(struct cli *cli, struct source *source, enum extras_stage stage)
         return CLI_OK;
     }
     if (!good) {
-        fprintf(stderr, "tierkv: %s cannot be copied: ", what);
-        cli_write_line(stderr, extras.why, strlen(extras.why), SIZE_MAX);
-        fputc('\n', stderr);
+        fprintf(stderr, "tierkv: %s cannot be copied: %s\n", what, cli_line_of(extras.why).text);
     }
     fprintf(stderr, "tierkv: %s. Correct this and repeat the command, or add %s\n",
             stage == EXTRAS_TRIAL || cli->dry_run ? "nothing was written" : "the keys are copied",

@@ -44,9 +44,7 @@ void lock_contenders_tell(const struct lock_contenders *contenders, const char *
         const size_t n = (size_t)json_integer_value(json_object_iter_value(at));
         if (json_object_getn(named, name, n) == NULL) {
             (void)json_object_setn_new_nocheck(named, name, n, json_true());
-            fputs("tierkv:   ", stderr);
-            cli_write_line(stderr, name, n, 200);
-            fputc('\n', stderr);
+            fprintf(stderr, "tierkv:   %s\n", cli_line(name, n, 200).text);
         }
     }
     if (contenders->has_more) {

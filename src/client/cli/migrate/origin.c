@@ -150,13 +150,14 @@ int origin_census_judge(const struct origin_census *census, const struct target 
     if (census->extra.n == 0 || (census->different.n == 0 && !exports)) {
         return CLI_OK;
     }
-    fprintf(stderr, "tierkv: %s has keys that are not known to come from this %s, such as ",
-            target->type->name, target->source->type->name);
-    cli_write_line(stderr, census->extra.first, census->extra.first_len, ORIGIN_CENSUS_NAME_BYTES);
+    fprintf(stderr, "tierkv: %s has keys that are not known to come from this %s, such as %s",
+            target->type->name, target->source->type->name,
+            cli_line(census->extra.first, census->extra.first_len, ORIGIN_CENSUS_NAME_BYTES).text);
     if (census->different.n > 0) {
-        fputs(", and --follow would replace the value of ", stderr);
-        cli_write_line(stderr, census->different.first, census->different.first_len,
-                       ORIGIN_CENSUS_NAME_BYTES);
+        fprintf(
+            stderr, ", and --follow would replace the value of %s",
+            cli_line(census->different.first, census->different.first_len, ORIGIN_CENSUS_NAME_BYTES)
+                .text);
     }
     fprintf(stderr,
             "\ntierkv: nothing was written. Name the source's keys with --prefix, or add --delete "

@@ -47,9 +47,8 @@ static int key_skip(struct target *target, const void *key, size_t n, const char
         return CLI_OK;
     }
     if (target->n_skipped < NAMED_MAX) {
-        fprintf(stderr, "tierkv: %sthe key ", may_skip ? "skipped: " : "");
-        cli_write_line(stderr, key, n, 200);
-        fprintf(stderr, " %s%s\n", why, may_skip ? "" : ". --skip leaves such keys out");
+        fprintf(stderr, "tierkv: %sthe key %s %s%s\n", may_skip ? "skipped: " : "",
+                cli_line(key, n, 200).text, why, may_skip ? "" : ". --skip leaves such keys out");
     }
     if (!may_skip) {
         return CLI_REFUSED;
@@ -153,9 +152,7 @@ static void dry_tell(const struct target *target, const char *verb, const struct
 {
     if (target->cli->dry_run && !target->cli->json) {
         progress_clear();
-        printf("would %s ", verb);
-        cli_print_line(row->key, row->key_len, SIZE_MAX);
-        putchar('\n');
+        printf("would %s %s\n", verb, cli_line(row->key, row->key_len, SIZE_MAX).text);
     }
 }
 

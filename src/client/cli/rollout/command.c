@@ -87,8 +87,7 @@ static void status_print(const char *prefix, const json_t *plan, const struct fl
     for (const char *const *name = (const char *const[]){"by", "note", NULL}; *name != NULL;
          name++) {
         if (json_object_get(plan, *name) != NULL) {
-            printf(", %s ", *name);
-            cli_print_line(row_text(plan, *name), strlen(row_text(plan, *name)), SIZE_MAX);
+            printf(", %s %s", *name, cli_line_of(row_text(plan, *name)).text);
         }
     }
     if (outlook.is_left_known) {
@@ -332,9 +331,8 @@ static void report_no_rollout(struct cli *cli, const char *prefix)
     while (rows_next(&rows, &row) == CLI_OK && row != NULL) {
         if (row->key_len > skip && ispunct((unsigned char)row->key[row->key_len - 1]) &&
             memcmp(row->key + skip, prefix, number_min(row->key_len - skip, strlen(prefix))) == 0) {
-            fputs(", but ", stderr);
-            cli_write_line(stderr, row->key + skip, row->key_len - skip, SIZE_MAX);
-            fputs(" has one", stderr);
+            fprintf(stderr, ", but %s has one",
+                    cli_line(row->key + skip, row->key_len - skip, SIZE_MAX).text);
             break;
         }
     }
@@ -355,8 +353,7 @@ static void report_last_rollout(struct cli *cli, const char *prefix)
             ending.outcome == ENDING_PROMOTED ? "promoted" : "aborted", ending.revision,
             *ending.time != '\0' ? ", " : "", ending.time, *ending.user != '\0' ? ", user " : "",
             ending.user, *ending.cause != '\0' ? ": " : "", ending.cause);
-        cli_write_line(stderr, text, strlen(text), SIZE_MAX);
-        fputc('\n', stderr);
+        fprintf(stderr, "%s\n", cli_line_of(text).text);
     }
     (void)fleet_look_staged(&fleet, prefix);
     for (size_t i = 0; i < fleet.n; i++) {

@@ -332,9 +332,8 @@ int rivals_judge(const struct rivals *rivals, const struct rival *rival,
 static void rival_tell(const char *before, const struct rival *rival, enum rival_conflict rivalry,
                        const char *after)
 {
-    fprintf(stderr, "tierkv: %s the rollout of ", before);
-    cli_write_line(stderr, rival->prefix, strlen(rival->prefix), SIZE_MAX);
-    fprintf(stderr, ", which %s%s\n",
+    fprintf(stderr, "tierkv: %s the rollout of %s, which %s%s\n", before,
+            cli_line_of(rival->prefix).text,
             rivalry == RIVAL_CONFLICT_SCHEMA   ? "breaks a schema together with this change"
             : rivalry == RIVAL_CONFLICT_PREFIX ? "is an earlier change of this prefix"
                                                : "changes some of these keys",

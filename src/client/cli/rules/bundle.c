@@ -81,9 +81,8 @@ static bool lacks_id(void *uri, json_t *schema)
 
 static int ref_fail(const struct bundle *bundle, const char *uri, const char *cause)
 {
-    fprintf(stderr, "tierkv: %s: the $ref \"", bundle->files[bundle->at].path);
-    cli_write_line(stderr, uri, strlen(uri), 200);
-    fprintf(stderr, "\" %s\n", cause);
+    fprintf(stderr, "tierkv: %s: the $ref \"%s\" %s\n", bundle->files[bundle->at].path,
+            cli_line(uri, strlen(uri), 200).text, cause);
     return CLI_REFUSED;
 }
 

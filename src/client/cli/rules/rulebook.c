@@ -143,9 +143,10 @@ size_t rulebook_mark_drop(struct cli *cli, const char *key, size_t key_len, cons
     while (rule_index_next(&search)) {
         const json_t *rule = search.rule;
         if (rulebook_may_check(rule, key, key_len) && rulebook_matches(rule, key, key_len)) {
-            fputs("tierkv: note: dropped the byte-order mark of ", stderr);
-            cli_write_line(stderr, key, key_len, SIZE_MAX);
-            fputs(", because a rule demands a format\n", stderr);
+            fprintf(stderr,
+                    "tierkv: note: dropped the byte-order mark of %s, because a rule demands a "
+                    "format\n",
+                    cli_line(key, key_len, SIZE_MAX).text);
             return mark;
         }
     }
@@ -301,8 +302,7 @@ static size_t n_doubts;
 static void doubt_print(const struct document_fault *doubt)
 {
     if (++n_doubts <= DOUBTS_MAX) {
-        fputs("tierkv: warning: in ", stderr);
-        cli_write_line(stderr, doubted, strlen(doubted), SIZE_MAX);
+        fprintf(stderr, "tierkv: warning: in %s", cli_line_of(doubted).text);
         rulebook_fault_write(stderr, doubt);
     } else if (n_doubts == DOUBTS_MAX + 1) {
         fputs("tierkv: further warnings are omitted\n", stderr);
