@@ -18,24 +18,37 @@ static bool is_misplaced_jwt(const struct cli *cli)
            strncmp(token, "eyJ", 3) == 0 && strchr(token, '.') != strrchr(token, '.');
 }
 
+int cli_fail(int code, const char *format, ...)
+{
+    char whole[OUTPUT_FILTER_FORMAT_BYTES_MAX];
+    va_list arguments;
+
+    /* One format, so that the message is not mixed with that of another thread. */
+    snprintf(whole, sizeof(whole), "tierkv: %s\n", format);
+    va_start(arguments, format);
+    vfprintf(stderr, whole, arguments);
+    va_end(arguments);
+    return code;
+}
+
 int cli_report(const struct cli *cli, int error)
 {
+    if (error == 0) {
+        return CLI_OK;
+    }
     const char *detail = cli->client != NULL ? tierkv_client_error_text(cli->client) : "";
     const char *code = cli->client != NULL ? cli->client->code : "";
     char what[64];
 
     progress_clear();
     if (strcmp(code, SESSION_FILE_CODE) == 0) {
-        fprintf(stderr, "tierkv: %s\n", detail);
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "%s", detail);
     }
     if (error == TIERKV_NOT_FOUND && strcmp(code, "no_such_path") == 0) {
-        fprintf(stderr,
-                "tierkv: the server does not know this request: %s\n"
-                "tierkv: if it is older than this tierkv, upgrade the cluster, or use the tierkv "
-                "of its release\n",
-                detail);
-        return CLI_REFUSED;
+        return cli_fail(CLI_REFUSED,
+                        "the server does not know this request: %s\ntierkv: if it is older than "
+                        "this tierkv, upgrade the cluster, or use the tierkv of its release",
+                        detail);
     }
     snprintf(what, sizeof(what), "%s", tierkv_strerror(error));
     if (cli->client != NULL && session_was_refused(cli->client)) {
@@ -88,14 +101,12 @@ int cli_exit_of(int error)
 
 int cli_no_memory(void)
 {
-    fputs("tierkv: out of memory\n", stderr);
-    return CLI_FAILED;
+    return cli_fail(CLI_FAILED, "out of memory");
 }
 
 int cli_report_errno(const char *path)
 {
-    fprintf(stderr, "tierkv: %s: %s\n", path, strerror(errno));
-    return CLI_FAILED;
+    return cli_fail(CLI_FAILED, "%s: %s", path, strerror(errno));
 }
 
 char *cli_folder(const char *prefix)

@@ -148,8 +148,10 @@ const struct cli_verb *cli_verb_find(const char *name);
 /* The exit code for a TIERKV_ code. */
 int cli_exit_of(int error);
 /* Prints the message for a TIERKV_ code and the client's error text on standard error. Returns the
- * matching exit code. */
+ * matching exit code. For 0 it prints nothing, and returns CLI_OK. */
 int cli_report(const struct cli *cli, int error);
+/* Prints "tierkv: ", the message and a newline on standard error. Returns the exit code `code`. */
+__attribute__((format(printf, 2, 3))) int cli_fail(int code, const char *format, ...);
 /* Prints `path` and the message for errno on standard error. Returns CLI_FAILED. */
 int cli_report_errno(const char *path);
 

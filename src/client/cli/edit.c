@@ -187,11 +187,10 @@ static int draft_write(struct cli *cli, const struct draft *draft, const char *t
 
     if (overlay_format_is_json(draft->old, draft->old_len, &is_nested, &error) && is_nested &&
         !overlay_format_is_json(text, n, &is_nested, &error)) {
-        fprintf(stderr,
-                "tierkv: after your edit, %s\ntierkv: nothing was written; tierkv put writes any "
-                "text\n",
-                error.message);
-        return CLI_FAILED;
+        return cli_fail(
+            CLI_FAILED,
+            "after your edit, %s\ntierkv: nothing was written; tierkv put writes any text",
+            error.message);
     }
     if (truncate(draft->path, (off_t)n) != 0) { /* Drop a newline that the editor added */
         return cli_report_errno(draft->path);
@@ -246,9 +245,8 @@ static int draft_edit(struct cli *cli, struct draft *draft)
     n = length_without_added_newline(draft, text, n);
     const bool differs = n != draft->old_len || memcmp(text, draft->old, n) != 0;
     if (has_failed) {
-        fputs("tierkv: the editor ($VISUAL, $EDITOR or vi) has failed; nothing was written\n",
-              stderr);
-        code = CLI_FAILED;
+        code = cli_fail(CLI_FAILED,
+                        "the editor ($VISUAL, $EDITOR or vi) has failed; nothing was written");
     } else if (differs) {
         code = draft_write(cli, draft, text, n);
     } else {

@@ -262,8 +262,5 @@ int identity_connect(struct cli *cli)
         return cli_usage_error("--endpoints must be HOST:PORT[,HOST:PORT]..., not ",
                                cli->endpoints);
     }
-    if (status != 0) {
-        return cli_report(cli, status);
-    }
-    return CLI_OK;
+    return cli_report(cli, status);
 }

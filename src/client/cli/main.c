@@ -132,9 +132,8 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
         return CLI_USAGE;
     }
     if (n < verb->n_least || n > verb->n_most) {
-        fprintf(stderr, "tierkv: wrong number of arguments; it is: tierkv %s %s\n", verb->name,
-                verb->arguments);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "wrong number of arguments; it is: tierkv %s %s", verb->name,
+                        verb->arguments);
     }
     return -1;
 }
@@ -163,10 +162,9 @@ static int verb_run(struct cli *cli, const struct cli_verb *verb, char **argumen
         !cli->client->has_written) {
         return code;
     }
-    fputs("tierkv: the command had begun to write, so some or all of its changes may have been "
-          "made\n",
-          stderr);
-    return CLI_OUTCOME_UNKNOWN;
+    return cli_fail(
+        CLI_OUTCOME_UNKNOWN,
+        "the command had begun to write, so some or all of its changes may have been made");
 }
 
 int main(int argc, char **argv)

@@ -393,8 +393,7 @@ static bool givens[OPTIONS_N];
 
 int cli_usage_error(const char *what, const char *subject)
 {
-    fprintf(stderr, "tierkv: %s%s; see tierkv --help\n", what, subject);
-    return CLI_USAGE;
+    return cli_fail(CLI_USAGE, "%s%s; see tierkv --help", what, subject);
 }
 
 const char *cli_item(const struct cli *cli, const char *option)
@@ -444,9 +443,8 @@ bool cli_number_read(const char *text, uint64_t *ret_number)
 
 static int value_error(const struct cli_option *option, const char *wanted, const char *text)
 {
-    fprintf(stderr, "tierkv: --%s must be %s, not %s; see tierkv --help\n", option->name, wanted,
-            text);
-    return CLI_USAGE;
+    return cli_fail(CLI_USAGE, "--%s must be %s, not %s; see tierkv --help", option->name, wanted,
+                    text);
 }
 
 /* Parses the argument `text` of an option, and stores the value. Returns an exit code; failures are
@@ -568,12 +566,10 @@ int cli_option_refuse(const char *verb, const char *mode, const char *option)
 {
     /* Users of etcdctl type this first. */
     if (strcmp(verb, "get") == 0 && strcmp(option, "prefix") == 0) {
-        fputs("tierkv: get takes no --prefix; to list keys, use tierkv list PREFIX\n", stderr);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "get takes no --prefix; to list keys, use tierkv list PREFIX");
     }
-    fprintf(stderr, "tierkv: %s%s%s takes no --%s; see tierkv %s --help\n", verb,
-            *mode != '\0' ? " " : "", mode, option, verb);
-    return CLI_USAGE;
+    return cli_fail(CLI_USAGE, "%s%s%s takes no --%s; see tierkv %s --help", verb,
+                    *mode != '\0' ? " " : "", mode, option, verb);
 }
 
 const char *cli_option_given(size_t index)
@@ -601,8 +597,7 @@ int cli_options_check_early(const struct cli_verb *verb)
         }
         if (own->kind != option->kind || own->own != option->own || own->at != option->at ||
             (own->argument == NULL) != (option->argument == NULL)) {
-            fprintf(stderr, "tierkv: --%s must stand after %s\n", option->name, verb->name);
-            return CLI_USAGE;
+            return cli_fail(CLI_USAGE, "--%s must stand after %s", option->name, verb->name);
         }
     }
     return CLI_OK;

@@ -16,7 +16,6 @@
 #define CHARACTER_BYTES_MAX 4
 #define SHOWN_BYTES_MAX     8
 #define MESSAGE_BYTES_MAX   (16 << 10)
-#define FORMAT_BYTES_MAX    2048
 
 struct filter {
     int fd;
@@ -160,7 +159,7 @@ bool output_filter_open(void)
 static void format_on_one_line(char ret_line[static MESSAGE_BYTES_MAX], const char *format,
                                va_list arguments)
 {
-    char flat[FORMAT_BYTES_MAX];
+    char flat[OUTPUT_FILTER_FORMAT_BYTES_MAX];
     assert(strlen(format) < sizeof(flat));
     memcpy(flat, format, strlen(format) + 1);
     for (char *at = flat; (at = strchr(at, '\n')) != NULL;) {

@@ -14,6 +14,9 @@
 #include <stddef.h>
 #include <stdio.h>
 
+/* The longest format of a message on standard error, with its NUL. */
+#define OUTPUT_FILTER_FORMAT_BYTES_MAX 2048
+
 /* Replaces stdout and stderr with filtering streams. Call this before anything is printed. Returns
  * false if out of memory. */
 bool output_filter_open(void);

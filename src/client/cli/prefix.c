@@ -76,11 +76,10 @@ static int half_name_refuse(const struct cli *cli, const char *prefix, const cha
     if (is_whole || cli->force) {
         return CLI_OK;
     }
-    fprintf(stderr,
-            "tierkv: the prefix %s also matches longer names, so nothing was changed. %s. For all "
-            "that begins so, add --force\n",
-            cli_line_of(prefix).text, advice);
-    return CLI_USAGE;
+    return cli_fail(CLI_USAGE,
+                    "the prefix %s also matches longer names, so nothing was changed. %s. For all "
+                    "that begins so, add --force",
+                    cli_line_of(prefix).text, advice);
 }
 
 static int keys_check(const struct cli *cli, const char *prefix, const char *advice)

@@ -25,8 +25,7 @@ int cli_print_finish(void)
 
 static int report_not_understood(void)
 {
-    fprintf(stderr, "tierkv: the node's answer was not understood\n");
-    return CLI_FAILED;
+    return cli_fail(CLI_FAILED, "the node's answer was not understood");
 }
 
 int cli_print_value(const struct cli *cli, const char *key, const void *value, size_t value_len,

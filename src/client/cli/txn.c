@@ -72,8 +72,5 @@ int cli_run_lease(struct cli *cli, char **arguments, int)
     } else {
         return cli_usage_error("lease knows grant, renew, get and end, not ", arguments[0]);
     }
-    if (status != 0) {
-        return cli_report(cli, status);
-    }
-    return CLI_OK;
+    return cli_report(cli, status);
 }

@@ -75,13 +75,11 @@ int unknown_verb_report(const char *name)
 {
     const char *suggestion = suggestion_find(name);
     if (suggestion != NULL) {
-        fprintf(stderr, "tierkv: unknown command %s; %s\n", name, suggestion);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "unknown command %s; %s", name, suggestion);
     }
     const char *nearest = nearest_verb(name);
     if (nearest != NULL) {
-        fprintf(stderr, "tierkv: unknown command %s; did you mean %s?\n", name, nearest);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "unknown command %s; did you mean %s?", name, nearest);
     }
     return cli_usage_error("unknown command ", name);
 }

@@ -291,6 +291,5 @@ int cli_run_members(struct cli *cli, char **arguments, int n)
         }
         return CLI_OK;
     }
-    fputs("tierkv: wrong arguments for members; see tierkv members --help\n", stderr);
-    return CLI_USAGE;
+    return cli_fail(CLI_USAGE, "wrong arguments for members; see tierkv members --help");
 }

@@ -54,11 +54,9 @@ int access_names_set(const struct cli *cli, const char *option, bool allows_none
         const struct cli_item *item = &cli->items[i];
         if (strcmp(item->option, option) == 0 && !(allows_none && *item->text == '\0') &&
             !access_list_split(names, item->text)) {
-            fprintf(
-                stderr,
-                "tierkv: --%s must be names with commas between them, not %s; see tierkv --help\n",
+            return cli_fail(
+                CLI_USAGE, "--%s must be names with commas between them, not %s; see tierkv --help",
                 option, item->text);
-            return CLI_USAGE;
         }
     }
     return CLI_OK;
@@ -69,8 +67,7 @@ int access_names_set(const struct cli *cli, const char *option, bool allows_none
 int access_text_set(json_t *body, const char *member, const char *text)
 {
     if (json_object_set_new(body, member, json_string(text)) != 0) {
-        fprintf(stderr, "tierkv: the %s is not UTF-8\n", member);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "the %s is not UTF-8", member);
     }
     return CLI_OK;
 }
@@ -175,10 +172,7 @@ int access_ask(struct cli *cli, struct access_request request, json_t **ret_answ
     json_decref(request.body);
     secret_free(body);
     free(target);
-    if (status != 0) {
-        return cli_report(cli, status);
-    }
-    return CLI_OK;
+    return cli_report(cli, status);
 }
 
 int access_json_print(const json_t *answer)
@@ -308,9 +302,8 @@ int access_run(struct cli *cli, const char *verb, const struct access_action *ac
         action++;
     }
     if (action->name == NULL) {
-        fprintf(stderr, "tierkv: %s has no action %s; see tierkv %s --help\n", verb, arguments[0],
-                verb);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "%s has no action %s; see tierkv %s --help", verb, arguments[0],
+                        verb);
     }
     const char *option;
     for (size_t i = 0; (option = cli_option_given(i)) != NULL; i++) {
@@ -319,8 +312,7 @@ int access_run(struct cli *cli, const char *verb, const struct access_action *ac
         }
     }
     if (!arguments_fit(action, arguments + 1, n - 1)) {
-        fprintf(stderr, "tierkv: it is: tierkv %s %s %s\n", verb, action->name, action->usage);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "it is: tierkv %s %s %s", verb, action->name, action->usage);
     }
     /* Before a change, ask whether access control is on. A user who may not make the change already
      * fails here, before typing a new password. */

@@ -156,26 +156,21 @@ static int rights_check(bool revokes, const json_t *on_ranges, const json_t *bod
     const bool has_ranges = json_array_size(json_object_get(body, "grants")) > 0;
 
     if (revokes && has_rights) {
-        fputs("tierkv: revoke takes all rights on a range: name only the range. To keep some, "
-              "grant these again\n",
-              stderr);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "revoke takes all rights on a range: name only the range. To "
+                                   "keep some, grant these again");
     }
     if (revokes && !has_ranges && json_array_size(json_object_get(body, "allow")) == 0) {
-        fputs("tierkv: revoke needs rights on the cluster, or a range such as --prefix app/\n",
-              stderr);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE,
+                        "revoke needs rights on the cluster, or a range such as --prefix app/");
     }
     if (!revokes && has_rights && !has_ranges) {
-        fputs("tierkv: read, write, watch and lock need a range, such as --prefix app/ or --exact "
-              "KEY; schema needs --prefix; --prefix '' is all keys\n",
-              stderr);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE,
+                        "read, write, watch and lock need a range, such as --prefix app/ or "
+                        "--exact KEY; schema needs --prefix; --prefix '' is all keys");
     }
     if (!revokes && has_ranges && !has_rights) {
-        fputs("tierkv: a range needs some of the rights read, write, watch, lock and schema\n",
-              stderr);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE,
+                        "a range needs some of the rights read, write, watch, lock and schema");
     }
     return CLI_OK;
 }

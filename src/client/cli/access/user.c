@@ -166,8 +166,7 @@ static int password_ask(const char *name, char **ret_password)
     }
     code = secret_ask("Again the new password of", name, &again);
     if (code == CLI_OK && strcmp(*ret_password, again) != 0) {
-        fputs("tierkv: the two passwords differ; nothing was changed\n", stderr);
-        code = CLI_FAILED;
+        code = cli_fail(CLI_FAILED, "the two passwords differ; nothing was changed");
     }
     secret_free(again);
     return code;

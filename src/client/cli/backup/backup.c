@@ -157,13 +157,11 @@ static int partial_fill(struct backup *backup, const char *partial, const char *
 static int backup_to_partial(struct backup *backup, const char *partial, const char *path)
 {
     if (!partial_lock(backup->fd, partial)) {
-        fprintf(stderr, "tierkv: another command writes %s\n", partial);
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "another command writes %s", partial);
     }
     if (!partial_is_own(backup->fd)) {
-        fprintf(stderr, "tierkv: %s is in the way, and is no interrupted backup: move it\n",
-                partial);
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "%s is in the way, and is no interrupted backup: move it",
+                        partial);
     }
     int code = partial_fill(backup, partial, path);
     if (code != CLI_OK) {
@@ -193,8 +191,7 @@ static int backup_to_file(struct backup *backup, const char *path)
     /* The final rename replaces whatever is at `path`, so refuse anything but a regular file. A link
      * would be replaced too, and its target would keep an old backup for ever. */
     if (lstat(path, &status) == 0 && !S_ISREG(status.st_mode)) {
-        fprintf(stderr, "tierkv: %s is no regular file; %s\n", path, way_on(status.st_mode));
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "%s is no regular file; %s", path, way_on(status.st_mode));
     }
     if (asprintf(&partial, "%s.partial", backup->folder != NULL ? backup->folder : path) < 0) {
         return cli_no_memory();

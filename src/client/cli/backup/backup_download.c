@@ -60,10 +60,9 @@ static int fault_report(const struct download *download)
     if (download->is_worse) {
         return backup_rank_refuse(download->order.name, download->fault);
     }
-    fprintf(stderr, "tierkv: %s %s%s%s\n", download->order.name, download->fault,
-            download->cause != 0 ? ": " : "",
-            download->cause != 0 ? strerror(download->cause) : "");
-    return CLI_FAILED;
+    return cli_fail(CLI_FAILED, "%s %s%s%s", download->order.name, download->fault,
+                    download->cause != 0 ? ": " : "",
+                    download->cause != 0 ? strerror(download->cause) : "");
 }
 
 /* Returns whether the backup is known to be worse than the one that it is to replace, and then sets
@@ -330,11 +329,9 @@ static bool cluster_lacks_history(const struct download *download)
 
 static int damaged_history_refuse(void)
 {
-    fputs(
-        "tierkv: the node's history is damaged, so a backup may lack earlier versions: see tierkv "
-        "health. --skip-damaged backs up all the rest\n",
-        stderr);
-    return CLI_UNAVAILABLE;
+    return cli_fail(CLI_UNAVAILABLE,
+                    "the node's history is damaged, so a backup may lack earlier versions: see "
+                    "tierkv health. --skip-damaged backs up all the rest");
 }
 
 /* Decides whether the backup gets the history. That must be known before the download, because the
@@ -488,11 +485,10 @@ static int stream_fill(struct download *download)
         code = download_run(download);
     }
     if (code < 0) {
-        fprintf(stderr, "tierkv: the backup is incomplete: %s. Run the command again\n",
-                code_is(download, "backup_repairs")
-                    ? loss_cause(download)
-                    : "it was interrupted, and the server no longer has its snapshot");
-        code = CLI_UNAVAILABLE;
+        code = cli_fail(CLI_UNAVAILABLE, "the backup is incomplete: %s. Run the command again",
+                        code_is(download, "backup_repairs")
+                            ? loss_cause(download)
+                            : "it was interrupted, and the server no longer has its snapshot");
     }
     int checked = CLI_OK;
     if (download->beside != NULL) {

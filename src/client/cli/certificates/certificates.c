@@ -68,11 +68,10 @@ static int name_check(enum issue_kind kind, const char *name)
         good = good && (kind == ISSUE_NODE ? is_plain(kind, *at) : !iscntrl(*at));
     }
     if (!good) {
-        fprintf(stderr, "tierkv: NAME has up to %d %s, and no dot at its beginning\n",
-                NAME_BYTES_MAX,
-                kind == ISSUE_NODE ? "letters, digits and signs of \"._-\""
-                                   : "bytes without control characters");
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "NAME has up to %d %s, and no dot at its beginning",
+                        NAME_BYTES_MAX,
+                        kind == ISSUE_NODE ? "letters, digits and signs of \"._-\""
+                                           : "bytes without control characters");
     }
     if (strcasecmp(name, AUTHORITY_FILES) == 0) {
         return cli_usage_error("the files of the authority have the name ", name);
@@ -148,23 +147,21 @@ static int authority_read(struct job *job)
 {
     const char *path = job->authority_paths.certificate;
     if (certificates_pair_existing(&job->authority_paths) == NULL) {
-        fprintf(stderr,
-                "tierkv: there is no authority %s: run `tierkv certificates init` first, or name "
-                "its --folder\n",
-                path);
-        return CLI_NO;
+        return cli_fail(
+            CLI_NO,
+            "there is no authority %s: run `tierkv certificates init` first, or name its --folder",
+            path);
     }
     const int code = certificates_pair_read(&job->authority_paths, true, &job->authority);
     if (code != CLI_OK) {
         return code;
     }
     if (X509_check_ca(job->authority.certificate) == 0) {
-        fprintf(stderr, "tierkv: %s is not the certificate of an authority\n", path);
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "%s is not the certificate of an authority", path);
     }
     if (X509_cmp_current_time(X509_get0_notAfter(job->authority.certificate)) <= 0) {
-        fprintf(stderr, "tierkv: %s has expired: make a new authority in another --folder\n", path);
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "%s has expired: make a new authority in another --folder",
+                        path);
     }
     return CLI_OK;
 }
@@ -175,8 +172,7 @@ static int former_read(struct job *job)
 {
     const char *existing = certificates_pair_existing(&job->paths);
     if (existing != NULL && !cli_certificates_options.renew) {
-        fprintf(stderr, "tierkv: %s exists; --renew replaces it\n", existing);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "%s exists; --renew replaces it", existing);
     }
     if (existing != job->paths.certificate) {
         return CLI_OK;
@@ -188,9 +184,8 @@ static int former_read(struct job *job)
     const bool was_node =
         (X509_get_extended_key_usage(job->former.certificate) & XKU_SSL_SERVER) != 0;
     if (was_node != (job->order.kind == ISSUE_NODE)) {
-        fprintf(stderr, "tierkv: %s belongs to a %s: choose another name\n", existing,
-                was_node ? "node" : "client");
-        return CLI_NO;
+        return cli_fail(CLI_NO, "%s belongs to a %s: choose another name", existing,
+                        was_node ? "node" : "client");
     }
     /* Check the common name too: different names can map to the same file name, and the folder may
      * contain unrelated certificates. */
@@ -198,8 +193,7 @@ static int former_read(struct job *job)
     char name[NAME_BYTES_MAX + 2] = "";
     (void)X509_NAME_get_text_by_NID(subject, NID_commonName, name, sizeof(name));
     if (strcmp(name, job->order.name) != 0) {
-        fprintf(stderr, "tierkv: %s was made for another name, so it is not replaced\n", existing);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "%s was made for another name, so it is not replaced", existing);
     }
     return CLI_OK;
 }
@@ -305,8 +299,7 @@ static int revocation_print(const struct job *job, int n_replaced)
 static int job_finish(struct job *job, const struct issue_key_pair *authority)
 {
     if (!issue(&job->order, authority, &job->made)) {
-        fprintf(stderr, "tierkv: the certificate could not be made: %s\n", issue_error_text());
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "the certificate could not be made: %s", issue_error_text());
     }
     const int code = certificates_pair_write(&job->paths, &job->made,
                                              authority != NULL && cli_certificates_options.renew);
@@ -320,10 +313,9 @@ static int authority_make(struct job *job)
 {
     const char *existing = certificates_pair_existing(&job->authority_paths);
     if (existing != NULL) {
-        fprintf(stderr,
-                "tierkv: %s exists, and an authority is never replaced; name another --folder\n",
-                existing);
-        return CLI_NO;
+        return cli_fail(CLI_NO,
+                        "%s exists, and an authority is never replaced; name another --folder",
+                        existing);
     }
     /* Give the authority a random name. While a new authority replaces an old one, both
      * certificates are in one file, so their names must differ. */
@@ -366,9 +358,8 @@ static int holder_make(struct job *job, char **hosts, int n)
     }
     if (cli_certificates_options.renew && job->order.kind == ISSUE_NODE && n == 0 &&
         job->former.certificate == NULL) {
-        fprintf(stderr, "tierkv: there is no %s whose hosts --renew could keep: name each HOST\n",
-                job->paths.certificate);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "there is no %s whose hosts --renew could keep: name each HOST",
+                        job->paths.certificate);
     }
     if (job->order.kind == ISSUE_NODE) {
         code = hosts_collect(job, hosts, n);
@@ -399,8 +390,7 @@ static int revoked_read(struct job *job)
         }
     }
     if (certificates_pair_existing(&job->paths) == NULL) {
-        fprintf(stderr, "tierkv: there is no certificate %s\n", job->paths.certificate);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "there is no certificate %s", job->paths.certificate);
     }
     return certificates_pair_read(&job->paths, false, &job->former);
 }
@@ -455,8 +445,7 @@ static int holder_revoke(struct job *job)
     X509 *certificate = job->former.certificate;
     const char *obstacle = revocation_obstacle(&job->authority, certificate);
     if (obstacle != NULL) {
-        fprintf(stderr, "tierkv: %s cannot be revoked: %s\n", job->paths.certificate, obstacle);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "%s cannot be revoked: %s", job->paths.certificate, obstacle);
     }
     STACK_OF(X509) *certificates = sk_X509_new_null();
     if (certificates == NULL) {
@@ -478,10 +467,9 @@ int cli_run_certificates(struct cli *cli, char **arguments, int n)
     } else if ((revokes || strcmp(arguments[0], "client") == 0) && n == 2) {
         job.order.kind = ISSUE_CLIENT;
     } else {
-        fputs("tierkv: it is: tierkv certificates init | node NAME [HOST]... | client NAME | "
-              "revoke NAME\n",
-              stderr);
-        return CLI_USAGE;
+        return cli_fail(
+            CLI_USAGE,
+            "it is: tierkv certificates init | node NAME [HOST]... | client NAME | revoke NAME");
     }
     if (cli_certificates_options.days > DAYS_MAX) {
         return cli_usage_error("--days must be a number from 1 to 36500", "");

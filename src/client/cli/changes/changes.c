@@ -20,10 +20,8 @@ int changes_fail(const struct cli *cli, int status, const struct tierkv_operatio
     const size_t i = strncmp(place, "then[", 5) == 0 ? strtoul(place + 5, NULL, 10) : n;
     if (status == TIERKV_CHANGED) {
         progress_clear();
-        fputs("tierkv: another client has changed one of the keys meanwhile; try again. With "
-              "--in-steps, an import writes the other keys\n",
-              stderr);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "another client has changed one of the keys meanwhile; try again. "
+                                "With --in-steps, an import writes the other keys");
     }
     const int code = cli_report(cli, status);
     if (i < n) {

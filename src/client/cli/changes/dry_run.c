@@ -107,10 +107,9 @@ static int part_try(struct dry_run *dry_run, size_t first, size_t n)
 
 static int refusals_report(const struct change_set *change_set, size_t n_refused)
 {
-    fprintf(stderr, "tierkv: nothing was written: %s%zu of %zu changes %s refused\n",
-            n_refused == REFUSED_MAX ? "at least " : "", n_refused, change_set_size(change_set),
-            n_refused == 1 ? "is" : "are");
-    return CLI_REFUSED;
+    return cli_fail(CLI_REFUSED, "nothing was written: %s%zu of %zu changes %s refused",
+                    n_refused == REFUSED_MAX ? "at least " : "", n_refused,
+                    change_set_size(change_set), n_refused == 1 ? "is" : "are");
 }
 
 static int sizes_add(void *context, const struct change_set *part)
@@ -138,8 +137,7 @@ static int quotas_check(const struct change_set *change_set, bool lacks_room)
         code = server_check_quotas_finish(changes->cli, &check);
     }
     if (code == CLI_OK && lacks_room && check.is_unchecked) {
-        fputs("tierkv: one of the steps alone exceeds the quota of a rule\n", stderr);
-        code = CLI_REFUSED;
+        code = cli_fail(CLI_REFUSED, "one of the steps alone exceeds the quota of a rule");
     }
     changes->deletes_first = code == CLI_OK && check.deletes_first;
     if (changes->deletes_first) {

@@ -155,12 +155,12 @@ int transients_blocking_refuse(const struct transients *transients)
     if (n == 0) {
         return CLI_OK;
     }
-    fprintf(stderr,
-            "tierkv: nothing was written: the import would replace %zu key%s with a lease, a lock "
-            "or a TTL. Add --skip to leave them out, or --include-transient to make them "
-            "permanent. With --keep-ttl, a key with a TTL gets the new value and still expires\n",
-            n, n == 1 ? "" : "s");
-    return CLI_REFUSED;
+    return cli_fail(
+        CLI_REFUSED,
+        "nothing was written: the import would replace %zu key%s with a lease, a lock or a TTL. "
+        "Add --skip to leave them out, or --include-transient to make them permanent. With "
+        "--keep-ttl, a key with a TTL gets the new value and still expires",
+        n, n == 1 ? "" : "s");
 }
 
 void transients_report(const struct transients *transients)

@@ -174,11 +174,10 @@ static int spare_judge(const json_t *report, uint64_t n_stopping, int code)
         fputs("tierkv: a cluster runs, but it does not accept this client's TLS or identity\n",
               stderr);
     } else if (is_at_risk(report, n_stopping)) {
-        fprintf(stderr,
-                "tierkv: %" PRIu64 " of %" PRIu64 " voters work, so stopping %" PRIu64
-                " would cost the quorum\n",
-                row_number(report, "voters_working"), row_number(report, "voters"), n_stopping);
-        code = CLI_NO;
+        code = cli_fail(
+            CLI_NO,
+            "%" PRIu64 " of %" PRIu64 " voters work, so stopping %" PRIu64 " would cost the quorum",
+            row_number(report, "voters_working"), row_number(report, "voters"), n_stopping);
     } else {
         return CLI_OK;
     }

@@ -168,18 +168,16 @@ static int returner_check(struct replacement *job, const char *cluster_id)
         return cli_exit_of(seen->error);
     }
     if (!row_says(seen->status, "id", job->old)) {
-        fprintf(stderr, "tierkv: the node at %s is %s, not %s\n", seen->endpoint,
-                row_text(seen->status, "id"), job->old);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "the node at %s is %s, not %s", seen->endpoint,
+                        row_text(seen->status, "id"), job->old);
     }
     if (strcmp(seen->reason, "wrong_data") == 0 ||
         !(json_is_true(json_object_get(seen->status, "empty")) ||
           row_says(seen->status, "cluster_id", cluster_id))) {
-        fprintf(stderr,
-                "tierkv: %s has outdated data, or that of another cluster. Stop it, empty its "
-                "data-dir and cold-dir, and start it with --join\n",
-                job->old);
-        return CLI_NO;
+        return cli_fail(CLI_NO,
+                        "%s has outdated data, or that of another cluster. Stop it, empty its "
+                        "data-dir and cold-dir, and start it with --join",
+                        job->old);
     }
     return CLI_OK;
 }
@@ -250,8 +248,7 @@ static int returner_find(struct replacement *job, struct survey *survey)
         job->has_old_address = true;
     }
     if (job->node.http_address == NULL) {
-        fprintf(stderr, "tierkv: there is no member %s; see tierkv members\n", job->old);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "there is no member %s; see tierkv members", job->old);
     }
     /* Direct the later replace request to the leader, or else to the most up-to-date node. The
      * first configured endpoint may be the empty node. */
@@ -337,18 +334,16 @@ static bool is_in_sight(const struct replacement *job)
 static int history_stall_report(const struct replacement *job)
 {
     if (is_in_sight(job)) {
-        fprintf(stderr,
-                "tierkv: %s is a member, but still copies the history. Replace no other member "
-                "until tierkv health no longer says so\n",
-                job->node.name);
-        return CLI_NO;
+        return cli_fail(CLI_NO,
+                        "%s is a member, but still copies the history. Replace no other member "
+                        "until tierkv health no longer says so",
+                        job->node.name);
     }
-    fprintf(stderr,
-            "tierkv: %s is a member, but cannot be asked whether it has the history (%s). Replace "
-            "no other member until tierkv health says healthy\n",
-            job->node.name,
-            job->seen.error != 0 ? job->seen.error_text : "another node has its address");
-    return CLI_UNAVAILABLE;
+    return cli_fail(CLI_UNAVAILABLE,
+                    "%s is a member, but cannot be asked whether it has the history (%s). Replace "
+                    "no other member until tierkv health says healthy",
+                    job->node.name,
+                    job->seen.error != 0 ? job->seen.error_text : "another node has its address");
 }
 
 /* Waits until the new node has copied the history, because replacing the next member might
@@ -401,12 +396,9 @@ static int change_watch(struct replacement *job)
     job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
     while (phase_of(&job->seen) != NULL) {
         if (has_stalled(job)) {
-            fprintf(stderr,
-                    "tierkv: %s does not have the data yet (%s); see "
-                    "tierkv health\n",
-                    job->node.name,
-                    *job->seen.cause != '\0' ? job->seen.cause : job->seen.error_text);
-            return CLI_UNAVAILABLE;
+            return cli_fail(CLI_UNAVAILABLE,
+                            "%s does not have the data yet (%s); see tierkv health", job->node.name,
+                            *job->seen.cause != '\0' ? job->seen.cause : job->seen.error_text);
         }
         node_watch(job);
     }

@@ -288,9 +288,8 @@ static int relays_run(const struct cli *cli, const char *gateway, struct survey_
         const bool is_cut = is_unexplained(&probe);
         survey_node_close(&probe);
         if (is_cut) {
-            fprintf(stderr, "tierkv: the endpoint %s cannot be reached: %s\n", gateway,
-                    probe.error_text);
-            return CLI_UNAVAILABLE;
+            return cli_fail(CLI_UNAVAILABLE, "the endpoint %s cannot be reached: %s", gateway,
+                            probe.error_text);
         }
         if (!was_broken) {
             break;

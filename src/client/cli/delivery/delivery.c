@@ -48,12 +48,12 @@
 int delivery_secret_refuse(const struct delivery_output *output, const char *prefix,
                            const struct setting *setting, mode_t mode)
 {
-    fprintf(stderr,
-            "tierkv: everybody could read secret keys in %s, such as %s%s. Add --mode 0600, or "
-            "--mode %04o to allow that\n",
-            output->path, prefix, cli_line(setting->name, setting->name_len, KEY_COLUMNS).text,
-            mode & ACCESSPERMS);
-    return CLI_NO;
+    return cli_fail(CLI_NO,
+                    "everybody could read secret keys in %s, such as %s%s. Add --mode 0600, or "
+                    "--mode %04o to allow that",
+                    output->path, prefix,
+                    cli_line(setting->name, setting->name_len, KEY_COLUMNS).text,
+                    mode & ACCESSPERMS);
 }
 
 /* Reads a snapshot from the cluster, and returns an exit code. Refuses a snapshot that is older

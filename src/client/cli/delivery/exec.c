@@ -54,8 +54,7 @@ static int candidate_write(struct exec *exec)
     char *text;
     size_t n;
     if (!overlay_format_write(overlay_format_named("env"), &exec->next, &text, &n, &error)) {
-        fprintf(stderr, "tierkv: --check: %s\n", error.message);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "--check: %s", error.message);
     }
     exec->file = memfd_create("candidate", MFD_CLOEXEC);
     int code = CLI_OK;

@@ -64,12 +64,10 @@ static bool url_open(const char *url, struct fetch **ret_fetch, char **ret_path)
 static int twins_check(const char *option, const char *command, const char *url)
 {
     if (command != NULL && url != NULL) {
-        fprintf(stderr, "tierkv: give either %s or %s-url, not both\n", option, option);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "give either %s or %s-url, not both", option, option);
     }
     if (command != NULL && is_url(command)) {
-        fprintf(stderr, "tierkv: %s takes a command. For a URL, write %s-url\n", option, option);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "%s takes a command. For a URL, write %s-url", option, option);
     }
     if (url == NULL) {
         return plain_command_check(option, command);
@@ -77,11 +75,10 @@ static int twins_check(const char *option, const char *command, const char *url)
     struct fetch *fetch;
     char *path;
     if (!url_open(url, &fetch, &path)) {
-        fprintf(stderr,
-                "tierkv: %s-url must be http://HOST[:PORT]/PATH or https://HOST[:PORT]/PATH, "
-                "without a user or a password\n",
-                option);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE,
+                        "%s-url must be http://HOST[:PORT]/PATH or https://HOST[:PORT]/PATH, "
+                        "without a user or a password",
+                        option);
     }
     fetch_close(fetch);
     free(path);

@@ -22,9 +22,8 @@ int ledger_load(struct ledger *ledger)
     struct stamp stamp;
     ledger->stamp = stamp_open(output->path, &stamp);
     if (ledger->stamp < 0) {
-        fprintf(stderr, "tierkv: cannot write in the folder of %s: %s\n", output->path,
-                errno == EWOULDBLOCK ? "another tierkv delivers there" : strerror(errno));
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "cannot write in the folder of %s: %s", output->path,
+                        errno == EWOULDBLOCK ? "another tierkv delivers there" : strerror(errno));
     }
     if (!output->has_state) {
         return CLI_OK;

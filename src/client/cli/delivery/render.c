@@ -54,8 +54,7 @@ static int layers_join(const struct render *render, const struct snapshot *snaps
     struct settings_format_error error;
     if (!layers_merge_as(snapshot->layers, SNAPSHOT_PREFIXES_MAX, render->format, settings,
                          &error)) {
-        fprintf(stderr, "tierkv: %s: %s\n", cli->to, error.message);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "%s: %s", cli->to, error.message);
     }
     return CLI_OK;
 }
@@ -70,8 +69,7 @@ static int text_write(struct render *render, const struct settings *settings, ch
                              ret_n);
     }
     if (!overlay_format_export(render->format, settings, ret_text, ret_n, &error)) {
-        fprintf(stderr, "tierkv: %s: %s\n", cli->to, error.message);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "%s: %s", cli->to, error.message);
     }
     return CLI_OK;
 }

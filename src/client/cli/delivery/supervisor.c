@@ -370,9 +370,7 @@ int supervisor_restart(char **arguments, const struct settings *variables, uint6
         command_stop();
     }
     if (self.is_leaving || self.end_code >= 0) {
-        fprintf(stderr, "tierkv: %s is not restarted: a signal has asked it to end\n",
-                arguments[0]);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "%s is not restarted: a signal has asked it to end", arguments[0]);
     }
     self.grace_ms = grace_ms;
     self.was_signalled = false;

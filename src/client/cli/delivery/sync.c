@@ -317,11 +317,9 @@ static int sync_commit(struct delivery_output *output)
         return cli_report_errno(output->candidate);
     }
     if (file_folder_remove(output->path) != 0 && errno != ENOTDIR && errno != ENOENT) {
-        fprintf(
-            stderr,
-            "tierkv: %s cannot become a symbolic link: %s; name a new path, such as %s/current\n",
-            output->path, strerror(errno), output->path);
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED,
+                        "%s cannot become a symbolic link: %s; name a new path, such as %s/current",
+                        output->path, strerror(errno), output->path);
     }
     if (file_publish(link, output->path) != 0) {
         return cli_report_errno(output->path);

@@ -183,9 +183,8 @@ static int layer_convert(const struct cli *cli, const struct settings *layer,
         variable->line = i;
         const char *fault = variable_convert(cli, variable);
         if (fault != NULL) {
-            fprintf(stderr, "tierkv: \"%s\" cannot be the variable %s: %s\n", key->name,
-                    variable->name, fault);
-            return CLI_NO;
+            return cli_fail(CLI_NO, "\"%s\" cannot be the variable %s: %s", key->name,
+                            variable->name, fault);
         }
         if ((key->shape & SETTING_VARIABLE) != 0 && strcasecmp(key->name, variable->name) == 0) {
             memcpy(variable->name, key->name, key->name_len);
@@ -197,9 +196,8 @@ static int layer_convert(const struct cli *cli, const struct settings *layer,
     }
     const struct setting *twin = settings_sort(variables);
     if (twin != NULL) {
-        fprintf(stderr, "tierkv: \"%s\" and \"%s\" collide: both become %s\n",
-                layer->list[twin[-1].line].name, layer->list[twin->line].name, twin->name);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "\"%s\" and \"%s\" collide: both become %s",
+                        layer->list[twin[-1].line].name, layer->list[twin->line].name, twin->name);
     }
     return CLI_OK;
 }
@@ -264,14 +262,12 @@ static int variables_expand(const struct cli *cli, struct settings *variables)
 {
     struct settings_format_error error;
     if (!references_expand(variables, VARIABLE_BYTES_MAX, &error)) {
-        fprintf(stderr, "tierkv: %s\n", error.message);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "%s", error.message);
     }
     for (size_t i = 0; i < variables->n; i++) {
         const char *fault = variable_check(cli, &variables->list[i]);
         if (fault != NULL) {
-            fprintf(stderr, "tierkv: %s cannot be set: %s\n", variables->list[i].name, fault);
-            return CLI_NO;
+            return cli_fail(CLI_NO, "%s cannot be set: %s", variables->list[i].name, fault);
         }
     }
     return CLI_OK;
@@ -282,8 +278,7 @@ int variables_make(const struct cli *cli, const struct snapshot *snapshot,
 {
     struct settings_format_error error;
     if (!layers_check_for_variables(snapshot->layers, SNAPSHOT_PREFIXES_MAX, &error)) {
-        fprintf(stderr, "tierkv: %s\n", error.message);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "%s", error.message);
     }
     int code = CLI_OK;
     size_t n_layers = 0;

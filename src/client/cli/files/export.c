@@ -24,8 +24,7 @@ static int text_print(const struct overlay_format *format, const struct settings
     char *text = NULL;
     size_t n = 0;
     if (!overlay_format_export(format, settings, &text, &n, &error)) {
-        fprintf(stderr, "tierkv: %s\n", error.message);
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "%s", error.message);
     }
     const int code = cli_print_bytes(text, n);
     free(text);
@@ -118,11 +117,9 @@ static int folder_export(struct cli *cli, const char *folder, struct settings *s
                 transients.n_left_out, transients.n_left_out == 1 ? "" : "s");
     }
     if (settings->n == 0 && !cli->allow_empty) {
-        fprintf(stderr,
-                "tierkv: there is no permanent key below \"%s\". If that is right, add "
-                "--allow-empty\n",
-                folder);
-        return CLI_NO;
+        return cli_fail(
+            CLI_NO, "there is no permanent key below \"%s\". If that is right, add --allow-empty",
+            folder);
     }
     if (cli->to != NULL) {
         return directory_write(cli->to, settings);

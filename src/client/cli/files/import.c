@@ -146,11 +146,11 @@ static int difference_add(void *context, const struct tierkv_row *own,
     }
     if (own == NULL && input->may_be_page && !cli->force &&
         (input->n == 0 || row_compare(stored, &input->ends[0]) < 0)) {
-        fprintf(stderr,
-                "tierkv: --delete is refused: the file may be the last page of a list, and lacks "
-                "the earlier key %s. Use tierkv export, or add --force if the list is complete\n",
-                cli_line(row->key, row->key_len, 200).text);
-        return CLI_FAILED;
+        return cli_fail(
+            CLI_FAILED,
+            "--delete is refused: the file may be the last page of a list, and lacks the earlier "
+            "key %s. Use tierkv export, or add --force if the list is complete",
+            cli_line(row->key, row->key_len, 200).text);
     }
     if (own != NULL) {
         operation.flags = input_flags(input, own, stored);

@@ -286,10 +286,9 @@ int tree_check(const struct settings *settings)
     for (size_t i = 0; i < settings->n; i++) {
         const char *fault = name_fault(settings, &settings->list[i]);
         if (fault != NULL) {
-            fprintf(stderr, "tierkv: \"%s\" cannot be a file: %s\n",
-                    cli_line(settings->list[i].name, settings->list[i].name_len, SIZE_MAX).text,
-                    fault);
-            return CLI_FAILED;
+            return cli_fail(
+                CLI_FAILED, "\"%s\" cannot be a file: %s",
+                cli_line(settings->list[i].name, settings->list[i].name_len, SIZE_MAX).text, fault);
         }
     }
     return CLI_OK;

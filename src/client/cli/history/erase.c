@@ -213,10 +213,7 @@ static int staged_erase(struct cli *cli, const char *key, bool *ret_is_found)
     const int status = finding != PREFIX_ABSENT ? erasure_send(cli, staged, NULL) : 0;
     *ret_is_found = finding == PREFIX_FOUND && !history_lacks_key(cli, staged);
     free(staged);
-    if (status != 0) {
-        return cli_report(cli, status);
-    }
-    return CLI_OK;
+    return cli_report(cli, status);
 }
 
 int cli_run_erase(struct cli *cli, char **arguments, int)
@@ -248,13 +245,11 @@ int cli_run_erase(struct cli *cli, char **arguments, int)
     }
     tierkv_erasure_free(erasure);
     if (code == CLI_OK && !may_be_known) {
-        fprintf(
-            stderr,
-            "tierkv: found no %s, now or in the history. Any older version is erased. Check the "
-            "spelling%s\n",
+        return cli_fail(
+            CLI_NO,
+            "found no %s, now or in the history. Any older version is erased. Check the spelling%s",
             cli->prefix ? "key with this prefix" : "such key",
             cli->prefix ? "" : ", or add --prefix");
-        return CLI_NO;
     }
     return code;
 }

@@ -99,9 +99,8 @@ static int key_history(struct cli *cli, const char *key, uint64_t since)
         code = table_print(versions, page, is_hidden);
     }
     if (code == CLI_OK && json_array_size(entries) == 0 && cli->before_text == NULL) {
-        fprintf(stderr, "tierkv: found no change of this key%s\n",
-                cli->author != NULL ? " by that author" : "");
-        code = CLI_NO;
+        code = cli_fail(CLI_NO, "found no change of this key%s",
+                        cli->author != NULL ? " by that author" : "");
     }
     json_decref(page);
     tierkv_versions_free(versions);

@@ -45,10 +45,9 @@ static int author_find(struct history_count *count, const json_t *revision)
         return CLI_OK;
     }
     if (count->n_authors == AUTHORS_MAX) {
-        fprintf(stderr,
-                "tierkv: more than %d authors: choose a later --since, or a longer prefix\n",
-                AUTHORS_MAX);
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED,
+                        "more than %d authors: choose a later --since, or a longer prefix",
+                        AUTHORS_MAX);
     }
     count->current = count->n_authors;
     if (!array_reserve(&count->authors, &count->capacity, count->n_authors + 1) ||

@@ -83,8 +83,8 @@ static int gone_report(struct rows *rows)
             return code;
         }
         if (listed == NULL) {
-            fputs("tierkv: rules or rights have changed meanwhile: run diff again\n", stderr);
-            return CLI_UNAVAILABLE;
+            return cli_fail(CLI_UNAVAILABLE,
+                            "rules or rights have changed meanwhile: run diff again");
         }
         const int status = call_peek_row(cli->client, listed->key, listed->key_len, cli->level,
                                          cli->revision, &old);

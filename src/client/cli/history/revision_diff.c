@@ -154,11 +154,10 @@ static int changes_read(struct past *past)
         }
         if (cli_now_ms(CLOCK_MONOTONIC) - moved_ms >= cli->timeout_ms) {
             progress_clear();
-            fprintf(stderr,
-                    "tierkv: the node tells no changes after revision %" PRIu64
-                    " within the timeout: try another one\n",
-                    past->seen);
-            return CLI_UNAVAILABLE;
+            return cli_fail(CLI_UNAVAILABLE,
+                            "the node tells no changes after revision %" PRIu64
+                            " within the timeout: try another one",
+                            past->seen);
         }
     }
     return CLI_OK;
@@ -361,9 +360,8 @@ int revision_diff_compare(struct cli *cli, const struct revision_diff_range *ran
         status = rows_revision_read(cli->client, range->prefix, cli->level, &past.upto);
     }
     if (status == 0 && past.upto < range->revision) {
-        fprintf(stderr, "tierkv: the cluster has not reached that revision: it is at %" PRIu64 "\n",
-                past.upto);
-        return CLI_REFUSED;
+        return cli_fail(CLI_REFUSED, "the cluster has not reached that revision: it is at %" PRIu64,
+                        past.upto);
     }
     int code;
     if (status == 0) {

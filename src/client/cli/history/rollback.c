@@ -49,10 +49,9 @@ static int prefix_rollback(const struct undo *undo, struct changes *changes)
     /* A mistyped prefix must not look like a finished rollback. */
     if (changes->total == 0 && !rivals.has_displaced &&
         prefix_is_unknown(changes->cli, undo->prefix)) {
-        fprintf(stderr,
-                "tierkv: neither the store nor its history has a key that begins with \"%s\"\n",
-                cli_line_of(undo->prefix).text);
-        return CLI_NO;
+        return cli_fail(CLI_NO,
+                        "neither the store nor its history has a key that begins with \"%s\"",
+                        cli_line_of(undo->prefix).text);
     }
     return changes_report(changes);
 }

@@ -52,10 +52,8 @@ static int failure_report(const struct pages *pages, int status)
     const char *error = tierkv_client_error_code(cli->client);
     progress_clear();
     if (strcmp(error, "ended") == 0) {
-        fputs("tierkv: the key had a lease, a lock or a TTL, and has ended. --force brings it back "
-              "as a permanent key\n",
-              stderr);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "the key had a lease, a lock or a TTL, and has ended. --force "
+                                "brings it back as a permanent key");
     }
     const int code = cli_report(cli, status);
     if (strcmp(error, "needs_steps") == 0) {
@@ -212,10 +210,7 @@ done:
     row_close(&entry.name);
     row_close(&entry.now);
     row_close(&entry.then);
-    if (status != 0) {
-        return cli_report(changes->cli, status);
-    }
-    return CLI_OK;
+    return cli_report(changes->cli, status);
 }
 
 static int page_take(struct pages *pages)
@@ -255,8 +250,7 @@ static int page_take(struct pages *pages)
 static int unchecked_tell(const struct cli *cli)
 {
     if (cli->need_write) {
-        fputs("tierkv: you lack the right write on these keys\n", stderr);
-        return CLI_REFUSED;
+        return cli_fail(CLI_REFUSED, "you lack the right write on these keys");
     }
     fputs("tierkv: warning: you lack the right write, so the real run may still be refused\n",
           stderr);
@@ -267,12 +261,11 @@ static int unchecked_tell(const struct cli *cli)
 static int none_found_tell(const struct pages *pages)
 {
     const bool has_no_keys = json_is_true(json_object_get(pages->last, "no_keys"));
-    fprintf(stderr, "tierkv: found no change%s to take back. %s\n",
-            pages->undo->author != NULL && !has_no_keys ? " by that author" : "",
-            has_no_keys
-                ? "No key has that prefix"
-                : "tierkv history --prefix PREFIX --count lists the authors and their times");
-    return CLI_NO;
+    return cli_fail(
+        CLI_NO, "found no change%s to take back. %s",
+        pages->undo->author != NULL && !has_no_keys ? " by that author" : "",
+        has_no_keys ? "No key has that prefix"
+                    : "tierkv history --prefix PREFIX --count lists the authors and their times");
 }
 
 static int pages_run(struct pages *pages)

@@ -14,9 +14,8 @@ static int resolve(struct cli *cli, const char *name, const char *text, uint64_t
 
     if (!when_parse(text, strlen(text), &when) ||
         (when.kind == WHEN_REVISION && when.value < least)) {
-        fprintf(stderr, "tierkv: %s must be " WHEN_ALLOWED ", not %s; see tierkv --help\n", name,
-                text);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "%s must be " WHEN_ALLOWED ", not %s; see tierkv --help", name,
+                        text);
     }
     if (when.kind == WHEN_REVISION) {
         *ret_revision = when.value;
@@ -28,8 +27,8 @@ static int resolve(struct cli *cli, const char *name, const char *text, uint64_t
         return cli_report(cli, status);
     }
     if (revision < least) {
-        fprintf(stderr, "tierkv: %s is before the store's first write: name a later time\n", text);
-        return CLI_REFUSED;
+        return cli_fail(CLI_REFUSED, "%s is before the store's first write: name a later time",
+                        text);
     }
     if (revision == 0) {
         fprintf(stderr, "tierkv: %s is before the first write\n", text);

@@ -88,9 +88,9 @@ int baselines_read(struct baselines *baselines, struct target *target)
     if (id == 0 || id != baselines->other->id) {
         return code;
     }
-    fprintf(stderr, "tierkv: %s names the cluster itself (id %016" PRIx64 "), not another store\n",
-            exports() ? "--to-etcd" : "--from-etcd", id);
-    return CLI_REFUSED;
+    return cli_fail(CLI_REFUSED,
+                    "%s names the cluster itself (id %016" PRIx64 "), not another store",
+                    exports() ? "--to-etcd" : "--from-etcd", id);
 }
 
 int baselines_note(struct baselines *baselines, struct target *target, bool is_open)
@@ -288,10 +288,10 @@ int baselines_judge(const struct baselines *baselines, struct target *target,
         return code;
     }
     progress_clear();
-    fprintf(stderr,
-            "tierkv: the key %s was %s in %s since the last copy, and this one would undo that. If "
-            "%s is right, add --overwrite\n",
-            cli_line(row->key, row->key_len, 200).text, here == NULL ? "deleted" : "written",
-            target->type->name, target->source->type->name);
-    return CLI_REFUSED;
+    return cli_fail(CLI_REFUSED,
+                    "the key %s was %s in %s since the last copy, and this one would undo that. If "
+                    "%s is right, add --overwrite",
+                    cli_line(row->key, row->key_len, 200).text,
+                    here == NULL ? "deleted" : "written", target->type->name,
+                    target->source->type->name);
 }

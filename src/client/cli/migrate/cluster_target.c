@@ -239,12 +239,9 @@ static int cluster_delete(struct target *target, const struct tierkv_row *row, u
 static int cluster_put(struct target *target, const struct tierkv_row *row, uint64_t present)
 {
     if (target->keeps_revisions && present == row->revision) {
-        fputs(
-            "tierkv: the cluster has other contents at a revision of the source, so it was filled "
-            "from another store with the same id, or the source was restored. Begin anew with an "
-            "empty cluster\n",
-            stderr);
-        return CLI_REFUSED;
+        return cli_fail(CLI_REFUSED, "the cluster has other contents at a revision of the source, "
+                                     "so it was filled from another store with the same id, or the "
+                                     "source was restored. Begin anew with an empty cluster");
     }
     const struct tierkv_operation put = {.value = row->value_len > 0 ? row->value : "",
                                          .value_len = row->value_len,

@@ -92,13 +92,13 @@ static int gap_check(const struct etcd_target *own, const char *state)
     if (gap <= GAP_MAX + 2 || cli_copy_options.no_raise) {
         return CLI_OK;
     }
-    fprintf(stderr,
-            "tierkv: etcd's revision is too far below the cluster's to be raised, so watchers that "
-            "return would miss changes without an error. %s. Repeat this command with --no-raise "
-            "and restart all clients. Or first restore a snapshot of etcd (3.5.10 or later):\n"
-            "  etcdutl snapshot restore FILE --bump-revision %" PRIu64 " --mark-compacted\n",
-            state, gap);
-    return CLI_REFUSED;
+    return cli_fail(CLI_REFUSED,
+                    "etcd's revision is too far below the cluster's to be raised, so watchers that "
+                    "return would miss changes without an error. %s. Repeat this command with "
+                    "--no-raise and restart all clients. Or first restore a snapshot of etcd "
+                    "(3.5.10 or later):\n  etcdutl snapshot restore FILE --bump-revision %" PRIu64
+                    " --mark-compacted",
+                    state, gap);
 }
 
 int etcd_advance_begin(struct target *target)

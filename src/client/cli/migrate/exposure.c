@@ -35,7 +35,6 @@ int exposure_check(struct target *target, const struct source *other)
     } else {
         return CLI_OK;
     }
-    fputs("tierkv: nothing was written. If every client may read the keys, add --allow-open\n",
-          stderr);
-    return CLI_REFUSED;
+    return cli_fail(CLI_REFUSED,
+                    "nothing was written. If every client may read the keys, add --allow-open");
 }

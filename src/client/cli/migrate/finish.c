@@ -99,12 +99,11 @@ static int finish_without_source(struct copy *copy)
             cli_copy_options.source_gone ? "warning: " : "", source->type->name,
             copy->target->type->name, source->revision);
     if (!cli_copy_options.source_gone) {
-        fprintf(stderr,
-                "tierkv: the move is unfinished. Repeat this command when %s answers. If it is "
-                "gone for good, %s\n",
-                source->type->name,
-                exports ? "restart all clients with etcd's address" : "add --source-gone");
-        return CLI_UNAVAILABLE;
+        return cli_fail(CLI_UNAVAILABLE,
+                        "the move is unfinished. Repeat this command when %s answers. If it is "
+                        "gone for good, %s",
+                        source->type->name,
+                        exports ? "restart all clients with etcd's address" : "add --source-gone");
     }
     source->is_gone = true;
     summary_omit("any change after revision %" PRIu64, source->revision);
@@ -147,13 +146,12 @@ int copy_finish_earlier(struct copy *copy)
         code = baselines_recall(target, &has_note);
     }
     if (code == CLI_OK && !has_note) {
-        fprintf(stderr,
-                "tierkv: --source-gone finds no move of these keys that has caught up, so any key "
-                "may be missing%s\n",
-                cli_copy_options.to_etcd == NULL
-                    ? ". If the cluster is closed, open it with: tierkv import --abort"
-                    : "");
-        return CLI_UNAVAILABLE;
+        return cli_fail(CLI_UNAVAILABLE,
+                        "--source-gone finds no move of these keys that has caught up, so any key "
+                        "may be missing%s",
+                        cli_copy_options.to_etcd == NULL
+                            ? ". If the cluster is closed, open it with: tierkv import --abort"
+                            : "");
     }
     if (code == CLI_OK && !copy->retry.met) {
         /* Warn that the source's address may be mistyped. That cannot be checked, because the
@@ -513,8 +511,8 @@ int extras_copy(struct cli *cli, struct source *source, enum extras_stage stage)
     if (!good) {
         fprintf(stderr, "tierkv: %s cannot be copied: %s\n", what, cli_line_of(extras.why).text);
     }
-    fprintf(stderr, "tierkv: %s. Correct this and repeat the command, or add %s\n",
-            stage == EXTRAS_TRIAL || cli->dry_run ? "nothing was written" : "the keys are copied",
-            good ? "--skip to leave these out" : "--keys-only");
-    return CLI_REFUSED;
+    return cli_fail(CLI_REFUSED, "%s. Correct this and repeat the command, or add %s",
+                    stage == EXTRAS_TRIAL || cli->dry_run ? "nothing was written"
+                                                          : "the keys are copied",
+                    good ? "--skip to leave these out" : "--keys-only");
 }

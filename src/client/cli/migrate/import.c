@@ -82,9 +82,8 @@ static int next_source_key(struct copy *copy, struct comparison *comparison)
     const struct tierkv_row last = {.key = comparison->last, .key_len = comparison->last_len};
     if (status == SOURCE_OK && comparison->there != NULL && last.key != NULL &&
         row_compare(&last, comparison->there) >= 0) {
-        fprintf(stderr, "tierkv: %s does not answer with its keys in order\n",
-                copy->source->type->name);
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "%s does not answer with its keys in order",
+                        copy->source->type->name);
     }
     return source_report(copy->source, status);
 }
@@ -137,12 +136,12 @@ static int emptiness_check(const struct copy *copy, const struct comparison *com
         copy->cli->force) {
         return CLI_OK;
     }
-    fprintf(stderr,
-            "tierkv: %s shows no key%s%s, and %s has some. They are not deleted: check the "
-            "source, or go on with --force\n",
-            copy->source->type->name, copy->source->prefix_len > 0 ? " that begins with " : "",
-            copy->source->prefix, copy->target->type->name);
-    return CLI_REFUSED;
+    return cli_fail(CLI_REFUSED,
+                    "%s shows no key%s%s, and %s has some. They are not deleted: check the source, "
+                    "or go on with --force",
+                    copy->source->type->name,
+                    copy->source->prefix_len > 0 ? " that begins with " : "", copy->source->prefix,
+                    copy->target->type->name);
 }
 
 static bool survey_goes_on(const struct copy *copy, const struct comparison *comparison)
@@ -310,10 +309,9 @@ int copy_compare(struct copy *copy)
             return code == TARGET_ANEW ? CLI_OK : code;
         }
     }
-    fprintf(stderr,
-            "tierkv: the comparison had to begin anew %d times; copy parts with --prefix. %s\n",
-            COMPARISONS_MAX, copy->source->error);
-    return CLI_UNAVAILABLE;
+    return cli_fail(CLI_UNAVAILABLE,
+                    "the comparison had to begin anew %d times; copy parts with --prefix. %s",
+                    COMPARISONS_MAX, copy->source->error);
 }
 
 /* ---- Recording and printing the progress ---- */
@@ -498,8 +496,7 @@ static int follow(struct copy *copy)
         return code;
     }
     if (!copy->compared) {
-        fprintf(stderr, "tierkv: ended before all keys were copied\n");
-        return CLI_NO;
+        return cli_fail(CLI_NO, "ended before all keys were copied");
     }
     return copy_finish_follow(copy);
 }
@@ -586,11 +583,10 @@ static int copy_run(struct copy *copy, bool follows)
     const long foreign = cli->client->foreign_status;
     if (code == CLI_UNAVAILABLE && cli_copy_options.to_etcd == NULL && !copy->target->retry.met &&
         (foreign == 404 || foreign == 405)) {
-        fprintf(stderr,
-                "tierkv: the target does not speak TierKV's own API (status %ld): -e must name "
-                "the cluster's http-listen, not a port for etcd or Consul\n",
-                foreign);
-        return CLI_REFUSED;
+        return cli_fail(CLI_REFUSED,
+                        "the target does not speak TierKV's own API (status %ld): -e must name the "
+                        "cluster's http-listen, not a port for etcd or Consul",
+                        foreign);
     }
     if (code == CLI_UNAVAILABLE && copy->is_cut_off && !copy->has_begun && !migrate_is_ended()) {
         return copy_finish_earlier(copy);

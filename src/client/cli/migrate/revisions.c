@@ -117,14 +117,12 @@ static const char *obstacle_find(const struct tierkv_client *client)
 /* Fails an import that may not raise the cluster's revision. `state` says what it has written. */
 static int raising_refuse(const struct target *target, const char *why, const char *state)
 {
-    fprintf(
-        stderr,
-        "tierkv: the revision cannot be raised above that of %s: %s. A watcher that moves would "
-        "miss changes without an error. %s. Repeat this command as an administrator, or add "
-        "--no-raise%s and restart all clients\n",
-        target->source->type->name, why, state,
-        cli_copy_options.revisions != NULL ? " instead of --revisions," : "");
-    return CLI_REFUSED;
+    return cli_fail(CLI_REFUSED,
+                    "the revision cannot be raised above that of %s: %s. A watcher that moves "
+                    "would miss changes without an error. %s. Repeat this command as an "
+                    "administrator, or add --no-raise%s and restart all clients",
+                    target->source->type->name, why, state,
+                    cli_copy_options.revisions != NULL ? " instead of --revisions," : "");
 }
 
 /* Writes the name that identifies this import: the source's type and id, then the hash of the
@@ -192,8 +190,7 @@ static int keeping_begin(struct revisions *revisions, struct target *target, boo
     if (status != 0) {
         const char *obstacle = obstacle_find(cli->client);
         if (obstacle != NULL && must) {
-            fprintf(stderr, "tierkv: revisions cannot be kept: %s\n", obstacle);
-            return CLI_REFUSED;
+            return cli_fail(CLI_REFUSED, "revisions cannot be kept: %s", obstacle);
         }
         if (!must && strcmp(cli->client->code, "other_import") == 0) {
             /* Clear the stored name of the source. That makes revisions_look() read the cluster's
@@ -284,11 +281,10 @@ int revisions_look(struct revisions *revisions, struct target *target)
                                  : TARGET_ORIGIN_OTHER;
     if (revisions->was_running &&
         (!is_same || is_asked("raise") || cli_copy_options.no_raise || cli->dry_run)) {
-        fprintf(stderr,
-                "tierkv: an import of %s is unfinished: repeat its command, or end it with: tierkv "
-                "import --abort\n",
-                earlier);
-        code = CLI_REFUSED;
+        code = cli_fail(CLI_REFUSED,
+                        "an import of %s is unfinished: repeat its command, or end it with: tierkv "
+                        "import --abort",
+                        earlier);
     }
     json_decref(status);
     return code;
@@ -304,8 +300,7 @@ int revisions_begin(struct revisions *revisions, struct target *target)
         return CLI_OK;
     }
     if (must && !revisions->was_running && !revisions->was_aborted && !is_empty(target)) {
-        fputs("tierkv: only a cluster without keys and leases can keep revisions\n", stderr);
-        return CLI_REFUSED;
+        return cli_fail(CLI_REFUSED, "only a cluster without keys and leases can keep revisions");
     }
     if (cli->dry_run) {
         const int code = raising_begin(target);
@@ -411,10 +406,7 @@ int revisions_give_up(struct revisions *revisions, struct target *target)
         cli->client, NULL, json_pack("{ss sI}", "step", "abort", "run", (json_int_t)revisions->run),
         &revisions->kept_until);
     target->keeps_revisions = status != 0;
-    if (status != 0) {
-        return cli_report(cli, status);
-    }
-    return CLI_OK;
+    return cli_report(cli, status);
 }
 
 static int keeping_end(struct revisions *revisions, struct target *target, uint64_t head)

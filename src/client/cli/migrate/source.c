@@ -92,8 +92,7 @@ int source_open_fail(const char *option, const char *what)
     if (strcmp(what, "out of memory") == 0) {
         return cli_no_memory();
     }
-    fprintf(stderr, "tierkv: %s %s; see tierkv import --help\n", option, what);
-    return CLI_USAGE;
+    return cli_fail(CLI_USAGE, "%s %s; see tierkv import --help", option, what);
 }
 
 uint64_t source_hash(const void *text, size_t n)

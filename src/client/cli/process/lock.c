@@ -129,8 +129,7 @@ static int command_run(struct holding *holding, char **arguments)
     snprintf(token, sizeof(token), "%" PRIu64, holding->lock.token);
     if (setenv("TIERKV_LOCK_TOKEN", token, 1) != 0 ||
         !job_start(arguments, holding->limits, share_ms(holding, GRACE_PERCENT), &job)) {
-        fprintf(stderr, "tierkv: %s\n", strerror(errno));
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "%s", strerror(errno));
     }
     int code = CLI_FAILED;
     while (!job_wait(&job, holding->loss == NULL ? holding->renew_ms : UINT64_MAX, &code)) {

@@ -100,11 +100,10 @@ int plain_command_check(const char *option, const char *command)
     if (objection == NULL) {
         return CLI_OK;
     }
-    fprintf(stderr,
-            "tierkv: %s needs a shell, because %s. This system has no /bin/sh, so give one program "
-            "with its arguments\n",
-            option, objection);
-    return CLI_USAGE;
+    return cli_fail(CLI_USAGE,
+                    "%s needs a shell, because %s. This system has no /bin/sh, so give one program "
+                    "with its arguments",
+                    option, objection);
 }
 
 void plain_command_execute(const char *option, const char *command)

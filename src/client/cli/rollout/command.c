@@ -247,11 +247,8 @@ static int evidence_await(struct cli *cli, const char *prefix, const json_t *pla
         }
     }
     if (code == CLI_OK && fleet_is_untried(&fleet, plan)) {
-        fputs(
-            "tierkv: not promoted without --force: a changed key affects other hosts, but none of "
-            "the chosen ones\n",
-            stderr);
-        code = CLI_NO;
+        code = cli_fail(CLI_NO, "not promoted without --force: a changed key affects other hosts, "
+                                "but none of the chosen ones");
     }
     fleet_free(&fleet);
     return code;
@@ -262,8 +259,7 @@ static int promote_run(struct cli *cli, const char *prefix, const struct stage *
     static struct changes changes;
     struct change_set change_set = {.changes = &changes, .copies_values = true};
     if (row_number(stage->plan, "format") != STAGE_FORMAT) {
-        fputs("tierkv: this tierkv does not know the format of that rollout\n", stderr);
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "this tierkv does not know the format of that rollout");
     }
     if (!cli->force && !outlook_of(cli, prefix, stage).is_overtaken) {
         const int code = evidence_await(cli, prefix, stage->plan);
@@ -281,10 +277,8 @@ static int promote_run(struct cli *cli, const char *prefix, const struct stage *
     changes.total = change_set.n;
     change_set_free(&change_set);
     if (status == TIERKV_CHANGED) {
-        fputs("tierkv: not promoted: a key has been changed since the start, or the rollout has "
-              "moved on. See tierkv rollout status\n",
-              stderr);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "not promoted: a key has been changed since the start, or the "
+                                "rollout has moved on. See tierkv rollout status");
     }
     if (status != 0) {
         return cli_report(cli, status);
@@ -303,8 +297,7 @@ static int abort_run(struct cli *cli, const char *prefix, const struct stage *st
              note != NULL ? ": " : "", note != NULL ? note : "");
     const int status = stage_abort(cli->client, prefix, stage, cause);
     if (status == TIERKV_CHANGED) {
-        fputs("tierkv: the rollout has ended meanwhile, and may have been promoted\n", stderr);
-        return CLI_NO;
+        return cli_fail(CLI_NO, "the rollout has ended meanwhile, and may have been promoted");
     }
     if (status != 0) {
         return cli_report(cli, status);

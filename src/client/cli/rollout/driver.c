@@ -230,8 +230,8 @@ static int abort_for(struct driver *driver, const char *cause)
         return return_await(driver);
     }
     if (driver->may_be_promoted) {
-        fputs("tierkv: the promotion may or may not have happened; see tierkv diff\n", stderr);
-        return CLI_OUTCOME_UNKNOWN;
+        return cli_fail(CLI_OUTCOME_UNKNOWN,
+                        "the promotion may or may not have happened; see tierkv diff");
     }
     driver_say(driver, "aborted without the cluster; the hosts return within %d s\n",
                DRIVER_TTL_MS / 1000);

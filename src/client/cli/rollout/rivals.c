@@ -177,10 +177,7 @@ static int rollouts_read(struct rivals *rivals)
         }
     }
     const int status = outlines_read(rivals);
-    if (status != 0) {
-        return cli_report(cli, status);
-    }
-    return CLI_OK;
+    return cli_report(cli, status);
 }
 
 int rivals_read(struct rivals *rivals)
@@ -417,8 +414,7 @@ static int abort_remaining_rivals(struct rivals *rivals, const struct change_set
         }
     }
     if (code != CLI_OK) {
-        fputs("tierkv: the keys are written, but a rollout may still run\n", stderr);
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "the keys are written, but a rollout may still run");
     }
     return CLI_OK;
 }
@@ -455,8 +451,7 @@ static int rival_fail(const struct rivals *rivals, int status)
         return RIVALS_AGAIN;
     }
     if (status == RIVAL_STAYS) {
-        fputs("tierkv: nothing was written\n", stderr);
-        return CLI_REFUSED;
+        return cli_fail(CLI_REFUSED, "nothing was written");
     }
     return cli_report(rivals->cli, status);
 }

@@ -72,8 +72,7 @@ int rollout_command_check(const struct cli *cli, const char *option)
 {
     const char *command = cli_item(cli, option);
     if (command != NULL && command[strspn(command, " \t\n")] == '\0') {
-        fprintf(stderr, "tierkv: --%s needs a command; see tierkv --help\n", option);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "--%s needs a command; see tierkv --help", option);
     }
     return CLI_OK;
 }

@@ -229,9 +229,8 @@ static int hosts_check(const struct fleet *fleet, const char *keys)
         }
     }
     (void)troubles_print(fleet);
-    fprintf(stderr, "tierkv: --wait: no sync, render or exec follows %s; nothing was written\n",
-            keys);
-    return CLI_REFUSED;
+    return cli_fail(CLI_REFUSED, "--wait: no sync, render or exec follows %s; nothing was written",
+                    keys);
 }
 
 int rollout_wait(const struct change_set *change_set, const struct rollout_options *options,

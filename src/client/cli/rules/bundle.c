@@ -81,9 +81,8 @@ static bool lacks_id(void *uri, json_t *schema)
 
 static int ref_fail(const struct bundle *bundle, const char *uri, const char *cause)
 {
-    fprintf(stderr, "tierkv: %s: the $ref \"%s\" %s\n", bundle->files[bundle->at].path,
-            cli_line(uri, strlen(uri), 200).text, cause);
-    return CLI_REFUSED;
+    return cli_fail(CLI_REFUSED, "%s: the $ref \"%s\" %s", bundle->files[bundle->at].path,
+                    cli_line(uri, strlen(uri), 200).text, cause);
 }
 
 /* Returns the local path for a URI in a $ref of the file `from`, or NULL if out of memory. The

@@ -111,11 +111,10 @@ static int unchecked_refuse(const struct cli *cli, const json_t *rule, const cha
     if (cli->force) {
         return CLI_OK;
     }
-    fprintf(stderr,
-            "tierkv: nothing was written: under rule \"%s\", %s\n"
-            "tierkv: with --force, the rule checks only each field alone\n",
-            row_text(rule, "name"), cause);
-    return CLI_REFUSED;
+    return cli_fail(CLI_REFUSED,
+                    "nothing was written: under rule \"%s\", %s\ntierkv: with --force, the rule "
+                    "checks only each field alone",
+                    row_text(rule, "name"), cause);
 }
 
 /* A message may name a YAML document by its line and by its number. The lines of a file that the server

@@ -156,9 +156,8 @@ static int option_take(const struct cli_item *item, json_t *changes)
         value = json_integer((json_int_t)number);
     }
     if (json_object_set_new(changes, is_rate ? "write_bytes_per_second" : member, value) != 0) {
-        fprintf(stderr, "tierkv: --%s cannot be '%s'; see tierkv rule --help\n", item->option,
-                text);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "--%s cannot be '%s'; see tierkv rule --help", item->option,
+                        text);
     }
     return CLI_OK;
 }
@@ -249,9 +248,8 @@ static int name_resolve(const struct cli *cli, const json_t *rules, const char *
         return suggest_rule_names(cli, rules, wanted) ? CLI_NO : CLI_OK;
     }
     if (*argument != '\0' && strcmp(row_text(rule, "prefix"), row_text(wanted, "prefix")) != 0) {
-        fprintf(stderr, "tierkv: the rule %s guards the prefix '%s'\n", row_text(rule, "name"),
-                row_text(rule, "prefix"));
-        return CLI_NO;
+        return cli_fail(CLI_NO, "the rule %s guards the prefix '%s'", row_text(rule, "name"),
+                        row_text(rule, "prefix"));
     }
     return CLI_OK;
 }
@@ -444,11 +442,10 @@ static int takeover_check(const struct cli *cli, const json_t *old, const json_t
     if (cli->force || *row_text(old, "team") == '\0' || *row_text(rule, "team") != '\0') {
         return CLI_OK;
     }
-    fprintf(stderr,
-            "tierkv: the rule %s belongs to the team %s, which could not change it any more. Set a "
-            "rule of your own with another --name, or take this one over with --force\n",
-            row_text(old, "name"), row_text(old, "team"));
-    return CLI_NO;
+    return cli_fail(CLI_NO,
+                    "the rule %s belongs to the team %s, which could not change it any more. Set a "
+                    "rule of your own with another --name, or take this one over with --force",
+                    row_text(old, "name"), row_text(old, "team"));
 }
 
 /* Applies `changes` to the rule `old`, which is NULL for a new rule. Checks the result, stores it
@@ -456,19 +453,18 @@ static int takeover_check(const struct cli *cli, const json_t *old, const json_t
 static int rule_change(struct cli *cli, const json_t *old, json_t *changes)
 {
     if (old != NULL && !cli->force && !row_says(old, "prefix", row_text(changes, "prefix"))) {
-        fprintf(stderr,
-                "tierkv: the rule %s guards the prefix '%s'. To change the rule, give that prefix "
-                "and --name. --force moves it to '%s'\n",
-                row_text(old, "name"), row_text(old, "prefix"), row_text(changes, "prefix"));
-        return CLI_NO;
+        return cli_fail(CLI_NO,
+                        "the rule %s guards the prefix '%s'. To change the rule, give that prefix "
+                        "and --name. --force moves it to '%s'",
+                        row_text(old, "name"), row_text(old, "prefix"),
+                        row_text(changes, "prefix"));
     }
     json_t *rule = rule_merge(old, changes), *report = NULL;
     int code;
     if (old != NULL && rule != NULL && is_empty(rule)) {
-        fprintf(stderr,
-                "tierkv: the rule would demand nothing. To remove it: tierkv rule remove '%s'\n",
-                row_text(old, "name"));
-        code = CLI_USAGE;
+        code = cli_fail(CLI_USAGE,
+                        "the rule would demand nothing. To remove it: tierkv rule remove '%s'",
+                        row_text(old, "name"));
         goto done;
     }
     report = json_pack("{sO}", "rule", rule);

@@ -45,10 +45,7 @@ int rulebook_require(struct cli *cli)
         return CLI_OK;
     }
     const int status = rules_ask(cli);
-    if (status != 0) {
-        return cli_report(cli, status);
-    }
-    return CLI_OK;
+    return cli_report(cli, status);
 }
 
 const json_t *rulebook_read(struct cli *cli)

@@ -168,9 +168,8 @@ static int step_send_sizes(struct cli *cli, struct server_check_quotas *check, b
         code = cli_no_memory();
     } else if (!json_is_true(json_object_get(answer, "fits"))) {
         progress_clear();
-        fprintf(stderr, "tierkv: the changes exceed the quota of rule \"%s\": %s\n",
-                row_text(answer, "rule"), row_text(answer, "message"));
-        code = CLI_REFUSED;
+        code = cli_fail(CLI_REFUSED, "the changes exceed the quota of rule \"%s\": %s",
+                        row_text(answer, "rule"), row_text(answer, "message"));
     }
     json_decref(answer);
     return code;
