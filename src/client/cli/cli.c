@@ -2,7 +2,6 @@
  * here calls a subcommand. */
 #include "client/cli/cli.h"
 
-#include "base/progress.h"
 #include "client/library/call.h"
 
 #include <ctype.h>
@@ -40,7 +39,6 @@ int cli_report(const struct cli *cli, int error)
     const char *code = cli->client != NULL ? cli->client->code : "";
     char what[64];
 
-    progress_clear();
     if (strcmp(code, SESSION_FILE_CODE) == 0) {
         return cli_fail(CLI_FAILED, "%s", detail);
     }

@@ -5,7 +5,6 @@
  */
 #include "client/cli/identity.h"
 
-#include "base/progress.h"
 #include "base/utf8.h"
 #include "client/cli/input_file.h"
 #include "client/cli/options.h"
@@ -212,7 +211,6 @@ void identity_close(struct cli *cli)
 
 static void wait_tell(const char *reason)
 {
-    progress_clear();
     fprintf(stderr, "tierkv: waiting: %s\n", reason);
 }
 

@@ -6,7 +6,10 @@
  * \xXX. Code that must write exact bytes uses the descriptor.
  *
  * On standard error, only a format can end a line. A newline in an argument is printed as \n, so
- * the name of a key cannot forge a line of a log. */
+ * the name of a key cannot forge a line of a log.
+ *
+ * Output to a terminal first erases the progress line. So a message on standard error needs no
+ * progress_clear(). */
 #ifndef TIERKV_CLIENT_CLI_OUTPUT_FILTER_H
 #define TIERKV_CLIENT_CLI_OUTPUT_FILTER_H
 

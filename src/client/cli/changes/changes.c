@@ -2,7 +2,6 @@
 #include "client/cli/changes/changes.h"
 
 #include "base/number.h"
-#include "base/progress.h"
 #include "client/library/call.h"
 
 #include <inttypes.h>
@@ -19,7 +18,6 @@ int changes_fail(const struct cli *cli, int status, const struct tierkv_operatio
     const char *place = cli->client->place;
     const size_t i = strncmp(place, "then[", 5) == 0 ? strtoul(place + 5, NULL, 10) : n;
     if (status == TIERKV_CHANGED) {
-        progress_clear();
         return cli_fail(CLI_NO, "another client has changed one of the keys meanwhile; try again. "
                                 "With --in-steps, an import writes the other keys");
     }
@@ -58,7 +56,6 @@ bool changes_rate_wait(const struct changes *changes, int status, bool is_first)
         return false;
     }
     if (is_first) {
-        progress_clear();
         fprintf(stderr, "tierkv: the next step waits: %s\n", tierkv_client_error_text(client));
     }
     call_sleep(client, RATE_PAUSE_MS);

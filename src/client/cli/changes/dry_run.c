@@ -42,7 +42,6 @@ bool dry_run_assume_write(struct changes *changes)
         strcmp(cli->client->code, "forbidden") != 0) {
         return false;
     }
-    progress_clear();
     fprintf(stderr, "tierkv: warning: the dry run assumes the right to write: %s\n",
             tierkv_client_error_text(cli->client));
     changes->assumes_write = true;

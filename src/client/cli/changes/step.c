@@ -7,7 +7,6 @@
  */
 #include "client/cli/changes/step.h"
 
-#include "base/progress.h"
 #include "client/cli/history/history_columns.h"
 #include "client/cli/key.h"
 #include "client/library/call.h"
@@ -98,7 +97,6 @@ void step_stay_tell(const void *key, size_t key_len, bool is_deleted, const json
     const char *time = row_text(change, "time");
     const char *user = row_text(change, "user"), *author = row_text(change, "by");
 
-    progress_clear();
     fprintf(stderr, "tierkv: stays: %s%s", cli_line(key, key_len, SIZE_MAX).text,
             is_deleted ? " was deleted" : " was written");
     name_tell(" by ", *author != '\0' ? author : user);

@@ -3,7 +3,6 @@
  * cluster. transient.h states the policy. */
 #include "client/cli/changes/transient.h"
 
-#include "base/progress.h"
 #include "client/cli/options.h"
 #include "client/library/call.h"
 
@@ -47,7 +46,6 @@ bool transient_loses_ttl(const struct cli *cli, const struct tierkv_row *wanted,
 void transient_name(size_t *n, const char *before, const struct tierkv_row *row, const char *after)
 {
     if (++*n <= NAMED_MAX) {
-        progress_clear();
         fprintf(stderr, "tierkv: %s%s %s\n", before,
                 cli_line(row->key, row->key_len, KEY_COLUMNS).text, after);
     }

@@ -86,7 +86,6 @@ static int size_try(struct comparison *comparison, size_t n)
 static int size_refuse(const struct comparison *comparison, bool is_counted)
 {
     struct cli *cli = comparison->change_set->changes->cli;
-    progress_clear();
     if (comparison->n > STEP_CHANGES_MAX) {
         return change_set_count_refuse(comparison->n, !is_counted);
     }

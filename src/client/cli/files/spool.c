@@ -60,7 +60,6 @@ static void memory_warn(int cause)
         return;
     }
     has_warned = true;
-    progress_clear();
     fprintf(stderr,
             "tierkv: warning: cannot write a temporary file in %s: %s. So this command needs more "
             "memory. Name another folder in TMPDIR\n",
@@ -126,7 +125,6 @@ int spool_extend(struct spool *spool, uint64_t n)
             break;
         }
         if (spool->n + (uint64_t)got > input_file_bytes_max(INPUT_FILE_PIPED_DUMP)) {
-            progress_clear();
             return input_file_refuse(spool->stream, INPUT_FILE_PIPED_DUMP);
         }
         const int code = spool_add(spool, block, (size_t)got);
@@ -177,11 +175,9 @@ int spool_read(const struct spool *spool, uint64_t offset, void *ret_bytes, size
         const ssize_t got = file_read(spool->fd, out, number_min(n, file_bytes - offset), offset);
         const int cause = got < 0 ? errno : EIO;
         if (has_changed(spool)) {
-            progress_clear();
             return cli_file_fail(spool->path, "has changed while it was read");
         }
         if (got <= 0) {
-            progress_clear();
             return cli_file_fail(spool->path != NULL ? spool->path : "a temporary file", "%s",
                                  strerror(cause));
         }

@@ -100,7 +100,6 @@ static int gone_report(struct rows *rows)
 
 static int failure_report(struct rows *rows)
 {
-    progress_clear();
     if (rows->status == TIERKV_GONE && rows->cli->revision != 0) {
         return gone_report(rows);
     }

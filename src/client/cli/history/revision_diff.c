@@ -153,7 +153,6 @@ static int changes_read(struct past *past)
             moved_ms = cli_now_ms(CLOCK_MONOTONIC);
         }
         if (cli_now_ms(CLOCK_MONOTONIC) - moved_ms >= cli->timeout_ms) {
-            progress_clear();
             return cli_fail(CLI_UNAVAILABLE,
                             "the node tells no changes after revision %" PRIu64
                             " within the timeout: try another one",

@@ -50,7 +50,6 @@ static int failure_report(const struct pages *pages, int status)
 {
     const struct cli *cli = pages->changes->cli;
     const char *error = tierkv_client_error_code(cli->client);
-    progress_clear();
     if (strcmp(error, "ended") == 0) {
         return cli_fail(CLI_NO, "the key had a lease, a lock or a TTL, and has ended. --force "
                                 "brings it back as a permanent key");

@@ -14,7 +14,6 @@
  */
 #include "client/cli/migrate/baseline.h"
 
-#include "base/progress.h"
 #include "client/cli/migrate/origin.h"
 #include "client/cli/migrate/revisions.h"
 #include "client/library/row.h"
@@ -287,7 +286,6 @@ int baselines_judge(const struct baselines *baselines, struct target *target,
     if (code != CLI_OK || !is_conflict) {
         return code;
     }
-    progress_clear();
     return cli_fail(CLI_REFUSED,
                     "the key %s was %s in %s since the last copy, and this one would undo that. If "
                     "%s is right, add --overwrite",

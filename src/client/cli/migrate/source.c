@@ -2,7 +2,6 @@
  * import or export), mainly for storing and printing errors. */
 #include "client/cli/migrate/source.h"
 
-#include "base/progress.h"
 #include "client/cli/input_file.h"
 #include "client/cli/migrate/target.h"
 #include "client/cli/options.h"
@@ -46,7 +45,6 @@ int source_report(const struct source *source, enum source_status status)
         return TARGET_ANEW;
     }
     if (!migrate_is_ended()) {
-        progress_clear();
         fprintf(stderr, "tierkv: %s\n", source->error);
     }
     return status == SOURCE_AGAIN ? CLI_UNAVAILABLE : CLI_REFUSED;

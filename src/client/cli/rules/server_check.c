@@ -2,7 +2,6 @@
  * changes that a rule concerns are sent. */
 #include "client/cli/rules/server_check.h"
 
-#include "base/progress.h"
 #include "client/cli/changes/changes.h"
 #include "client/cli/changes/patience.h"
 #include "client/cli/rules/rulebook.h"
@@ -158,7 +157,6 @@ static int step_send_sizes(struct cli *cli, struct server_check_quotas *check, b
     check->next = strdup(row_text(answer, "next"));
     check->deletes_first |= json_is_true(json_object_get(answer, "deletes_first"));
     if (status == TIERKV_REFUSED) {
-        progress_clear();
         fprintf(stderr, "tierkv: warning: the steps are not summed against the quotas: %s\n",
                 tierkv_client_error_text(cli->client));
         check->is_unchecked = true;
@@ -167,7 +165,6 @@ static int step_send_sizes(struct cli *cli, struct server_check_quotas *check, b
     } else if (check->next == NULL) {
         code = cli_no_memory();
     } else if (!json_is_true(json_object_get(answer, "fits"))) {
-        progress_clear();
         code = cli_fail(CLI_REFUSED, "the changes exceed the quota of rule \"%s\": %s",
                         row_text(answer, "rule"), row_text(answer, "message"));
     }
