@@ -107,6 +107,15 @@ int cli_report_errno(const char *path)
     return cli_fail(CLI_FAILED, "%s: %s", path, strerror(errno));
 }
 
+char *cli_joined(const char *before, size_t before_len, const char *bytes, size_t n)
+{
+    char *text = calloc(1, before_len + n + 1);
+    if (text != NULL) {
+        memcpy(mempcpy(text, before, before_len), n > 0 ? bytes : "", n);
+    }
+    return text;
+}
+
 char *cli_folder(const char *prefix)
 {
     const bool is_open = *prefix != '\0' && !ispunct((unsigned char)prefix[strlen(prefix) - 1]);

@@ -2,9 +2,9 @@
 #include "client/cli/input_file.h"
 
 #include "base/file.h"
+#include "client/cli/overlays/overlay_format.h"
 #include "client/cli/rows.h"
 #include "document/flat/syntax.h"
-#include "document/flat/unicode.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -80,17 +80,13 @@ int input_file_read_text(const char *path, enum input_file_kind kind, char **ret
     if (code != CLI_OK) {
         return code;
     }
-    struct text text = {0};
     struct settings_format_error error = {0};
-    const bool is_decoded = unicode_decode(bytes, n, false, &text, &error);
+    const bool is_decoded = overlay_format_decode(bytes, n, ret_text, ret_n, &error);
     free(bytes);
     if (!is_decoded) {
-        free(text.bytes);
         char description[SYNTAX_DESCRIPTION_BYTES];
         return cli_file_fail(path, "%s", syntax_error_describe(&error, description));
     }
-    *ret_text = text.bytes;
-    *ret_n = text.n;
     return CLI_OK;
 }
 

@@ -26,10 +26,7 @@ static enum outcome read_error(struct tierkv_client *client, const char *endpoin
                                const struct exchange_answer *answer)
 {
     const char *code = "", *message = "", *outcome = "", *reason = "", *place = "";
-    json_t *root = NULL;
-    if (answer->body != NULL) {
-        root = json_loadb(answer->body, answer->body_len, JSON_REJECT_DUPLICATES, NULL);
-    }
+    json_t *root = json_loadb(answer->body, answer->body_len, JSON_REJECT_DUPLICATES, NULL);
     if (root == NULL ||
         json_unpack(root, "{s:{s?s,s?s,s?s,s?s,s?s}}", "error", "code", &code, "message", &message,
                     "outcome", &outcome, "reason", &reason, "place", &place) != 0) {
@@ -56,9 +53,6 @@ static enum outcome read_error(struct tierkv_client *client, const char *endpoin
  * had begun it as leader before it lost the leadership. */
 static bool redirect_is_in_doubt(const struct exchange_answer *answer)
 {
-    if (answer->body == NULL) {
-        return false;
-    }
     json_t *root = json_loadb(answer->body, answer->body_len, 0, NULL);
     const bool unknown = row_says(json_object_get(root, "error"), "outcome", "unknown");
     json_decref(root);

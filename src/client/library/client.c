@@ -261,33 +261,22 @@ int tierkv_members(struct tierkv_client *client, char **ret_json)
  * name or an address is missing or not UTF-8. */
 static char *node_body(const struct tierkv_node *node, struct client_join join)
 {
-    json_t *root = json_pack("{s:s,s:s,s:s}", "id", node->name, "httpAddr", node->http_address,
-                             "raftAddr", node->raft_address);
     char hex[17];
-    int failed = 0;
+    const char *incarnation = NULL;
+    json_t *if_member = NULL;
 
-    if (root == NULL) {
-        return NULL;
-    }
-    snprintf(hex, sizeof(hex), "%016" PRIx64, node->incarnation);
     if (node->incarnation != 0) {
-        failed |= json_object_set_new(root, "incarnation", json_string(hex));
-    }
-    if (node->version != NULL) {
-        failed |= json_object_set_new(root, "version", json_string(node->version));
-    }
-    if (join.etcd_address != NULL) {
-        failed |= json_object_set_new(root, "etcdAddr", json_string(join.etcd_address));
+        snprintf(hex, sizeof(hex), "%016" PRIx64, node->incarnation);
+        incarnation = hex;
     }
     if (join.if_member) {
-        failed |= json_object_set_new(root, "ifMember", json_true());
+        if_member = json_true();
     }
-    char *body = NULL;
-    if (!failed) {
-        body = json_dumps(root, JSON_COMPACT);
-    }
-    json_decref(root);
-    return body;
+    /* A member with a * is left out if it is NULL. */
+    return row_json_take(json_pack("{ss ss ss ss* ss* ss* so*}", "id", node->name, "httpAddr",
+                                   node->http_address, "raftAddr", node->raft_address,
+                                   "incarnation", incarnation, "version", node->version, "etcdAddr",
+                                   join.etcd_address, "ifMember", if_member));
 }
 
 /* Discards the response to the previous membership change. Called before each new one. */

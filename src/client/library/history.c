@@ -96,8 +96,6 @@ static int answer_read(struct tierkv_client *client, struct exchange_answer *ans
 
     if (versions == NULL) {
         status = TIERKV_NO_MEMORY;
-    } else if (root == NULL) {
-        status = TIERKV_PROTOCOL;
     } else {
         status = versions_read(root, versions);
     }

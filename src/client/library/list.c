@@ -139,8 +139,6 @@ static int answer_read(struct tierkv_client *client, struct exchange_answer *ans
 
     if (rows == NULL) {
         status = TIERKV_NO_MEMORY;
-    } else if (root == NULL) {
-        status = TIERKV_PROTOCOL;
     } else {
         status = rows_read(root, rows);
     }
@@ -242,19 +240,16 @@ static char *gets_make(const struct tierkv_prefix *prefixes, size_t n)
 {
     json_t *root = json_pack("{s:[]}", "then");
     json_t *gets = json_object_get(root, "then");
-    char *body = NULL;
 
     for (size_t i = 0; i < n; i++) {
         json_t *get = json_pack("{s:b}", "prefix", true);
         if (json_array_append_new(gets, get) != 0 ||
             !row_compact_set(get, "get", prefixes[i].prefix, prefixes[i].prefix_len)) {
-            goto done;
+            json_decref(root);
+            return NULL;
         }
     }
-    body = json_dumps(root, JSON_COMPACT);
-done:
-    json_decref(root);
-    return body;
+    return row_json_take(root);
 }
 
 /* Parses the `n` results of a transaction into `lists`, which is zeroed. Returns 0 or a TIERKV_

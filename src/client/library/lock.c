@@ -50,21 +50,15 @@ static uint64_t end_ms(const struct tierkv_client *client, const struct lock_tur
 
 static char *body_make(const struct tierkv_lock_options *options, uint64_t wait_ms)
 {
-    char ttl[32], wait[32];
-    snprintf(ttl, sizeof(ttl), "%" PRIu64 "ms",
-             options->ttl_ms != 0 ? options->ttl_ms : TTL_MS_DEFAULT);
-    snprintf(wait, sizeof(wait), "%" PRIu64 "ms", wait_ms);
-    json_t *root = json_pack("{s:s,s:s}", "ttl", ttl, "wait", wait);
-    if (root == NULL) {
+    const uint64_t ttl_ms = options->ttl_ms != 0 ? options->ttl_ms : TTL_MS_DEFAULT;
+    json_t *root = json_pack("{so so}", "ttl", json_sprintf("%" PRIu64 "ms", ttl_ms), "wait",
+                             json_sprintf("%" PRIu64 "ms", wait_ms));
+    if (options->value != NULL &&
+        !row_compact_set(root, "value", options->value, options->value_len)) {
+        json_decref(root);
         return NULL;
     }
-    char *body = NULL;
-    if (options->value == NULL ||
-        row_compact_set(root, "value", options->value, options->value_len)) {
-        body = json_dumps(root, JSON_COMPACT);
-    }
-    json_decref(root);
-    return body;
+    return row_json_take(root);
 }
 
 /* Sends one lock request, which may wait on the server for `wait_ms`. Returns TIERKV_LOCKED if the

@@ -190,14 +190,19 @@ void row_close(struct tierkv_row *row)
     free(row->value);
 }
 
+json_t *row_base64_pack(const void *bytes, size_t n)
+{
+    char *text = base64_string(bytes, n);
+    json_t *packed = json_string_nocheck(text);
+    free(text);
+    return packed;
+}
+
 static bool base64_set(json_t *object, const char *name, const void *bytes, size_t n)
 {
     char coded_name[32];
     snprintf(coded_name, sizeof(coded_name), "%s_base64", name);
-    char *coded = base64_string(bytes, n);
-    bool good = coded != NULL && json_object_set_new(object, coded_name, json_string(coded)) == 0;
-    free(coded);
-    return good;
+    return json_object_set_new(object, coded_name, row_base64_pack(bytes, n)) == 0;
 }
 
 bool row_bytes_set(json_t *object, const char *name, const void *bytes, size_t n)

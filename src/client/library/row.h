@@ -36,6 +36,8 @@ void row_close(struct tierkv_row *row);
  * NUL-terminated, and the caller frees it; it stays unchanged if neither field exists. Returns 0,
  * TIERKV_PROTOCOL or TIERKV_NO_MEMORY. */
 int row_bytes_read(const json_t *object, const char *name, char **ret_bytes, size_t *ret_n);
+/* Returns the bytes as a JSON string in Base64, or NULL if out of memory. */
+json_t *row_base64_pack(const void *bytes, size_t n);
 /* Stores the bytes in the field `name`, or in NAME_base64 if they are not UTF-8. Returns false if
  * out of memory. */
 bool row_bytes_set(json_t *object, const char *name, const void *bytes, size_t n);

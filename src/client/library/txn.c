@@ -237,16 +237,6 @@ static bool condition_encode(json_t *object, const struct tierkv_condition *cond
     return true;
 }
 
-static json_t *condition_make(const struct tierkv_condition *condition)
-{
-    json_t *object = json_object();
-    if (object == NULL || !condition_encode(object, condition)) {
-        json_decref(object);
-        return NULL;
-    }
-    return object;
-}
-
 /* Stores the fields of a put or delete in `object`. With `keeps`, a put keeps the key's lease and
  * expiry. Returns false if out of memory. */
 static bool operation_encode(json_t *object, const struct tierkv_operation *operation, bool keeps)
@@ -277,21 +267,10 @@ static bool operation_encode(json_t *object, const struct tierkv_operation *oper
         return false;
     }
     if (operation->ttl_ms != 0 && !is_permanent) {
-        char ttl[32];
-        snprintf(ttl, sizeof(ttl), "%" PRIu64 "ms", operation->ttl_ms);
-        return json_object_set_new(object, "ttl", json_string(ttl)) == 0;
+        return json_object_set_new(object, "ttl",
+                                   json_sprintf("%" PRIu64 "ms", operation->ttl_ms)) == 0;
     }
     return true;
-}
-
-static json_t *operation_make(const struct tierkv_operation *operation, bool keeps)
-{
-    json_t *object = json_object();
-    if (object == NULL || !operation_encode(object, operation, keeps)) {
-        json_decref(object);
-        return NULL;
-    }
-    return object;
 }
 
 static int text_append(const char *bytes, size_t n, void *text)
@@ -300,13 +279,13 @@ static int text_append(const char *bytes, size_t n, void *text)
     return 0;
 }
 
-/* Appends item number `i` of an array to the body, and frees the item. */
-static void item_write(struct text *body, size_t i, json_t *item)
+/* Appends item number `i` of an array to the body, and frees the item. An incomplete item fails the body. */
+static void item_write(struct text *body, size_t i, json_t *item, bool is_complete)
 {
     if (i > 0) {
         text_add_string(body, ",");
     }
-    if (item == NULL || json_dump_callback(item, text_append, body, JSON_COMPACT) != 0) {
+    if (!is_complete || json_dump_callback(item, text_append, body, JSON_COMPACT) != 0) {
         body->failed = true;
     }
     json_decref(item);
@@ -321,11 +300,13 @@ static char *body_make(const struct tierkv_condition *conditions, size_t n_condi
 
     text_add_string(&body, "{\"if\":[");
     for (size_t i = 0; i < n_conditions; i++) {
-        item_write(&body, i, condition_make(&conditions[i]));
+        json_t *item = json_object();
+        item_write(&body, i, item, condition_encode(item, &conditions[i]));
     }
     text_add_string(&body, "],\"then\":[");
     for (size_t i = 0; i < n_operations; i++) {
-        item_write(&body, i, operation_make(&operations[i], keeps));
+        json_t *item = json_object();
+        item_write(&body, i, item, operation_encode(item, &operations[i], keeps));
     }
     text_add(&body, "]}", sizeof("]}"));
     if (body.failed) {

@@ -80,7 +80,6 @@ static int part_try(struct dry_run *dry_run, size_t first, size_t n)
         dry_run->lacks_room = true;
         return CLI_OK;
     }
-    progress_clear();
     const bool breaks_rule = strcmp(cli->client->code, "rule_violated") == 0;
     const bool is_too_large = tierkv_client_status(cli->client) == 413 &&
                               (n == 1 || strcmp(cli->client->code, "value_too_large") == 0);

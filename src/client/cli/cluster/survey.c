@@ -55,9 +55,6 @@ static char *page_get(struct tierkv_client *client, const char *target, uint64_t
 /* Parses `text` as JSON, and frees it. Returns NULL if `text` is NULL or invalid. */
 static json_t *json_take(char *text)
 {
-    if (text == NULL) {
-        return NULL;
-    }
     json_t *root = json_loads(text, 0, NULL);
     free(text);
     return root;

@@ -89,11 +89,10 @@ bool snapshot_is_secret(const struct snapshot *snapshot, const char *prefix,
                         const struct setting *setting)
 {
     const size_t prefix_len = strlen(prefix);
-    char *key = malloc(prefix_len + setting->name_len + 1);
+    char *key = cli_joined(prefix, prefix_len, setting->name, setting->name_len);
     if (key == NULL) {
         return true;
     }
-    memcpy(mempcpy(key, prefix, prefix_len), setting->name, setting->name_len);
     const bool is_secret = secrecy_any_name(key, prefix_len + setting->name_len, any_rule_matches,
                                             snapshot->secret_index);
     free(key);
@@ -346,16 +345,14 @@ int snapshot_save(const char *path, const struct snapshot_prefixes *prefixes,
                              json_sprintf("%016" PRIx64, snapshot->position.cluster_id), "revision",
                              (json_int_t)snapshot->position.revision, "layers", "secret_rules",
                              snapshot->secret_rules);
-    bool is_good = root != NULL;
-    for (size_t i = 0; is_good && i < prefixes->n; i++) {
-        is_good =
-            layer_append(json_object_get(root, "layers"), prefixes->texts[i], &snapshot->layers[i]);
+    for (size_t i = 0; i < prefixes->n; i++) {
+        if (!layer_append(json_object_get(root, "layers"), prefixes->texts[i],
+                          &snapshot->layers[i])) {
+            json_decref(root);
+            return cli_no_memory();
+        }
     }
-    char *text = NULL;
-    if (is_good) {
-        text = json_dumps(root, JSON_COMPACT);
-    }
-    json_decref(root);
+    char *text = row_json_take(root);
     if (text == NULL) {
         return cli_no_memory();
     }

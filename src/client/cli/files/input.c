@@ -350,17 +350,6 @@ static int path_read(const struct cli *cli, const char *path, struct settings *s
 
 /* ---- Building the rows, and applying --into to their keys ---- */
 
-/* Returns `before` followed by the `n` bytes and a NUL, or NULL if out of memory. The caller frees
- * the result. */
-static char *joined(const char *before, const char *bytes, size_t n)
-{
-    char *text = calloc(1, strlen(before) + n + 1);
-    if (text != NULL) {
-        memcpy(stpcpy(text, before), bytes, n);
-    }
-    return text;
-}
-
 /* Copies the settings into input->rows and input->origins. Puts input->prefix before each key.
  * Returns false if out of memory. */
 static bool settings_take(const struct settings *settings, struct input *input)
@@ -375,10 +364,11 @@ static bool settings_take(const struct settings *settings, struct input *input)
         input->origins[input->n] = (struct input_origin){
             .line = setting->line, .position = setting->place - 1, .shape = setting->shape};
         struct tierkv_row *row = &input->rows[input->n++];
-        *row = (struct tierkv_row){.key = joined(folder, setting->name, setting->name_len),
-                                   .key_len = strlen(folder) + setting->name_len,
-                                   .value = joined("", setting->value, setting->value_len),
-                                   .value_len = setting->value_len};
+        *row = (struct tierkv_row){
+            .key = cli_joined(folder, strlen(folder), setting->name, setting->name_len),
+            .key_len = strlen(folder) + setting->name_len,
+            .value = cli_joined("", 0, setting->value, setting->value_len),
+            .value_len = setting->value_len};
         good = row->key != NULL && row->value != NULL;
     }
     return good;

@@ -185,13 +185,12 @@ static const char *flags_difference(const struct tierkv_row *a, const struct tie
 static bool would_be_secret(struct cli *cli, const struct side *side, const struct side *other)
 {
     const size_t name_len = side->row->key_len - side->folder_len;
-    char *key = malloc(other->folder_len + name_len + 1);
+    char *key =
+        cli_joined(other->folder, other->folder_len, side->row->key + side->folder_len, name_len);
 
     if (key == NULL) {
         return true;
     }
-    memcpy(mempcpy(key, other->folder, other->folder_len), side->row->key + side->folder_len,
-           name_len);
     const bool is_secret = rulebook_hides(cli, key, other->folder_len + name_len);
     free(key);
     return is_secret;

@@ -362,22 +362,16 @@ int revision_diff_compare(struct cli *cli, const struct revision_diff_range *ran
         return cli_fail(CLI_REFUSED, "the cluster has not reached that revision: it is at %" PRIu64,
                         past.upto);
     }
-    int code;
-    if (status == 0) {
-        code = changes_read(&past);
-    } else {
-        code = cli_report(cli, status);
+    if (status != 0) {
+        return cli_report(cli, status);
     }
+    int code = changes_read(&past);
     keep_last_changes(&past);
-    if (code != CLI_OK) {
-        goto done;
-    }
-    if (past.is_gone) {
+    if (code == CLI_OK && past.is_gone) {
         code = lists_compare(&past);
-    } else if (past.n > 0) {
+    } else if (code == CLI_OK && past.n > 0) {
         code = keys_report(&past, past.n);
     }
-done:
     progress_clear();
     for (size_t i = 0; i < past.n; i++) {
         free(past.rows[i].key);

@@ -20,15 +20,6 @@ bool backlog_is_due(const struct backlog *backlog, bool is_between_revisions)
                                 : backlog->n == CHANGES_MAX || backlog->bytes >= CHANGES_BYTES_MAX;
 }
 
-static char *bytes_copy(const char *bytes, size_t n)
-{
-    char *copy = calloc(1, n + 1);
-    if (copy != NULL && n > 0) {
-        memcpy(copy, bytes, n);
-    }
-    return copy;
-}
-
 int backlog_add(struct backlog *backlog, const struct tierkv_row *change)
 {
     assert(backlog->n < CHANGES_MAX);
@@ -39,8 +30,8 @@ int backlog_add(struct backlog *backlog, const struct tierkv_row *change)
     struct tierkv_row *own = &backlog->changes[at];
     row_close(own);
     *own = *change;
-    own->key = bytes_copy(change->key, change->key_len);
-    own->value = bytes_copy(change->value, change->value_len);
+    own->key = cli_joined("", 0, change->key, change->key_len);
+    own->value = cli_joined("", 0, change->value, change->value_len);
     backlog->n += at == backlog->n;
     backlog->bytes += change->key_len + change->value_len;
     if (own->key == NULL || own->value == NULL) {

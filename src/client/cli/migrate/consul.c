@@ -419,10 +419,9 @@ static int token_read(struct consul *consul)
 static int prepare_requests(struct consul *consul, const struct fetch_options *options)
 {
     const char *wrong = fetch_open(options, &consul->fetch);
-    if (wrong != NULL) {
-        return source_open_fail("--from-consul", wrong);
+    if (wrong == NULL) {
+        wrong = fetch_open(options, &consul->side);
     }
-    wrong = fetch_open(options, &consul->side);
     if (wrong != NULL) {
         return source_open_fail("--from-consul", wrong);
     }

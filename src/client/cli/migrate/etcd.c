@@ -360,10 +360,9 @@ static int open_connections(struct etcd *etcd, const struct fetch_options *optio
 {
     const char *option = cli_copy_options.to_etcd != NULL ? "--to-etcd" : "--from-etcd";
     const char *wrong = fetch_open(options, &etcd->fetch);
-    if (wrong != NULL) {
-        return source_open_fail(option, wrong);
+    if (wrong == NULL) {
+        wrong = fetch_open(options, &etcd->watch);
     }
-    wrong = fetch_open(options, &etcd->watch);
     if (wrong != NULL) {
         return source_open_fail(option, wrong);
     }

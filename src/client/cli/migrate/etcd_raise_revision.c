@@ -15,11 +15,11 @@
  */
 #include "client/cli/migrate/etcd_target.h"
 
-#include "base/base64.h"
 #include "base/container.h"
 #include "base/number.h"
 #include "base/progress.h"
 #include "client/cli/migrate/summary.h"
+#include "client/library/row.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -46,13 +46,9 @@ static enum source_status tick_put(struct worker_pool_worker *worker, void *cont
 static int ticks_write(struct etcd_target *own, size_t n)
 {
     struct target *target = &own->target;
-    char *key = base64_string(own->tick, strlen(own->tick)), *body = NULL;
-    if (key == NULL) {
-        return cli_no_memory();
-    }
-    const int length = asprintf(&body, "{\"key\":\"%s\"}", key);
-    free(key);
-    if (length < 0) {
+    char *body =
+        row_json_take(json_pack("{so}", "key", row_base64_pack(own->tick, strlen(own->tick))));
+    if (body == NULL) {
         return cli_no_memory();
     }
     const uint64_t before = own->revision;

@@ -27,11 +27,10 @@ static char *range_end_make(const struct source *source)
     if (n == 0) {
         return base64_string("", 1);
     }
-    char *end = malloc(n);
+    char *end = cli_joined("", 0, source->prefix, n);
     if (end == NULL) {
         return NULL;
     }
-    memcpy(end, source->prefix, n);
     end[n - 1] = (char)(end[n - 1] + 1);
     char *text = base64_string(end, n);
     free(end);
@@ -116,13 +115,10 @@ static enum source_status page_read(struct etcd *etcd)
  * because the user may have no right to read other keys. */
 enum source_status etcd_head_read(struct source *source)
 {
-    char *key = base64_string(source->prefix, source->prefix_len + 1), *body = NULL;
-    if (key == NULL) {
-        return source_fail(source, SOURCE_REFUSED, "out of memory");
-    }
-    const int n = asprintf(&body, "{\"key\":\"%s\",\"count_only\":true}", key);
-    free(key);
-    if (n < 0) {
+    char *body = row_json_take(json_pack("{so sb}", "key",
+                                         row_base64_pack(source->prefix, source->prefix_len + 1),
+                                         "count_only", true));
+    if (body == NULL) {
         return source_fail(source, SOURCE_REFUSED, "out of memory");
     }
     json_t *root = NULL;

@@ -9,7 +9,6 @@
  */
 #include "client/cli/migrate/etcd_target.h"
 
-#include "base/base64.h"
 #include "base/container.h"
 #include "base/number.h"
 #include "client/cli/migrate/origin.h"
@@ -92,15 +91,6 @@ static enum source_status txn_ask(struct etcd_target *own, json_t *request, size
     return status;
 }
 
-/* Returns the bytes as a JSON string in base64, or NULL if out of memory. */
-static json_t *bytes_pack(const void *bytes, size_t n)
-{
-    char *text = base64_string(bytes, n);
-    json_t *packed = json_string_nocheck(text);
-    free(text);
-    return packed;
-}
-
 static json_t *number_pack(uint64_t number)
 {
     return json_sprintf("%" PRId64, (int64_t)number);
@@ -178,7 +168,7 @@ static int keys_look_up(struct target *target, const struct tierkv_row *changes,
         for (size_t i = 0; i < *n; i++) {
             json_array_append_new(ranges,
                                   json_pack("{s{so}}", "request_range", "key",
-                                            bytes_pack(changes[i].key, changes[i].key_len)));
+                                            row_base64_pack(changes[i].key, changes[i].key_len)));
         }
         enum source_status status = txn_ask(own, json_pack("{so}", "success", ranges),
                                             *n > 1 ? ANSWER_BYTES_MAX : 0, &root);
@@ -215,8 +205,8 @@ static int find_presence(struct target *target, const struct tierkv_row *row, ui
     const enum source_status status =
         txn_ask(own,
                 json_pack("{s[{s{sososb}}]}", "success", "request_range", "key",
-                          bytes_pack(row->key, row->key_len), "revision", number_pack(revision),
-                          "count_only", true),
+                          row_base64_pack(row->key, row->key_len), "revision",
+                          number_pack(revision), "count_only", true),
                 0, &root);
     const json_t *range =
         json_object_get(json_array_get(json_object_get(root, "responses"), 0), "response_range");
@@ -242,7 +232,7 @@ static json_t *request_make(const struct etcd_change *changes, size_t n, bool is
     json_t *conditions = json_array(), *operations = json_array();
     for (size_t i = 0; i < n; i++) {
         const struct tierkv_row *row = &changes[i].row;
-        json_t *key = bytes_pack(row->key, row->key_len);
+        json_t *key = row_base64_pack(row->key, row->key_len);
         json_array_append_new(conditions,
                               json_pack("{sOssssso}", "key", key, "target", "MOD", "result",
                                         is_dry ? "LESS" : "EQUAL", "mod_revision",
@@ -251,9 +241,9 @@ static json_t *request_make(const struct etcd_change *changes, size_t n, bool is
         if (row->deleted) {
             operation = json_pack("{s{sO}}", "request_delete_range", "key", key);
         } else {
-            operation =
-                json_pack("{s{sOsoso}}", "request_put", "key", key, "value",
-                          bytes_pack(row->value, row->value_len), "lease", number_pack(row->lease));
+            operation = json_pack("{s{sOsoso}}", "request_put", "key", key, "value",
+                                  row_base64_pack(row->value, row->value_len), "lease",
+                                  number_pack(row->lease));
         }
         json_array_append_new(operations, operation);
         json_decref(key);
@@ -343,13 +333,9 @@ static int change_add(struct etcd_target *own, struct tierkv_row row, uint64_t p
             return code;
         }
     }
-    char *copy = malloc(row.key_len + row.value_len + 1);
+    char *copy = cli_joined(row.key, row.key_len, row.value, row.value_len);
     if (copy == NULL) {
         return cli_no_memory();
-    }
-    memcpy(copy, row.key, row.key_len);
-    if (row.value_len > 0) {
-        memcpy(copy + row.key_len, row.value, row.value_len);
     }
     row.key = copy;
     row.value = copy + row.key_len;

@@ -11,7 +11,6 @@
 #include "client/cli/migrate/etcd.h"
 
 #include "base/array.h"
-#include "base/base64.h"
 #include "base/container.h"
 #include "base/number.h"
 #include "client/cli/changes/changes.h"
@@ -61,31 +60,21 @@ static enum source_status watch_begin(struct etcd *etcd)
         return source_fail(source, SOURCE_ANEW, "%s ended the watch within a revision",
                            fetch_endpoint(etcd->watch));
     }
-    char *key = base64_string(source->prefix, source->prefix_len > 0 ? source->prefix_len : 1);
-    char *body = NULL;
-    if (key == NULL ||
-        asprintf(&body,
-                 "{\"create_request\":{\"key\":\"%s\",\"range_end\":\"%s\",\"start_revision\":\""
-                 "%" PRIu64 "\",\"progress_notify\":true}}",
-                 key, etcd->range_end, source->revision + 1) < 0) {
-        body = NULL;
-    }
+    json_t *key = row_base64_pack(source->prefix, source->prefix_len > 0 ? source->prefix_len : 1);
+    char *body = row_json_take(json_pack(
+        "{s{so ss so sb}}", "create_request", "key", key, "range_end", etcd->range_end,
+        "start_revision", json_sprintf("%" PRIu64, source->revision + 1), "progress_notify", true));
     /* Log in again. The token may have expired, which etcd would report to a watch as missing
      * rights. */
     etcd->token[0] = '\0';
-    enum source_status status;
     if (body == NULL) {
-        status = source_fail(&etcd->source, SOURCE_REFUSED, "out of memory");
-        goto done;
+        return source_fail(source, SOURCE_REFUSED, "out of memory");
     }
-    status = etcd_authenticate(etcd);
-    if (status != SOURCE_OK) {
-        goto done;
+    enum source_status status = etcd_authenticate(etcd);
+    if (status == SOURCE_OK) {
+        fetch_join(etcd->watch, etcd->fetch);
+        status = etcd_begin(etcd, etcd->watch, "watch", body, require_leader, 0);
     }
-    fetch_join(etcd->watch, etcd->fetch);
-    status = etcd_begin(etcd, etcd->watch, "watch", body, require_leader, 0);
-done:
-    free(key);
     free(body);
     return status;
 }

@@ -15,18 +15,15 @@
 static char *body_make(const struct tierkv_row *changes, size_t n)
 {
     json_t *root = json_pack("{s[]}", "then"), *gets = json_object_get(root, "then");
-    bool is_good = root != NULL;
-    for (size_t i = 0; i < n && is_good; i++) {
+    for (size_t i = 0; i < n; i++) {
         json_t *get = json_object();
-        is_good = json_array_append_new(gets, get) == 0 &&
-                  row_bytes_set(get, "get", changes[i].key, changes[i].key_len);
+        if (json_array_append_new(gets, get) != 0 ||
+            !row_bytes_set(get, "get", changes[i].key, changes[i].key_len)) {
+            json_decref(root);
+            return NULL;
+        }
     }
-    char *body = NULL;
-    if (is_good) {
-        body = json_dumps(root, JSON_COMPACT);
-    }
-    json_decref(root);
-    return body;
+    return row_json_take(root);
 }
 
 struct results {

@@ -12,7 +12,6 @@
  */
 #include "client/cli/migrate/revisions.h"
 
-#include "base/base64.h"
 #include "client/cli/migrate/stale_leases.h"
 #include "client/cli/migrate/summary.h"
 #include "client/library/call.h"
@@ -345,22 +344,15 @@ static int numbered_send(struct revisions *revisions, struct target *target, jso
 static json_t *key_json(const struct tierkv_operation *operation,
                         const struct revisions_of_key *of_key)
 {
-    char *key = base64_string(operation->key, operation->key_len);
-    json_t *object;
-    if (operation->change == TIERKV_CHANGE_PUT) {
-        char *value = base64_string(operation->value, operation->value_len);
-        char lease[24];
-        snprintf(lease, sizeof(lease), "%" PRIu64, operation->lease);
-        object =
-            json_pack("{ss ss sI sI sI ss}", "key_base64", key, "value_base64", value, "revision",
-                      (json_int_t)of_key->revision, "created", (json_int_t)of_key->created,
-                      "version", (json_int_t)of_key->version, "lease", lease);
-        free(value);
-    } else {
-        object = json_pack("{ss}", "key_base64", key);
+    json_t *key = row_base64_pack(operation->key, operation->key_len);
+    if (operation->change != TIERKV_CHANGE_PUT) {
+        return json_pack("{so}", "key_base64", key);
     }
-    free(key);
-    return object;
+    return json_pack("{so so sI sI sI so}", "key_base64", key, "value_base64",
+                     row_base64_pack(operation->value, operation->value_len), "revision",
+                     (json_int_t)of_key->revision, "created", (json_int_t)of_key->created,
+                     "version", (json_int_t)of_key->version, "lease",
+                     json_sprintf("%" PRIu64, operation->lease));
 }
 
 int revisions_write(struct revisions *revisions, struct target *target,

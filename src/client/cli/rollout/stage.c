@@ -98,7 +98,7 @@ static int change_add(struct rows *candidates, const struct stage *stage, const 
     const size_t skip = strlen(STAGE_FOLDER);
     const struct tierkv_row *row = NULL;
     const bool is_deleted = json_is_true(json_object_get(change, "deleted"));
-    char *name = NULL, *key = NULL;
+    char *name = NULL;
     size_t n = 0;
     int status = row_bytes_read(change, "name", &name, &n);
     if (status != 0) {
@@ -108,12 +108,11 @@ static int change_add(struct rows *candidates, const struct stage *stage, const 
         return TIERKV_PROTOCOL;
     }
     const size_t key_len = candidates->options.prefix_len + n;
-    key = malloc(key_len);
+    char *key = cli_joined(candidates->options.prefix, candidates->options.prefix_len, name, n);
     if (key == NULL) {
         status = TIERKV_NO_MEMORY;
         goto done;
     }
-    memcpy(mempcpy(key, candidates->options.prefix, candidates->options.prefix_len), name, n);
     while (!is_deleted && (row == NULL || row->lease != stage->lease || row->key_len != key_len ||
                            memcmp(row->key, key, key_len) != 0)) {
         if (rows_next(candidates, &row) != CLI_OK) {
