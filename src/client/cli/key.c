@@ -11,10 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-const char *cli_key_condition(uint64_t revision, char room[static CLI_CONDITION_BYTES])
+const char *cli_key_condition(uint64_t revision, char buffer[static CLI_CONDITION_BYTES])
 {
-    snprintf(room, CLI_CONDITION_BYTES, "If-Match: \"%" PRIu64 "\"", revision);
-    return revision != 0 ? room : "If-None-Match: *";
+    snprintf(buffer, CLI_CONDITION_BYTES, "If-Match: \"%" PRIu64 "\"", revision);
+    return revision != 0 ? buffer : "If-None-Match: *";
 }
 
 /* Returns a key's `flags` without those bits that record the old value's type (SETTING_QUOTED,

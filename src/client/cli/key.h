@@ -17,8 +17,8 @@ struct cli_key_write {
 
 #define CLI_CONDITION_BYTES 48
 /* Returns the HTTP header which requires that the key has this revision, or is absent if `revision`
- * is 0. The result may point into `room`. */
-const char *cli_key_condition(uint64_t revision, char room[static CLI_CONDITION_BYTES]);
+ * is 0. The result may point into `buffer`. */
+const char *cli_key_condition(uint64_t revision, char buffer[static CLI_CONDITION_BYTES]);
 
 /* Reads the key's flags, and writes "?flags=N" to `query` so that a put preserves them. This
  * applies only to format flags, in which an import records the key's type and its position in the

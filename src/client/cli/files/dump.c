@@ -96,12 +96,13 @@ static int item_read(struct spool_reader *reader, struct splitter *splitter, str
  * bring the rest of the text into memory. */
 static bool is_hopeless(const char *bytes, size_t n)
 {
-    char *room = malloc(n);
+    char *buffer = malloc(n);
     enum body_fault fault;
     size_t at = 0;
     const bool is_broken =
-        room != NULL && !body_value_check((struct body_range){bytes, bytes + n}, room, &at, &fault);
-    free(room);
+        buffer != NULL &&
+        !body_value_check((struct body_range){bytes, bytes + n}, buffer, &at, &fault);
+    free(buffer);
     return is_broken && at + CUT_BYTES < n && bytes[at] != '"';
 }
 

@@ -34,11 +34,11 @@ bool dump_entry_is_json(struct body_range text)
 {
     struct body_range value;
     struct body_error error;
-    char *room = malloc(body_range_bytes(text));
+    char *buffer = malloc(body_range_bytes(text));
     /* The parser skips a byte-order mark, which only a whole file may have. */
-    const bool is_json = room != NULL && (unsigned char)*text.at < 0x80 &&
-                         body_value_read(text, room, &value, &error);
-    free(room);
+    const bool is_json = buffer != NULL && (unsigned char)*text.at < 0x80 &&
+                         body_value_read(text, buffer, &value, &error);
+    free(buffer);
     return is_json;
 }
 

@@ -166,16 +166,16 @@ static int heap_advance(struct sort *sort)
 static int entry_copy(const struct dump *dump, const struct place *place, char after,
                       struct text *buffer, struct spool *sorted)
 {
-    char *room = text_room(buffer, place->entry_bytes + 1);
-    if (room == NULL) {
+    char *bytes = text_room(buffer, place->entry_bytes + 1);
+    if (bytes == NULL) {
         return cli_no_memory();
     }
-    const int code = spool_read(dump->text, place->offset, room, place->entry_bytes);
+    const int code = spool_read(dump->text, place->offset, bytes, place->entry_bytes);
     if (code != CLI_OK) {
         return code;
     }
-    room[place->entry_bytes] = after;
-    return spool_add(sorted, room, place->entry_bytes + 1);
+    bytes[place->entry_bytes] = after;
+    return spool_add(sorted, bytes, place->entry_bytes + 1);
 }
 
 static int runs_merge(struct sort *sort, struct spool *sorted)

@@ -215,11 +215,11 @@ int spool_fill(struct spool_reader *reader, size_t n, size_t ahead)
     buffer->n = kept;
     reader->at = 0;
     const size_t more = number_min(n + ahead, left) - kept;
-    char *room = text_room(buffer, more);
-    if (room == NULL) {
+    char *bytes = text_room(buffer, more);
+    if (bytes == NULL) {
         return cli_no_memory();
     }
-    const int code = spool_read(reader->spool, reader->offset + kept, room, more);
+    const int code = spool_read(reader->spool, reader->offset + kept, bytes, more);
     if (code == CLI_OK) {
         buffer->n += more;
     }

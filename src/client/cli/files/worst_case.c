@@ -19,9 +19,9 @@
 
 static void run_add(struct text *text, char byte, size_t n)
 {
-    char *room = text_room(text, n + 1);
-    if (room != NULL) {
-        memset(room, byte, n);
+    char *bytes = text_room(text, n + 1);
+    if (bytes != NULL) {
+        memset(bytes, byte, n);
         text->n += n;
     }
 }

@@ -65,15 +65,16 @@ static int earlier_add(void *context, const struct tierkv_operation *change)
 }
 
 /* Tells whether the file that `tierkv render` would write after both change sets breaks the rule. */
-static int file_check(struct cli *cli, const json_t *rule, const struct document_rule *form,
-                      const struct change_set *earlier, const struct change_set *later,
-                      bool *ret_is_broken)
+static int file_check(struct cli *cli, const json_t *rule,
+                      const struct document_rule *document_rule, const struct change_set *earlier,
+                      const struct change_set *later, bool *ret_is_broken)
 {
-    struct gathering gathering = {{.form = form, .rule = row_text(rule, "name")}, later};
+    struct gathering gathering = {{.document_rule = document_rule, .rule = row_text(rule, "name")},
+                                  later};
     for (size_t i = 0; i < later->n; i++) {
         server_check_schema_add(&gathering.check, &later->operations[i]);
     }
-    int status = change_walk(earlier, form->prefix, earlier_add, &gathering);
+    int status = change_walk(earlier, document_rule->prefix, earlier_add, &gathering);
     if (status == 0) {
         status = server_check_schema_finish(cli, &gathering.check);
     }
@@ -95,17 +96,17 @@ int combined_check_judge(struct cli *cli, const struct change_set *earlier,
     *ret_breaks = false;
     for (size_t i = 0; i < json_array_size(rules) && status == 0 && !*ret_breaks; i++) {
         json_t *rule = json_array_get(rules, i);
-        struct document_rule form = {0};
+        struct document_rule document_rule = {0};
         bool is_broken = false, was_broken = false;
         if (guarded_find(rule, changes) == CHANGE_WALK_FOUND &&
-            rulebook_form_read(rule, &form) == CLI_OK) {
-            status = file_check(cli, rule, &form, first, changes, &is_broken);
+            rulebook_document_rule_read(rule, &document_rule) == CLI_OK) {
+            status = file_check(cli, rule, &document_rule, first, changes, &is_broken);
         }
         if (is_broken) {
-            status = file_check(cli, rule, &form, first, &nothing, &was_broken);
+            status = file_check(cli, rule, &document_rule, first, &nothing, &was_broken);
         }
         *ret_breaks = is_broken && !was_broken;
-        document_schema_free(form.schema);
+        document_schema_free(document_rule.schema);
     }
     json_decref(answer);
     return status == TIERKV_REFUSED || status == TIERKV_NOT_FOUND ? 0 : status;

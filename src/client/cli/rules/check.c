@@ -14,19 +14,19 @@
 
 /* Returns whether the rule's format or schema applies to this key. Also warns about syntax that the
  * format allows, but common parsers reject. */
-static bool form_look(const json_t *rule, const struct document_key *key, const char *path)
+static bool syntax_look(const json_t *rule, const struct document_key *key, const char *path)
 {
-    struct document_rule form;
+    struct document_rule document_rule;
     if (!rulebook_may_check(rule, key->key, key->key_len) ||
-        rulebook_form_read(rule, &form) != CLI_OK) {
+        rulebook_document_rule_read(rule, &document_rule) != CLI_OK) {
         return false;
     }
-    const bool is_setting = document_rule_is_setting(&form, key);
+    const bool is_setting = document_rule_is_setting(&document_rule, key);
     const bool is_document = !is_setting && rulebook_matches(rule, key->key, key->key_len);
     if (is_document) {
-        document_doubt(form.syntax, key->value, key->value_len, rulebook_warner(path));
+        document_doubt(document_rule.syntax, key->value, key->value_len, rulebook_warner(path));
     }
-    document_schema_free(form.schema);
+    document_schema_free(document_rule.schema);
     return is_setting || is_document;
 }
 
@@ -43,17 +43,17 @@ static int verdict_print(struct cli *cli, const struct tierkv_operation *put, co
     const json_t *rules = rulebook_read(cli);
     json_t *verdict = json_pack("{s[]}", "rules"), *names = json_object_get(verdict, "rules");
     bool good = verdict != NULL && row_bytes_set(verdict, "key", key, strlen(key));
-    bool has_form = false;
+    bool has_format = false;
     for (size_t i = 0; i < json_array_size(rules) && good; i++) {
         const json_t *rule = json_array_get(rules, i);
         const bool is_checked =
-            form_look(rule, &checked, strcmp(path, "-") == 0 ? "standard input" : path);
-        has_form = has_form || is_checked;
+            syntax_look(rule, &checked, strcmp(path, "-") == 0 ? "standard input" : path);
+        has_format = has_format || is_checked;
         if (is_checked || rulebook_matches(rule, key, strlen(key))) {
             good = json_array_append(names, json_object_get(rule, "name")) == 0;
         }
     }
-    if (rules != NULL && !has_form) {
+    if (rules != NULL && !has_format) {
         fputs("tierkv: note: no rule demands a format for this key\n", stderr);
     }
     if (good && cli->json) {

@@ -40,14 +40,15 @@ static bool is_document(const json_t *rule, const struct input *input, const str
 }
 
 /* Whether the schema names one of the input's keys. */
-static bool names_any(const struct document_rule *form, const struct reach *reach)
+static bool names_any(const struct document_rule *document_rule, const struct reach *reach)
 {
     struct input_cursor cursor;
     bool names = false;
     for (input_cursor_open_span(&cursor, reach->input, &reach->span); cursor.row != NULL && !names;
          input_cursor_next(&cursor)) {
         names = document_rule_names(
-            form, &(struct document_key){.key = cursor.row->key, .key_len = cursor.row->key_len});
+            document_rule,
+            &(struct document_key){.key = cursor.row->key, .key_len = cursor.row->key_len});
     }
     (void)input_cursor_close(&cursor, CLI_OK);
     return names;
@@ -55,23 +56,24 @@ static bool names_any(const struct document_rule *form, const struct reach *reac
 
 /* Whether the import goes into a subfolder of the rule's prefix for which the schema has no
  * property. */
-static bool is_astray(const struct document_rule *form, const struct reach *reach)
+static bool is_astray(const struct document_rule *document_rule, const struct reach *reach)
 {
     const struct input *input = reach->input;
     return input->prefix != NULL &&
-           document_rule_folder(form, input->prefix, input->prefix_len) < input->prefix_len &&
-           !names_any(form, reach);
+           document_rule_folder(document_rule, input->prefix, input->prefix_len) <
+               input->prefix_len &&
+           !names_any(document_rule, reach);
 }
 
 /* Prints advice on the likely cause of a schema violation, if there is any. */
-static void print_schema_advice(const struct document_rule *form, const struct reach *reach,
-                                const struct document_fault *fault)
+static void print_schema_advice(const struct document_rule *document_rule,
+                                const struct reach *reach, const struct document_fault *fault)
 {
-    if (is_astray(form, reach)) {
+    if (is_astray(document_rule, reach)) {
         fprintf(stderr,
                 "tierkv: the schema's root is '%s', not '%s'. Set the rule on the prefix of the "
                 "import\n",
-                form->prefix, reach->input->prefix);
+                document_rule->prefix, reach->input->prefix);
     } else if (strstr(fault->message, "the required property") != NULL) {
         fputs("tierkv: if this prefix only overlays another, give it a schema without `required`, "
               "and try the rendered file with tierkv check\n",
@@ -89,12 +91,12 @@ static int violation_refuse(const json_t *rule, const struct input *input, const
 }
 
 /* Validates the text of the imported file. */
-static int text_check(const json_t *rule, const struct document_rule *form,
+static int text_check(const json_t *rule, const struct document_rule *document_rule,
                       const struct input *input)
 {
     struct document_fault fault;
     const enum document_result result = document_text_check(
-        form->syntax, form->schema, input->document, input->document_len, &fault);
+        document_rule->syntax, document_rule->schema, input->document, input->document_len, &fault);
     if (result == DOCUMENT_BROKEN) {
         return violation_refuse(rule, input, "", &fault);
     }
@@ -131,13 +133,13 @@ static void line_remove(char *message)
 /* Has the server validate the file that `tierkv render` would write after the import. Under a rule
  * with a suffix, the imported file has that suffix, so all its keys count as fields. */
 static int check_rendered_file(struct cli *cli, const json_t *rule,
-                               const struct document_rule *form, const struct reach *reach)
+                               const struct document_rule *document_rule, const struct reach *reach)
 {
     const struct input *input = reach->input;
-    struct server_check_schema check = {.form = form,
+    struct server_check_schema check = {.document_rule = document_rule,
                                         .rule = row_text(rule, "name"),
                                         .replaced = cli->delete ? input->prefix : NULL,
-                                        .takes_all = *form->suffix != '\0',
+                                        .takes_all = *document_rule->suffix != '\0',
                                         .is_typed = input->has_shapes};
     struct input_cursor cursor;
     for (input_cursor_open_span(&cursor, input, &reach->span); cursor.row != NULL;
@@ -168,7 +170,7 @@ static int check_rendered_file(struct cli *cli, const json_t *rule,
     line_remove(check.fault.message);
     const int code = violation_refuse(
         rule, input, check.has_stored ? ", with the stored keys that stay," : "", &check.fault);
-    print_schema_advice(form, reach, &check.fault);
+    print_schema_advice(document_rule, reach, &check.fault);
     return code;
 }
 
@@ -177,17 +179,17 @@ static int check_rendered_file(struct cli *cli, const json_t *rule,
 /* Checks a file that is imported into a subfolder which the schema does not describe. Nothing else
  * would check such a file, so its fields must fit as if it were imported into the rule's prefix
  * itself. */
-static int check_as_root(const json_t *rule, const struct document_rule *form,
+static int check_as_root(const json_t *rule, const struct document_rule *document_rule,
                          const struct reach *reach)
 {
     const struct input *input = reach->input;
     const json_t *schema = json_object_get(rule, "schema");
-    if (!input->has_shapes || !is_astray(form, reach) ||
+    if (!input->has_shapes || !is_astray(document_rule, reach) ||
         json_object_size(json_object_get(schema, "additionalProperties")) > 0 ||
         json_object_size(json_object_get(schema, "patternProperties")) > 0) {
         return CLI_OK;
     }
-    struct document_rule moved = *form;
+    struct document_rule moved = *document_rule;
     moved.prefix = input->prefix;
     for (size_t i = 0; i < input->n; i++) {
         struct document_key key = rulebook_key(&input->rows[i]);
@@ -196,7 +198,7 @@ static int check_as_root(const json_t *rule, const struct document_rule *form,
         if (document_rule_names(&moved, &key) &&
             document_rule_check(&moved, &key, &fault) == DOCUMENT_BROKEN) {
             const int code = violation_refuse(rule, input, "", &fault);
-            print_schema_advice(form, reach, &fault);
+            print_schema_advice(document_rule, reach, &fault);
             fputs("tierkv: if the schema is not about this file, add --force\n", stderr);
             return code;
         }
@@ -206,38 +208,40 @@ static int check_as_root(const json_t *rule, const struct document_rule *form,
 
 /* Checks the input against one rule. `key` is the key that the file would have if it were stored as
  * one value. It is NULL if the input is not a file that gets split into fields. */
-static int rule_check(struct cli *cli, const json_t *rule, const struct document_rule *form,
-                      const struct reach *reach, const char *key)
+static int rule_check(struct cli *cli, const json_t *rule,
+                      const struct document_rule *document_rule, const struct reach *reach,
+                      const char *key)
 {
     const struct input *input = reach->input;
-    const bool is_for_files = *form->suffix != '\0';
+    const bool is_for_files = *document_rule->suffix != '\0';
     const bool is_its_file =
         key != NULL && is_for_files && rulebook_matches(rule, key, strlen(key));
-    if (!is_its_file && is_for_files && key != NULL && names_any(form, reach)) {
+    if (!is_its_file && is_for_files && key != NULL && names_any(document_rule, reach)) {
         return unchecked_refuse(cli, rule,
                                 "the whole schema cannot be checked: the file's name lacks the "
                                 "rule's suffix. Rename the file, and "
                                 "convert it if it has another format");
     }
-    if (!is_its_file && (form->schema == NULL || is_for_files)) {
+    if (!is_its_file && (document_rule->schema == NULL || is_for_files)) {
         return CLI_OK;
     }
     if (!is_its_file) {
-        const int code = check_rendered_file(cli, rule, form, reach);
+        const int code = check_rendered_file(cli, rule, document_rule, reach);
         if (code != CLI_OK || cli->force) {
             return code;
         }
-        return check_as_root(rule, form, reach);
+        return check_as_root(rule, document_rule, reach);
     }
     const bool is_guarded =
-        form->schema != NULL && document_rule_folder(form, key, strlen(key)) == input->prefix_len;
-    const struct document_rule syntax = {.syntax = form->syntax};
-    const int code = text_check(rule, is_guarded ? &syntax : form, input);
+        document_rule->schema != NULL &&
+        document_rule_folder(document_rule, key, strlen(key)) == input->prefix_len;
+    const struct document_rule syntax = {.syntax = document_rule->syntax};
+    const int code = text_check(rule, is_guarded ? &syntax : document_rule, input);
     if (code == CLI_REFUSED) {
         fprintf(stderr,
                 "tierkv: the rule is for %s files under '%s'. An import checks such a document "
                 "as a whole, before it splits it into keys\n",
-                form->suffix, form->prefix);
+                document_rule->suffix, document_rule->prefix);
     } else if (code == CLI_OK && !is_guarded) {
         fprintf(
             stderr,
@@ -248,7 +252,7 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct document
     if (code != CLI_OK || !is_guarded) {
         return code;
     }
-    return check_rendered_file(cli, rule, form, reach);
+    return check_rendered_file(cli, rule, document_rule, reach);
 }
 
 /* Warns about YAML documents in the input that common parsers would reject. */
@@ -313,26 +317,27 @@ struct contents {
     bool has_other; /* Some key is neither clearly a file, nor already stored as a field */
 };
 
-static void contents_add(struct contents *contents, const struct document_rule *form,
+static void contents_add(struct contents *contents, const struct document_rule *document_rule,
                          const struct document_key *key, bool is_into_section)
 {
-    const enum document_kind kind = document_rule_shown_kind(form, key);
+    const enum document_kind kind = document_rule_shown_kind(document_rule, key);
     contents->has_file |= kind == DOCUMENT_FILE;
     if (!contents->has_file && !contents->has_field) {
-        contents->has_field =
-            kind == DOCUMENT_SETTING || document_rule_finds_field(form, key, is_into_section);
+        contents->has_field = kind == DOCUMENT_SETTING ||
+                              document_rule_finds_field(document_rule, key, is_into_section);
     }
 }
 
-static void contents_add_stored(struct contents *contents, const struct document_rule *form,
+static void contents_add_stored(struct contents *contents,
+                                const struct document_rule *document_rule,
                                 const struct document_key *key)
 {
     if (contents->has_other || document_key_is_marker(key) ||
-        document_rule_shown_kind(form, key) == DOCUMENT_FILE) {
+        document_rule_shown_kind(document_rule, key) == DOCUMENT_FILE) {
         return;
     }
-    const bool is_field =
-        *form->suffix == '\0' && form->store_ask(form, key, false) == DOCUMENT_SETTING;
+    const bool is_field = *document_rule->suffix == '\0' &&
+                          document_rule->store_ask(document_rule, key, false) == DOCUMENT_SETTING;
     contents->has_stored_field |= is_field;
     contents->has_other = !is_field;
 }
@@ -342,13 +347,13 @@ static int contents_add_reach(struct contents *contents, struct cli *cli, const 
                               const struct reach *reach, bool of_stored)
 {
     struct rulebook_store store = {.cli = cli};
-    struct document_rule form = {0};
+    struct document_rule document_rule = {0};
     struct input_cursor cursor;
-    const int code = rulebook_form_read(rule, &form);
+    const int code = rulebook_document_rule_read(rule, &document_rule);
     if (code != CLI_OK) {
         return code;
     }
-    rulebook_store_attach(&store, &form);
+    rulebook_store_attach(&store, &document_rule);
     input_cursor_open_span(&cursor, reach->input, &reach->span);
     for (; cursor.row != NULL && !contents->has_file && !contents->has_other;
          input_cursor_next(&cursor)) {
@@ -358,14 +363,14 @@ static int contents_add_reach(struct contents *contents, struct cli *cli, const 
             continue;
         }
         if (of_stored) {
-            contents_add_stored(contents, &form, &key);
+            contents_add_stored(contents, &document_rule, &key);
         } else {
-            contents_add(contents, &form, &key,
-                         document_rule_folder(&form, key.key, key.key_len) <
+            contents_add(contents, &document_rule, &key,
+                         document_rule_folder(&document_rule, key.key, key.key_len) <
                              reach->input->prefix_len);
         }
     }
-    document_schema_free(form.schema);
+    document_schema_free(document_rule.schema);
     return input_cursor_close(&cursor, CLI_OK);
 }
 
@@ -426,16 +431,16 @@ int document_check(struct cli *cli, const struct input *input)
     code = reaches_find(cli, input, &reaches);
     for (size_t i = 0; code == CLI_OK && i < json_array_size(rules); i++) {
         const json_t *rule = json_array_get(rules, i);
-        struct document_rule form = {0};
+        struct document_rule document_rule = {0};
         assert(reaches[i].input == input);
         warn_about_yaml(rule, &reaches[i]);
         if (reaches[i].may_check || (key != NULL && rulebook_may_check(rule, key, strlen(key)))) {
-            code = rulebook_form_read(rule, &form);
+            code = rulebook_document_rule_read(rule, &document_rule);
             if (code == CLI_OK) {
-                code = rule_check(cli, rule, &form, &reaches[i], key);
+                code = rule_check(cli, rule, &document_rule, &reaches[i], key);
             }
         }
-        document_schema_free(form.schema);
+        document_schema_free(document_rule.schema);
     }
     free(reaches);
     free(key);

@@ -23,15 +23,15 @@ static bool output_has_types(const struct cli *cli)
 }
 
 /* Compiles the schemas that may apply to keys under `prefix`. */
-static void forms_read(struct field_types *field_types, const json_t *rules, const char *prefix)
+static void schemas_read(struct field_types *field_types, const json_t *rules, const char *prefix)
 {
     for (size_t i = 0; i < json_array_size(rules); i++) {
         const json_t *rule = json_array_get(rules, i);
-        const struct document_rule form = rulebook_form(rule);
+        const struct document_rule document_rule = rulebook_document_rule(rule);
         if (json_object_get(rule, "schema") != NULL &&
-            (text_begins(prefix, strlen(prefix), form.prefix) ||
-             text_begins(form.prefix, strlen(form.prefix), prefix))) {
-            (void)rulebook_form_read(rule, &field_types->forms[i]);
+            (text_begins(prefix, strlen(prefix), document_rule.prefix) ||
+             text_begins(document_rule.prefix, strlen(document_rule.prefix), prefix))) {
+            (void)rulebook_document_rule_read(rule, &field_types->document_rules[i]);
         }
     }
 }
@@ -48,8 +48,9 @@ int field_types_read(struct cli *cli, const char *prefix, struct field_types *fi
         return status == TIERKV_NOT_FOUND || status == TIERKV_REFUSED ? 0 : status;
     }
     json_t *rules = json_object_get(field_types->answer, "rules");
-    field_types->forms = calloc(json_array_size(rules) + 1, sizeof(*field_types->forms));
-    if (field_types->forms == NULL) {
+    field_types->document_rules =
+        calloc(json_array_size(rules) + 1, sizeof(*field_types->document_rules));
+    if (field_types->document_rules == NULL) {
         return TIERKV_NO_MEMORY;
     }
     field_types->n = json_array_size(rules);
@@ -57,36 +58,37 @@ int field_types_read(struct cli *cli, const char *prefix, struct field_types *fi
     if (field_types->index == NULL) {
         return TIERKV_NO_MEMORY;
     }
-    forms_read(field_types, rules, prefix);
+    schemas_read(field_types, rules, prefix);
     return 0;
 }
 
 void field_types_free(struct field_types *field_types)
 {
     for (size_t i = 0; i < field_types->n; i++) {
-        document_schema_free(field_types->forms[i].schema);
+        document_schema_free(field_types->document_rules[i].schema);
     }
-    free(field_types->forms);
+    free(field_types->document_rules);
     rule_index_free(field_types->index);
     json_decref(field_types->answer);
 }
 
-static void field_types_apply(const struct document_rule *form, const struct tierkv_row *row,
-                              struct setting *setting)
+static void field_types_apply(const struct document_rule *document_rule,
+                              const struct tierkv_row *row, struct setting *setting)
 {
     const struct document_key key = rulebook_key(row);
-    fields_type_apply(form, &key, setting);
+    fields_type_apply(document_rule, &key, setting);
 }
 
 /* Returns the next schema of a search that belongs to a team, or to an administrator. Returns NULL
  * at the end. */
-static const struct document_rule *form_next(const struct field_types *field_types,
-                                             struct rule_index_search *search, bool of_teams)
+static const struct document_rule *schema_rule_next(const struct field_types *field_types,
+                                                    struct rule_index_search *search, bool of_teams)
 {
     while (rule_index_next(search)) {
-        const struct document_rule *form = &field_types->forms[search->number];
-        if (form->schema != NULL && (json_object_get(search->rule, "team") != NULL) == of_teams) {
-            return form;
+        const struct document_rule *document_rule = &field_types->document_rules[search->number];
+        if (document_rule->schema != NULL &&
+            (json_object_get(search->rule, "team") != NULL) == of_teams) {
+            return document_rule;
         }
     }
     return NULL;
@@ -96,10 +98,10 @@ static bool is_named_by_admin(const struct field_types *field_types, const struc
 {
     const struct document_key key = rulebook_key(row);
     struct rule_index_search search = rule_index_search(field_types->index, row->key, row->key_len);
-    const struct document_rule *form;
+    const struct document_rule *document_rule;
 
-    while ((form = form_next(field_types, &search, false)) != NULL) {
-        if (document_rule_names(form, &key)) {
+    while ((document_rule = schema_rule_next(field_types, &search, false)) != NULL) {
+        if (document_rule_names(document_rule, &key)) {
             return true;
         }
     }
@@ -111,16 +113,16 @@ void field_types_apply_all(const struct field_types *field_types, const struct t
 {
     struct rule_index_search admins = rule_index_search(field_types->index, row->key, row->key_len);
     struct rule_index_search teams = admins;
-    const struct document_rule *form;
+    const struct document_rule *document_rule;
 
-    while ((form = form_next(field_types, &admins, false)) != NULL) {
-        field_types_apply(form, row, setting);
+    while ((document_rule = schema_rule_next(field_types, &admins, false)) != NULL) {
+        field_types_apply(document_rule, row, setting);
     }
-    form = form_next(field_types, &teams, true);
-    if (form == NULL || is_named_by_admin(field_types, row)) {
+    document_rule = schema_rule_next(field_types, &teams, true);
+    if (document_rule == NULL || is_named_by_admin(field_types, row)) {
         return;
     }
-    for (; form != NULL; form = form_next(field_types, &teams, true)) {
-        field_types_apply(form, row, setting);
+    for (; document_rule != NULL; document_rule = schema_rule_next(field_types, &teams, true)) {
+        field_types_apply(document_rule, row, setting);
     }
 }

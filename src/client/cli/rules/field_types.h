@@ -15,7 +15,8 @@
 struct field_types {
     json_t *answer;
     struct rule_index *index;
-    struct document_rule *forms; /* One for each rule. It has no schema if the rule cannot apply */
+    struct document_rule
+        *document_rules; /* One for each rule. It has no schema if the rule cannot apply */
     size_t n;
 };
 

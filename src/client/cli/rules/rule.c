@@ -338,14 +338,15 @@ static bool is_tighter(const json_t *old, const json_t *rule, const char *limit,
 static int stock_judge(struct cli *cli, const json_t *old, const json_t *rule, json_t *report)
 {
     const bool has_moved = differs(old, rule, "prefix") || differs(old, rule, "suffix");
-    const bool form = *row_text(rule, "format") != '\0' &&
-                      (has_moved || differs(old, rule, "format") || differs(old, rule, "schema"));
-    const bool room =
+    const bool checks_format =
+        *row_text(rule, "format") != '\0' &&
+        (has_moved || differs(old, rule, "format") || differs(old, rule, "schema"));
+    const bool checks_room =
         is_tighter(old, rule, "bytes", has_moved) || is_tighter(old, rule, "keys", has_moved);
-    if (!form && !room) {
+    if (!checks_format && !checks_room) {
         return CLI_OK;
     }
-    const int code = stored_keys_check(cli, rule, form, room, report);
+    const int code = stored_keys_check(cli, rule, checks_format, checks_room, report);
     if (code != CLI_OK && !cli->force) {
         fputs("tierkv: the rule is not set. --force sets it, and leaves the stored keys as they "
               "are\n",
@@ -381,7 +382,8 @@ static void warn_about_mistakes(struct cli *cli, const json_t *old, const json_t
     struct document_schema *schema = NULL;
     if (text != NULL && document_schema_new(text, strlen(text), &schema,
                                             &(struct document_fault){0}) == DOCUMENT_FITS) {
-        document_schema_doubt(schema, rulebook_form(rule).syntax, rulebook_warner("the schema"));
+        document_schema_doubt(schema, rulebook_document_rule(rule).syntax,
+                              rulebook_warner("the schema"));
     }
     document_schema_free(schema);
     free(text);

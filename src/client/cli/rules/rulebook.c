@@ -111,7 +111,7 @@ uint64_t rulebook_charge(size_t key_len, uint64_t value_len)
     return key_len + value_len + INDEX_BYTES;
 }
 
-struct document_rule rulebook_form(const json_t *rule)
+struct document_rule rulebook_document_rule(const json_t *rule)
 {
     return (struct document_rule){.syntax = document_syntax_named(row_text(rule, "format")),
                                   .prefix = row_text(rule, "prefix"),
@@ -120,13 +120,13 @@ struct document_rule rulebook_form(const json_t *rule)
 
 bool rulebook_may_check(const json_t *rule, const void *key, size_t key_len)
 {
-    const struct document_rule form = rulebook_form(rule);
-    return form.syntax != DOCUMENT_NONE &&
+    const struct document_rule document_rule = rulebook_document_rule(rule);
+    return document_rule.syntax != DOCUMENT_NONE &&
            (!text_begins(key, key_len, DOCUMENT_STAGE) ||
-            strlen(form.prefix) >= DOCUMENT_STAGE_BYTES) &&
+            strlen(document_rule.prefix) >= DOCUMENT_STAGE_BYTES) &&
            (rulebook_matches(rule, key, key_len) ||
             (json_object_get(rule, "schema") != NULL &&
-             document_rule_folder(&form, key, key_len) < key_len));
+             document_rule_folder(&document_rule, key, key_len) < key_len));
 }
 
 size_t rulebook_mark_drop(struct cli *cli, const char *key, size_t key_len, const char *value,
@@ -176,9 +176,9 @@ struct document_key rulebook_key(const struct tierkv_row *row)
                                  .holder = row->holder};
 }
 
-int rulebook_form_read(const json_t *rule, struct document_rule *ret_form)
+int rulebook_document_rule_read(const json_t *rule, struct document_rule *ret_document_rule)
 {
-    struct document_rule form = rulebook_form(rule);
+    struct document_rule document_rule = rulebook_document_rule(rule);
     const json_t *schema = json_object_get(rule, "schema");
     struct document_fault fault;
     enum document_result result = DOCUMENT_FITS;
@@ -187,7 +187,7 @@ int rulebook_form_read(const json_t *rule, struct document_rule *ret_form)
         if (text == NULL) {
             return cli_no_memory();
         }
-        result = document_schema_new(text, strlen(text), &form.schema, &fault);
+        result = document_schema_new(text, strlen(text), &document_rule.schema, &fault);
         free(text);
     }
     if (result == DOCUMENT_BROKEN) {
@@ -198,17 +198,17 @@ int rulebook_form_read(const json_t *rule, struct document_rule *ret_form)
     if (result == DOCUMENT_NO_MEMORY) {
         return cli_no_memory();
     }
-    *ret_form = form;
+    *ret_document_rule = document_rule;
     return CLI_OK;
 }
 
 /* Reads stored keys to learn whether they are whole files or fields. With `is_own`, classifies the
  * key `start` itself. Otherwise classifies the first LISTED_MAX keys with that prefix together.
  * Returns DOCUMENT_UNKNOWN if the request fails. */
-static enum document_kind kind_read(const struct document_rule *form, const char *start, size_t n,
-                                    bool is_own)
+static enum document_kind kind_read(const struct document_rule *document_rule, const char *start,
+                                    size_t n, bool is_own)
 {
-    const struct rulebook_store *store = form->store;
+    const struct rulebook_store *store = document_rule->store;
     const struct tierkv_list_options options = {
         .prefix = start, .prefix_len = n, .limit = is_own ? 1 : LISTED_MAX, .peek = 1};
     struct tierkv_rows *page = NULL;
@@ -220,10 +220,10 @@ static enum document_kind kind_read(const struct document_rule *form, const char
     for (size_t i = 0; i < page->n && found != DOCUMENT_SETTING; i++) {
         const struct document_key stored = rulebook_key(&page->rows[i]);
         if (!is_own) {
-            const enum document_kind kind = document_rule_shown_kind(form, &stored);
+            const enum document_kind kind = document_rule_shown_kind(document_rule, &stored);
             found = kind > found ? kind : found;
         } else if (stored.key_len == n) {
-            found = document_rule_own_kind(form, &stored);
+            found = document_rule_own_kind(document_rule, &stored);
         }
     }
     tierkv_rows_free(page);
@@ -232,11 +232,11 @@ static enum document_kind kind_read(const struct document_rule *form, const char
 
 /* Returns whether the stored keys in the same folder as `key` are files or fields. If that is
  * unclear, looks at the rule's prefix. Caches the result for the last folder. */
-static enum document_kind neighbours_ask(const struct document_rule *form,
+static enum document_kind neighbours_ask(const struct document_rule *document_rule,
                                          const struct document_key *key)
 {
-    struct rulebook_store *store = form->store;
-    const size_t root = document_rule_folder(form, key->key, key->key_len);
+    struct rulebook_store *store = document_rule->store;
+    const size_t root = document_rule_folder(document_rule, key->key, key->key_len);
     const char *slash = memrchr(key->key, '/', key->key_len);
     /* When all stored keys are checked, list only the rule's prefix. One request for each folder
      * would cost too much. */
@@ -244,9 +244,9 @@ static enum document_kind neighbours_ask(const struct document_rule *form,
     if (store->has_listed && store->folder_len == n && memcmp(store->folder, key->key, n) == 0) {
         return store->kind;
     }
-    store->kind = kind_read(form, key->key, n, false);
+    store->kind = kind_read(document_rule, key->key, n, false);
     if (store->kind == DOCUMENT_UNKNOWN && root < n) {
-        store->kind = kind_read(form, key->key, root, false);
+        store->kind = kind_read(document_rule, key->key, root, false);
     }
     store->has_listed = n <= sizeof(store->folder);
     if (store->has_listed) {
@@ -256,26 +256,26 @@ static enum document_kind neighbours_ask(const struct document_rule *form,
     return store->kind;
 }
 
-static enum document_kind store_ask(const struct document_rule *form,
+static enum document_kind store_ask(const struct document_rule *document_rule,
                                     const struct document_key *key, bool of_neighbours)
 {
-    const struct rulebook_store *store = form->store;
+    const struct rulebook_store *store = document_rule->store;
     if (of_neighbours) {
-        return neighbours_ask(form, key);
+        return neighbours_ask(document_rule, key);
     }
     if (store->checks_stored) {
         /* `key` is itself the stored key, which may predate the rule and violate it. So accept only
          * strong evidence of its kind. kind_read() would also guess "file" from a value that is
          * invalid as a field. */
-        return document_rule_shown_kind(form, key);
+        return document_rule_shown_kind(document_rule, key);
     }
-    return kind_read(form, key->key, key->key_len, true);
+    return kind_read(document_rule, key->key, key->key_len, true);
 }
 
-void rulebook_store_attach(struct rulebook_store *store, struct document_rule *form)
+void rulebook_store_attach(struct rulebook_store *store, struct document_rule *document_rule)
 {
-    form->store_ask = store_ask;
-    form->store = store;
+    document_rule->store_ask = store_ask;
+    document_rule->store = store;
 }
 
 void rulebook_fault_write(FILE *out, const struct document_fault *fault)

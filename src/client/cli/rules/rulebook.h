@@ -45,13 +45,13 @@ size_t rulebook_mark_drop(struct cli *cli, const char *key, size_t key_len, cons
 /* Returns a shallow copy of `row` whose value omits a byte-order mark that a rule would refuse. */
 struct tierkv_row rulebook_unmarked(struct cli *cli, const struct tierkv_row *row);
 /* These two functions convert a JSON rule and a stored key into the structs that the validator
- * (document/schema/rule.h) takes. The results borrow the strings of the argument. rulebook_form() leaves
- * out the schema. */
-struct document_rule rulebook_form(const json_t *rule);
+ * (document/schema/rule.h) takes. The results borrow the strings of the argument.
+ * rulebook_document_rule() leaves out the schema. */
+struct document_rule rulebook_document_rule(const json_t *rule);
 struct document_key rulebook_key(const struct tierkv_row *row);
-/* Like rulebook_form(), but also compiles the schema, which the caller frees with
+/* Like rulebook_document_rule(), but also compiles the schema, which the caller frees with
  * document_schema_free(). Returns an exit code, and prints errors. */
-int rulebook_form_read(const json_t *rule, struct document_rule *ret_form);
+int rulebook_document_rule_read(const json_t *rule, struct document_rule *ret_document_rule);
 
 /* The validator must know whether a key holds a whole file or one field. It asks the callback
  * document_rule.store_ask, which looks at the keys stored in the cluster, as the server does. This
@@ -64,7 +64,7 @@ struct rulebook_store {
     size_t folder_len;
     enum document_kind kind; /* Whether the keys in `folder` are files or fields */
 };
-void rulebook_store_attach(struct rulebook_store *store, struct document_rule *form);
+void rulebook_store_attach(struct rulebook_store *store, struct document_rule *document_rule);
 
 /* Returns a callback that prints warnings about the file, key or schema called `name`. The name
  * applies until the next call. A process prints only a limited number of these warnings. */

@@ -73,8 +73,8 @@ void server_check_schema_add(struct server_check_schema *check,
                                      .lease = change->lease,
                                      .is_field = check->takes_all};
 
-    if (document_rule_folder(check->form, key.key, key.key_len) >= key.key_len ||
-        (is_put && !document_rule_is_setting(check->form, &key))) {
+    if (document_rule_folder(check->document_rule, key.key, key.key_len) >= key.key_len ||
+        (is_put && !document_rule_is_setting(check->document_rule, &key))) {
         return;
     }
     change_begin(&check->body, change);

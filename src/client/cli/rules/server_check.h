@@ -11,9 +11,9 @@
 
 struct server_check_schema {
     /* Set these fields, and zero the rest. */
-    const struct document_rule *form; /* With its compiled schema */
-    const char *rule;                 /* Its name */
-    const char *replaced;             /* Stored keys with this prefix count as deleted; or NULL */
+    const struct document_rule *document_rule; /* With its compiled schema */
+    const char *rule;                          /* Its name */
+    const char *replaced; /* Stored keys with this prefix count as deleted; or NULL */
     bool takes_all; /* Each put with format flags is a field, even if the schema does not name it */
     bool is_typed;  /* The puts come from a file, and their types there must fit the schema */
 

@@ -16,7 +16,7 @@
 #define SEARCHED_MAX 100000
 
 struct stock {
-    struct document_rule form;
+    struct document_rule document_rule;
     uint64_t keys, bytes, n_settings, n_broken;
     /* With --json, the array that collects the violations. If NULL, they are printed. */
     json_t *broken;
@@ -41,8 +41,8 @@ static json_t *finding_make(const struct tierkv_row *row, const struct document_
 static int row_count(struct stock *stock, const json_t *rule, const struct tierkv_row *row)
 {
     const struct document_key key = rulebook_key(row);
-    const bool has_form =
-        stock->form.syntax != DOCUMENT_NONE && rulebook_may_check(rule, row->key, row->key_len);
+    const bool has_format = stock->document_rule.syntax != DOCUMENT_NONE &&
+                            rulebook_may_check(rule, row->key, row->key_len);
     struct document_fault fault;
     if (rulebook_matches(rule, row->key, row->key_len)) {
         stock->keys++;
@@ -50,13 +50,14 @@ static int row_count(struct stock *stock, const json_t *rule, const struct tierk
             rulebook_charge(row->key_len, row->value != NULL ? row->value_len : row->size);
     } else {
         time_limit_begin(TIME_LIMIT_CHECK_MS);
-        const bool is_setting = has_form && document_rule_is_setting(&stock->form, &key);
+        const bool is_setting = has_format && document_rule_is_setting(&stock->document_rule, &key);
         stock->n_settings += time_limit_end() && is_setting;
     }
-    if (!has_form) {
+    if (!has_format) {
         return CLI_OK;
     }
-    const enum document_result result = document_rule_check_in_time(&stock->form, &key, &fault);
+    const enum document_result result =
+        document_rule_check_in_time(&stock->document_rule, &key, &fault);
     if (result == DOCUMENT_NO_MEMORY) {
         return cli_no_memory();
     }
@@ -80,7 +81,7 @@ static int rows_count(struct cli *cli, const json_t *rule, struct stock *stock)
     const struct tierkv_row *row = NULL;
     struct rows rows;
     rows_open(&rows, cli, prefix, strlen(prefix), 0);
-    rows.options.keys_only = rows.options.details = stock->form.syntax == DOCUMENT_NONE;
+    rows.options.keys_only = rows.options.details = stock->document_rule.syntax == DOCUMENT_NONE;
     int code = rows_next(&rows, &row);
     while (code == CLI_OK && row != NULL) {
         code = row_count(stock, rule, row);
@@ -123,7 +124,7 @@ static bool exceeds(const json_t *rule, const char *limit, uint64_t stored)
     return most != 0 && stored > most;
 }
 
-int stored_keys_check(struct cli *cli, const json_t *rule, bool checks_form, bool checks_room,
+int stored_keys_check(struct cli *cli, const json_t *rule, bool checks_format, bool checks_room,
                       json_t *report)
 {
     struct stock stock = {0};
@@ -133,21 +134,21 @@ int stored_keys_check(struct cli *cli, const json_t *rule, bool checks_form, boo
             return cli_no_memory();
         }
     }
-    if (checks_form) {
-        const int code = rulebook_form_read(rule, &stock.form);
+    if (checks_format) {
+        const int code = rulebook_document_rule_read(rule, &stock.document_rule);
         if (code != CLI_OK) {
             return code;
         }
     }
     struct rulebook_store store = {.cli = cli, .checks_stored = true};
-    rulebook_store_attach(&store, &stock.form);
+    rulebook_store_attach(&store, &stock.document_rule);
     (void)time_limit_open(NULL);
     int code = rows_count(cli, rule, &stock);
     time_limit_close();
     if (code == CLI_OK) {
         code = cli_print_finish();
     }
-    document_schema_free(stock.form.schema);
+    document_schema_free(stock.document_rule.schema);
     if (code != CLI_OK) {
         return code;
     }

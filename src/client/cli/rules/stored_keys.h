@@ -7,14 +7,14 @@
 
 #include <jansson.h>
 
-/* Checks the stored keys against the rule: with `checks_form` against its format and schema, and
+/* Checks the stored keys against the rule: with `checks_format` against its format and schema, and
  * with `checks_room` against its quota. Reads the keys page by page, and their values only with
- * `checks_form`. The reads move no data between tiers.
+ * `checks_format`. The reads move no data between tiers.
  *
  * Prints the keys with invalid values unless --json is given, and adds the results to `report`.
  * Never shows a value. Returns CLI_NO if a check fails. Prints errors.
  */
-int stored_keys_check(struct cli *cli, const json_t *rule, bool checks_form, bool checks_room,
+int stored_keys_check(struct cli *cli, const json_t *rule, bool checks_format, bool checks_room,
                       json_t *report);
 /* Whether no stored key matches the rule. Also returns false if a request fails or there are too
  * many keys to search. Prints nothing. */
