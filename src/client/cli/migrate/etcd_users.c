@@ -56,10 +56,11 @@ static json_t *source_ask(struct extras *extras, const char *path, json_t *reque
            retry_wait(&retry, source->error)) {
     }
     free(body);
-    if (root == NULL) {
+    if (root == NULL && status == SOURCE_OK) {
+        extras_fail(extras, "etcd's answer is too long");
+    } else if (root == NULL) {
         extras_fail(extras, "%s",
-                    status == SOURCE_OK ? "etcd's answer is too long"
-                    : status == SOURCE_REFUSED &&
+                    status == SOURCE_REFUSED &&
                             fetch_status(container_of(source, struct etcd, source)->fetch) == 403
                         ? "etcd lists them only for an --etcd-user with the role root"
                         : source->error);
