@@ -25,7 +25,10 @@ int cli_fail(int code, const char *format, ...)
     /* One format, so that the message is not mixed with that of another thread. */
     snprintf(whole, sizeof(whole), "tierkv: %s\n", format);
     va_start(arguments, format);
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wformat-nonliteral"
     vfprintf(stderr, whole, arguments);
+#pragma GCC diagnostic pop
     va_end(arguments);
     return code;
 }

@@ -251,7 +251,7 @@ int cli_print_json_new(struct json_t *json);
 /* Prints a JSON text without reformatting it. */
 int cli_print_text(const char *text);
 /* Prints a JSON object as aligned lines of the form "path.to.name value". */
-int cli_print_properties(struct json_t *object);
+int cli_print_properties(struct json_t *root);
 /* Prints a JSON array as a table, with one row for each object in it. */
 int cli_print_table(const struct json_t *rows);
 /* Prints a node's JSON response, and frees it. With --json it is printed as it is. Otherwise its array
