@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <libgen.h>
 #include <limits.h>
+#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,6 +45,18 @@ static bool operation_allowed(const struct file_op *op)
 static bool call_interrupted(int result, unsigned *tries)
 {
     return result == -1 && errno == EINTR && ++*tries < TRIES_MAX;
+}
+
+/* ---- Paths ---- */
+
+struct file_path file_path_of(const char *format, ...)
+{
+    struct file_path path;
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(path.text, sizeof(path.text), format, arguments);
+    va_end(arguments);
+    return path;
 }
 
 /* ---- Opening, renaming and removing ---- */
@@ -97,6 +110,14 @@ int file_close(int fd, int result)
     }
     errno = cause;
     return result;
+}
+
+void file_release(int *fd)
+{
+    if (*fd >= 0) {
+        (void)close(*fd);
+    }
+    *fd = -1;
 }
 
 int file_unlink(int folder_fd, const char *name)
@@ -417,17 +438,11 @@ int file_path_sync(const char *path)
     return file_close(fd, file_sync(fd));
 }
 
-/* Concatenates `path` and `suffix`. Returns false, with errno set, if the result is too long. */
-static bool path_make(const char *path, const char *suffix, char ret_path[PATH_MAX])
-{
-    errno = ENAMETOOLONG;
-    return snprintf(ret_path, PATH_MAX, "%s%s", path, suffix) < PATH_MAX;
-}
-
 static int parent_open(const char *path)
 {
     char copy[PATH_MAX];
-    if (!path_make(path, "", copy)) {
+    if (snprintf(copy, sizeof(copy), "%s", path) >= PATH_MAX) {
+        errno = ENAMETOOLONG;
         return -1;
     }
     return file_open(AT_FDCWD, dirname(copy), O_RDONLY | O_DIRECTORY, 0);
@@ -483,11 +498,8 @@ int file_publish(const char *draft_path, const char *path)
 
 int file_replace(const char *path, const void *bytes, size_t n_bytes)
 {
-    char draft[PATH_MAX];
-    if (!path_make(path, ".new", draft)) {
-        return -1;
-    }
-    const int fd = file_open(AT_FDCWD, draft, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    const struct file_path draft = file_path_of("%s.new", path);
+    const int fd = file_open(AT_FDCWD, draft.text, O_WRONLY | O_CREAT | O_TRUNC, 0600);
     if (fd < 0) {
         return -1;
     }
@@ -498,5 +510,5 @@ int file_replace(const char *path, const void *bytes, size_t n_bytes)
     if (file_close(fd, result) != 0) {
         return -1;
     }
-    return file_publish(draft, path);
+    return file_publish(draft.text, path);
 }

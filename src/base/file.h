@@ -12,6 +12,7 @@
 #define TIERKV_BASE_FILE_H
 
 #include <fcntl.h>
+#include <limits.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -19,6 +20,17 @@
 /* Pass this as the offset to use and advance the descriptor's own position, like read(2) and
  * write(2). The file may then be a pipe. */
 #define FILE_STREAM UINT64_MAX
+
+/* ---- Paths ---- */
+
+struct file_path {
+    char text[PATH_MAX + 1];
+};
+
+/* Formats a path. One that is too long is cut off at a length which every system call refuses with
+ * ENAMETOOLONG, so it never names another file. Unless the caller stores the struct, `text` is
+ * valid until the end of the statement. */
+__attribute__((format(printf, 1, 2))) struct file_path file_path_of(const char *format, ...);
 
 /* ---- Opening, renaming and removing ---- */
 
@@ -34,6 +46,8 @@ bool file_direct_fits(int fd, size_t block_bytes);
 /* Closes a file. `result` is the outcome of the preceding work on the file, 0 or -1. Returns -1 if
  * that work or close(2) has failed; errno then describes the earlier failure. */
 [[nodiscard]] int file_close(int fd, int result);
+/* Closes *fd unless it is negative, and sets it to -1. Ignores a failure. */
+void file_release(int *fd);
 [[nodiscard]] int file_unlink(int folder_fd, const char *name);
 [[nodiscard]] int file_rename(int folder_fd, const char *name, const char *new_name);
 [[nodiscard]] int file_folder_make(int folder_fd, const char *name, mode_t mode);

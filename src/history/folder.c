@@ -18,7 +18,6 @@
 #include "log/files.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -29,8 +28,10 @@
 const char *const history_parts[] = {"",         "/replaced",  "/quiet-1",
                                      "/quiet-2", "/origins-1", "/origins-2"};
 
-/* Formats a path. Gives "", which names no file, if the path is too long. */
-#define PATH_MAKE(path, ...) (snprintf(path, PATH_MAX, __VA_ARGS__) < PATH_MAX ? (path) : "")
+struct file_path history_folder_period(const char *directory, uint64_t number)
+{
+    return file_path_of("%s/%016llu.era", directory, (unsigned long long)number);
+}
 
 int history_folder_list(const char *path, const char *suffix, uint64_t **ret_numbers, size_t *ret_n)
 {
@@ -67,15 +68,14 @@ int history_folder_periods(const char *directory, uint64_t **ret_numbers, size_t
  * folder, so the marker is still needed there. */
 static int numbers_move(const char *from, const char *to, const uint64_t *numbers, size_t n)
 {
-    char source[PATH_MAX], target[PATH_MAX];
     int error = 0;
     for (size_t i = 1; i < n && error == 0; i++) {
         error = missing_files_copy_marks(from, to, numbers[i - 1], numbers[i]);
     }
     for (size_t i = 0; i < n && error == 0; i++) {
-        const unsigned long long number = numbers[i];
-        if (file_rename(AT_FDCWD, PATH_MAKE(source, "%s/" VOLUME_NAME, from, number),
-                        PATH_MAKE(target, "%s/" VOLUME_NAME, to, number)) != 0) {
+        const struct file_path name = volume_name(numbers[i]);
+        if (file_rename(AT_FDCWD, file_path_of("%s/%s", from, name.text).text,
+                        file_path_of("%s/%s", to, name.text).text) != 0) {
             return -errno;
         }
     }
@@ -86,7 +86,6 @@ static int numbers_move(const char *from, const char *to, const uint64_t *number
  */
 static int volumes_move(const char *from, const char *to)
 {
-    char source[PATH_MAX], target[PATH_MAX];
     if (access(from, F_OK) != 0) {
         return errno == ENOENT ? 0 : -errno;
     }
@@ -94,6 +93,7 @@ static int volumes_move(const char *from, const char *to)
     if (folder < 0) {
         return -errno;
     }
+    const struct file_path summary = file_path_of("%s/" HISTORY_DELETE_SUMMARY_NAME, from);
     uint64_t *numbers;
     size_t n;
     int error = history_folder_list(from, VOLUME_SUFFIX, &numbers, &n);
@@ -104,9 +104,9 @@ static int volumes_move(const char *from, const char *to)
     if (error != 0) {
         goto done;
     }
-    if (access(PATH_MAKE(source, "%s/" HISTORY_DELETE_SUMMARY_NAME, from), F_OK) == 0 &&
-        file_rename(AT_FDCWD, source, PATH_MAKE(target, "%s/" HISTORY_DELETE_SUMMARY_NAME, to)) !=
-            0) {
+    if (access(summary.text, F_OK) == 0 &&
+        file_rename(AT_FDCWD, summary.text,
+                    file_path_of("%s/" HISTORY_DELETE_SUMMARY_NAME, to).text) != 0) {
         error = -errno;
         goto done;
     }
@@ -121,110 +121,102 @@ done:
 
 int history_folder_publish(const char *directory, const char *draft, uint64_t *ret_number)
 {
-    char path[PATH_MAX];
     uint64_t last, marked;
     int error = history_folder_last(directory, ".era", &last);
     if (error != 0 ||
         (error = history_folder_last(directory, MISSING_PERIOD_SUFFIX, &marked)) != 0) {
         return error;
     }
-    const unsigned long long number = *ret_number = number_max(last, marked) + 1;
-    return file_publish(draft, PATH_MAKE(path, HISTORY_PERIOD_PATH, directory, number)) == 0
-               ? 0
-               : -errno;
+    *ret_number = number_max(last, marked) + 1;
+    return file_publish(draft, history_folder_period(directory, *ret_number).text) == 0 ? 0
+                                                                                        : -errno;
 }
 
 int history_folder_set_aside(const char *directory)
 {
-    char from[PATH_MAX], to[PATH_MAX];
     uint64_t incomplete_upto, number;
     int error = number_file_read(directory, NUMBER_FILE_INCOMPLETE, UINT64_MAX, &incomplete_upto);
     for (size_t i = 0; i < HISTORY_PARTS && error == 0; i++) {
-        error = volumes_move(PATH_MAKE(from, "%s%s", directory, history_parts[i]),
-                             PATH_MAKE(to, "%s" NEXT "%s", directory, history_parts[i]));
+        error = volumes_move(file_path_of("%s%s", directory, history_parts[i]).text,
+                             file_path_of("%s" NEXT "%s", directory, history_parts[i]).text);
     }
-    const char *next = PATH_MAKE(to, "%s" NEXT, directory);
+    const struct file_path next = file_path_of("%s" NEXT, directory);
     if (error != 0) {
         return error;
     }
     if (incomplete_upto != 0) {
-        error = number_file_write(next, NUMBER_FILE_INCOMPLETE, incomplete_upto);
+        error = number_file_write(next.text, NUMBER_FILE_INCOMPLETE, incomplete_upto);
         if (error != 0) {
             return error;
         }
     }
-    return history_folder_publish(directory, next, &number);
+    return history_folder_publish(directory, next.text, &number);
 }
 
 int history_folder_split_end(const char *directory)
 {
-    char path[PATH_MAX];
-    const char *draft = PATH_MAKE(path, "%s" SPLIT, directory);
-    const int n = named_files_count(draft, HISTORY_VOLUME_NAMES);
+    const struct file_path draft = file_path_of("%s" SPLIT, directory);
+    const int n = named_files_count(draft.text, HISTORY_VOLUME_NAMES);
     if (n <= 0) {
         return n == 0 ? 0 : -errno;
     }
-    if (file_path_sync(draft) != 0) {
+    if (file_path_sync(draft.text) != 0) {
         return -errno;
     }
-    return history_folder_publish(directory, draft, &(uint64_t){0});
+    return history_folder_publish(directory, draft.text, &(uint64_t){0});
 }
 
 /* Moves journal volumes into a new closed period. That period is recorded as incomplete, because it
  * gets none of the versions that its changes have replaced. */
 int history_folder_split(const char *directory, const char *from, const uint64_t *numbers, size_t n)
 {
-    char path[PATH_MAX];
-    const char *draft = PATH_MAKE(path, "%s" SPLIT, directory);
+    const struct file_path draft = file_path_of("%s" SPLIT, directory);
     int error = history_folder_split_end(directory);
     if (error != 0) {
         return error;
     }
-    if (file_folder_make(AT_FDCWD, draft, 0700) != 0 && errno != EEXIST) {
+    if (file_folder_make(AT_FDCWD, draft.text, 0700) != 0 && errno != EEXIST) {
         return -errno;
     }
-    if ((error = number_file_write(draft, NUMBER_FILE_INCOMPLETE, UINT64_MAX)) != 0 ||
-        (error = numbers_move(from, draft, numbers, n)) != 0) {
+    if ((error = number_file_write(draft.text, NUMBER_FILE_INCOMPLETE, UINT64_MAX)) != 0 ||
+        (error = numbers_move(from, draft.text, numbers, n)) != 0) {
         return error;
     }
-    if (file_path_sync(draft) != 0 || file_path_sync(from) != 0) {
+    if (file_path_sync(draft.text) != 0 || file_path_sync(from) != 0) {
         return -errno;
     }
-    return history_folder_publish(directory, draft, &(uint64_t){0});
+    return history_folder_publish(directory, draft.text, &(uint64_t){0});
 }
 
 bool history_folder_is_torn(const char *directory)
 {
-    char path[PATH_MAX];
-    return access(PATH_MAKE(path, "%s" NEXT, directory), F_OK) == 0;
+    return access(file_path_of("%s" NEXT, directory).text, F_OK) == 0;
 }
 
 /* ---- Deleting the history's files ---- */
 
 int inventory_withdraw(struct inventory *inventory)
 {
-    char path[PATH_MAX];
     if (inventory == NULL) {
         return 0;
     }
     inventory->checksum = 0;
-    snprintf(path, sizeof(path), "%s/" HISTORY_INVENTORY_NAME, inventory->directory);
-    if (access(path, F_OK) != 0) {
+    const struct file_path path = file_path_of("%s/" HISTORY_INVENTORY_NAME, inventory->directory);
+    if (access(path.text, F_OK) != 0) {
         return errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
     }
-    return file_unlink(AT_FDCWD, path) == 0 && file_parent_sync(path) == 0 ? 0 : -errno;
+    return file_unlink(AT_FDCWD, path.text) == 0 && file_parent_sync(path.text) == 0 ? 0 : -errno;
 }
 
 /* Deletes the files of one period. The journal goes last, because it tells which cluster the files
  * belong to. */
 static int period_remove(const char *directory)
 {
-    char path[PATH_MAX];
     int result =
         named_files_remove(directory, "(" NUMBER_FILE_NAMES "|(" HISTORY_DELETE_SUMMARY_NAME
                                       "|" HISTORY_INVENTORY_NAME ")(\\.new)?)");
     for (size_t i = HISTORY_PARTS; i > 0 && result == 0; i--) {
-        result = named_files_remove(PATH_MAKE(path, "%s%s", directory, history_parts[i - 1]),
+        result = named_files_remove(file_path_of("%s%s", directory, history_parts[i - 1]).text,
                                     "(" HISTORY_VOLUME_NAMES "|" MISSING_NAMES ")");
     }
     return result == 0 ? 0 : -errno;
@@ -232,7 +224,6 @@ static int period_remove(const char *directory)
 
 int history_folder_remove(const char *directory)
 {
-    char path[PATH_MAX];
     uint64_t *closed_numbers;
     size_t n;
     int error = history_folder_periods(directory, &closed_numbers, &n);
@@ -240,18 +231,17 @@ int history_folder_remove(const char *directory)
         error = inventory_withdraw(&(struct inventory){.directory = directory});
     }
     for (size_t i = 0; i < n && error == 0; i++) {
-        error = period_remove(
-            PATH_MAKE(path, HISTORY_PERIOD_PATH, directory, (unsigned long long)closed_numbers[i]));
+        error = period_remove(history_folder_period(directory, closed_numbers[i]).text);
     }
     free(closed_numbers);
     static const char *const drafts[] = {NEXT, SPLIT};
     for (size_t i = 0; i < sizeof(drafts) / sizeof(*drafts) && error == 0; i++) {
-        error = period_remove(PATH_MAKE(path, "%s%s", directory, drafts[i]));
+        error = period_remove(file_path_of("%s%s", directory, drafts[i]).text);
     }
     if (error != 0) {
         return error;
     }
-    error = period_remove(PATH_MAKE(path, HISTORY_COPY_PATH, directory));
+    error = period_remove(file_path_of(HISTORY_COPY_PATH, directory).text);
     if (error != 0) {
         return error;
     }

@@ -21,6 +21,8 @@
 #ifndef TIERKV_HISTORY_FOLDER_H
 #define TIERKV_HISTORY_FOLDER_H
 
+#include "base/file.h"
+
 #include <stddef.h>
 #include <stdint.h>
 
@@ -29,9 +31,6 @@
 #define HISTORY_DELETE_SUMMARY_NAME "ends"
 #define HISTORY_INVENTORY_NAME      "inventory"
 #define HISTORY_COPY_PATH           "%s/copy.era"
-/* The printf format of a closed period's path. It takes the directory, and the number as unsigned
- * long long. */
-#define HISTORY_PERIOD_PATH "%s/%016llu.era"
 
 /* Lists the numbers of the files with this suffix, sorted. The folder may be absent. The caller
  * frees the list. */
@@ -53,6 +52,9 @@ enum history_part {
     HISTORY_PARTS
 };
 extern const char *const history_parts[HISTORY_PARTS];
+
+/* Returns the path of a closed period. */
+struct file_path history_folder_period(const char *directory, uint64_t number);
 
 /* Durably renames the complete folder `draft` to a new closed period. */
 int history_folder_publish(const char *directory, const char *draft, uint64_t *ret_number);

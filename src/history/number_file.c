@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,9 +20,8 @@ static size_t text_make(const char *name, uint64_t number, char ret_text[TEXT_BY
 int number_file_read(const char *directory, const char *name, uint64_t damaged,
                      uint64_t *ret_number)
 {
-    char path[PATH_MAX], text[TEXT_BYTES], again[TEXT_BYTES];
-    snprintf(path, sizeof(path), "%s/%s", directory, name);
-    if (file_load(AT_FDCWD, path, text, sizeof(text)) < 0) {
+    char text[TEXT_BYTES], again[TEXT_BYTES];
+    if (file_load(AT_FDCWD, file_path_of("%s/%s", directory, name).text, text, sizeof(text)) < 0) {
         *ret_number = 0;
         return errno == ENOENT ? 0 : -errno;
     }
@@ -35,7 +33,7 @@ int number_file_read(const char *directory, const char *name, uint64_t damaged,
 
 int number_file_write(const char *directory, const char *name, uint64_t number)
 {
-    char path[PATH_MAX], text[TEXT_BYTES];
-    snprintf(path, sizeof(path), "%s/%s", directory, name);
-    return file_replace(path, text, text_make(name, number, text)) == 0 ? 0 : -errno;
+    char text[TEXT_BYTES];
+    const size_t n = text_make(name, number, text);
+    return file_replace(file_path_of("%s/%s", directory, name).text, text, n) == 0 ? 0 : -errno;
 }

@@ -21,8 +21,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 /* A closed period whose journal has expired still holds old versions of quiet keys, authorship and
@@ -31,7 +29,7 @@
 
 struct closed_period {
     struct period period;
-    char directory[PATH_MAX];
+    struct file_path directory;
 };
 
 static void one_close(struct period *period)
@@ -48,7 +46,7 @@ static int closed_period_remove(struct period **link)
     int error = inventory_withdraw(closed->period.journal.options.inventory);
     one_close(&closed->period);
     if (error == 0) {
-        error = history_folder_remove(closed->directory);
+        error = history_folder_remove(closed->directory.text);
     }
     free(closed);
     return error;
@@ -75,9 +73,8 @@ static int closed_period_open(struct period *period, uint64_t number)
     if (closed == NULL) {
         return -ENOMEM;
     }
-    snprintf(closed->directory, sizeof(closed->directory), HISTORY_PERIOD_PATH, options.directory,
-             (unsigned long long)number);
-    options.directory = closed->directory;
+    closed->directory = history_folder_period(options.directory, number);
+    options.directory = closed->directory.text;
     /* Only the present period watches the free disk space. */
     options.free_bytes_min = options.log_free_bytes_min = 0;
     int error = period_open(&closed->period, &options);

@@ -6,8 +6,6 @@
 #include "log/files.h"
 
 #include <errno.h>
-#include <limits.h>
-#include <stdio.h>
 
 void log_bad_blocks_note(struct log_bad_blocks *bad, struct log_block block)
 {
@@ -37,10 +35,9 @@ static int block_try(int fd, uint64_t offset)
 bool log_bad_blocks_fail(const struct log_bad_blocks *bad, const char *directory)
 {
     for (size_t i = 0; i < bad->n; i++) {
-        char path[PATH_MAX];
-        snprintf(path, sizeof(path), "%s/" LOG_DISK_SEGMENT_NAME, directory,
-                 (unsigned long long)bad->blocks[i].segment);
-        if (block_try(file_open(AT_FDCWD, path, O_RDONLY, 0), bad->blocks[i].offset) != EIO) {
+        const struct file_path path =
+            file_path_of("%s/%s", directory, log_files_name(bad->blocks[i].segment).text);
+        if (block_try(file_open(AT_FDCWD, path.text, O_RDONLY, 0), bad->blocks[i].offset) != EIO) {
             return false;
         }
     }
@@ -49,10 +46,9 @@ bool log_bad_blocks_fail(const struct log_bad_blocks *bad, const char *directory
 
 bool log_reads_elsewhere(const char *directory)
 {
-    char path[PATH_MAX];
-    snprintf(path, sizeof(path), "%s/" LOG_RECORD_NAME, directory);
+    const struct file_path path = file_path_of("%s/" LOG_RECORD_NAME, directory);
     for (uint64_t copy = 0; copy < LOG_DISK_COPIES; copy++) {
-        if (block_try(file_open_direct(AT_FDCWD, path, O_RDONLY, LOG_BLOCK_BYTES),
+        if (block_try(file_open_direct(AT_FDCWD, path.text, O_RDONLY, LOG_BLOCK_BYTES),
                       copy * LOG_BLOCK_BYTES) == 0) {
             return true;
         }

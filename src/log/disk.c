@@ -31,7 +31,6 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#define NAME_BYTES      24       /* 16 digits and the suffix */
 #define PURGED_NAME     "purged" /* File with the last purge's serial number, as text */
 #define XFS_SUPER_MAGIC 0x58465342
 /* How many discarded segment files are normally kept for reuse. */
@@ -78,12 +77,6 @@ struct removal {
     uint64_t segment;
 };
 
-static void segment_name(uint64_t segment, char ret_name[NAME_BYTES])
-{
-    snprintf(ret_name, NAME_BYTES, LOG_DISK_SEGMENT_NAME,
-             (unsigned long long)segment % 10000000000000000);
-}
-
 /* ---- On the worker: preparing and removing ---- */
 
 /* Gives an open segment file its size and its blocks, and syncs it. */
@@ -127,19 +120,18 @@ static int segment_make(const struct log_disk *disk, const char *name, uint64_t 
 static bool segment_reuse(struct log_disk *disk, const char *name, uint64_t bytes)
 {
     while (disk->n_discarded > 0) {
-        char old[NAME_BYTES];
         struct stat status;
         const uint64_t segment = disk->discarded[--disk->n_discarded];
-        segment_name(segment, old);
+        const struct file_path old = log_files_name(segment);
         if (segment >= atomic_load(&disk->reuse_from) &&
-            fstatat(disk->folder, old, &status, 0) == 0 && (uint64_t)status.st_size >= bytes &&
-            file_rename(disk->folder, old, name) == 0) {
+            fstatat(disk->folder, old.text, &status, 0) == 0 && (uint64_t)status.st_size >= bytes &&
+            file_rename(disk->folder, old.text, name) == 0) {
             if (file_sync(disk->folder) == 0) {
                 return true;
             }
             (void)file_unlink(disk->folder, name);
         } else {
-            (void)file_unlink(disk->folder, old);
+            (void)file_unlink(disk->folder, old.text);
         }
     }
     return false;
@@ -157,21 +149,18 @@ static unsigned discarded_max(const struct log_disk *disk)
 static void discarded_trim(struct log_disk *disk, unsigned n_max)
 {
     while (disk->n_discarded > n_max) {
-        char name[NAME_BYTES];
-        segment_name(disk->discarded[--disk->n_discarded], name);
-        (void)file_unlink(disk->folder, name);
+        (void)file_unlink(disk->folder, log_files_name(disk->discarded[--disk->n_discarded]).text);
     }
 }
 
 static int prepare(struct worker_job *job)
 {
     struct log_disk *disk = container_of(job, struct log_disk, prepare);
-    char name[NAME_BYTES];
-    segment_name(disk->segment, name);
-    if (segment_reuse(disk, name, disk->bytes)) {
+    const struct file_path name = log_files_name(disk->segment);
+    if (segment_reuse(disk, name.text, disk->bytes)) {
         return 0;
     }
-    return segment_make(disk, name, disk->bytes);
+    return segment_make(disk, name.text, disk->bytes);
 }
 
 static int remove_segment(struct worker_job *job)
@@ -200,13 +189,11 @@ static int purge(struct worker_job *job)
     struct log_disk *disk = container_of(job, struct log_disk, purge);
     uint64_t *numbers = NULL;
     size_t n = 0;
-    char *path = NULL, text[24];
+    char text[24];
     discarded_trim(disk, 0);
     int error = log_disk_list(disk, &numbers, &n);
     for (size_t i = 0; error == 0 && i < n && numbers[i] < atomic_load(&disk->reuse_from); i++) {
-        char name[NAME_BYTES];
-        segment_name(numbers[i], name);
-        error = file_unlink(disk->folder, name) == 0 ? 0 : -errno;
+        error = file_unlink(disk->folder, log_files_name(numbers[i]).text) == 0 ? 0 : -errno;
     }
     free(numbers);
     if (error != 0) {
@@ -215,13 +202,9 @@ static int purge(struct worker_job *job)
     if (file_sync(disk->folder) != 0) {
         return -errno;
     }
-    if (asprintf(&path, "%s/" PURGED_NAME, disk->directory) < 0) {
-        return -ENOMEM;
-    }
+    const struct file_path path = file_path_of("%s/" PURGED_NAME, disk->directory);
     const int bytes = snprintf(text, sizeof(text), "%" PRIu64 "\n", disk->purge_serial);
-    error = file_replace(path, text, (size_t)bytes) == 0 ? 0 : -errno;
-    free(path);
-    return error;
+    return file_replace(path.text, text, (size_t)bytes) == 0 ? 0 : -errno;
 }
 
 /* ---- Open and close ---- */
@@ -257,21 +240,13 @@ int log_disk_open(const char *directory, int event_fd, struct log_disk **ret_dis
     return 0;
 }
 
-static void close_if_open(int *fd)
-{
-    if (*fd >= 0) {
-        close(*fd);
-    }
-    *fd = -1;
-}
-
 void log_disk_close(struct log_disk *disk)
 {
     log_writer_free(disk->writer);
     receipt_writer_free(disk->receipts);
     worker_free(disk->worker);
-    close_if_open(&disk->write_fd);
-    close_if_open(&disk->read_fd);
+    file_release(&disk->write_fd);
+    file_release(&disk->read_fd);
     close(disk->folder);
     free(disk);
 }
@@ -289,7 +264,7 @@ static int open_for_reading(struct log_disk *disk, uint64_t segment)
     if (disk->read_fd >= 0 && disk->read_segment == segment) {
         return 0;
     }
-    close_if_open(&disk->read_fd);
+    file_release(&disk->read_fd);
     disk->read_fd = log_files_open(disk->folder, segment, O_RDONLY);
     disk->read_segment = segment;
     return disk->read_fd < 0 ? -errno : 0;
@@ -345,7 +320,7 @@ int log_disk_write(struct log_disk *disk, uint64_t segment, uint64_t offset, con
                    size_t bytes)
 {
     if (disk->write_fd < 0 || disk->write_segment != segment) {
-        close_if_open(&disk->write_fd);
+        file_release(&disk->write_fd);
         const int fd = log_files_open(disk->folder, segment, O_WRONLY | O_DSYNC | O_DIRECT);
         if (fd < 0) {
             return -errno;
@@ -399,7 +374,7 @@ static void removal_begin(struct log_disk *disk, int (*run)(struct worker_job *j
 void log_disk_remove(struct log_disk *disk, uint64_t segment)
 {
     if (disk->read_segment == segment) {
-        close_if_open(&disk->read_fd);
+        file_release(&disk->read_fd);
     }
     disk->has_removed = true;
     removal_begin(disk, remove_segment, segment);

@@ -8,7 +8,6 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -153,12 +152,16 @@ int log_files_record_read(int folder, unsigned block, void *ret_block)
     return file_close(fd, n < 0 ? -1 : 0) == 0 ? 0 : -errno;
 }
 
+struct file_path log_files_name(uint64_t segment)
+{
+    return file_path_of(LOG_DISK_SEGMENT_NAME, (unsigned long long)segment);
+}
+
 int log_files_open(int folder, uint64_t segment, int flags)
 {
-    char name[32];
-    snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)segment);
+    const struct file_path name = log_files_name(segment);
     if ((flags & O_DIRECT) != 0) {
-        return file_open_direct(folder, name, flags & ~O_DIRECT, LOG_BLOCK_BYTES);
+        return file_open_direct(folder, name.text, flags & ~O_DIRECT, LOG_BLOCK_BYTES);
     }
-    return file_open(folder, name, flags, 0);
+    return file_open(folder, name.text, flags, 0);
 }

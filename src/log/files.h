@@ -3,6 +3,8 @@
 #ifndef TIERKV_LOG_FILES_H
 #define TIERKV_LOG_FILES_H
 
+#include "base/file.h"
+
 #include <stddef.h>
 #include <stdint.h>
 
@@ -25,6 +27,8 @@
  * meanwhile. */
 uint64_t log_files_last_index(const char *directory);
 
+/* Returns the name of a segment's file. */
+struct file_path log_files_name(uint64_t segment);
 /* Opens a segment's file, like file_open. With O_DIRECT in `flags`, works like file_open_direct. */
 [[nodiscard]] int log_files_open(int folder, uint64_t segment, int flags);
 

@@ -36,18 +36,10 @@ int log_reader_open(const char *directory, struct log_reader **ret_reader)
     return 0;
 }
 
-static void segment_close(struct log_reader *reader)
-{
-    if (reader->fd >= 0) {
-        close(reader->fd);
-    }
-    reader->fd = -1;
-}
-
 void log_reader_close(struct log_reader *reader)
 {
     if (reader != NULL) {
-        segment_close(reader);
+        file_release(&reader->fd);
         close(reader->folder);
         free(reader->blocks);
         free(reader);
@@ -59,7 +51,7 @@ static int segment_open(struct log_reader *reader, uint64_t segment)
     if (reader->fd >= 0 && reader->segment == segment) {
         return 0;
     }
-    segment_close(reader);
+    file_release(&reader->fd);
     reader->fd = log_files_open(reader->folder, segment, O_RDONLY | O_DIRECT);
     reader->segment = segment;
     return reader->fd >= 0 ? 0 : errno == ENOENT ? -EBADMSG : -errno;

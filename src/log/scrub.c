@@ -12,6 +12,7 @@
 
 #include "base/container.h"
 #include "base/number.h"
+#include "log/files.h"
 #include "log/reader.h"
 #include "runtime/log.h"
 
@@ -95,8 +96,7 @@ static struct log_segment *piece_segment(struct log *log, struct log_place *ret_
 static void piece_failed(struct log *log, struct log_segment *segment, int error, uint64_t now_ms)
 {
     struct log_scrub *scrub = &log->scrub;
-    char name[32];
-    snprintf(name, sizeof(name), LOG_DISK_SEGMENT_NAME, (unsigned long long)segment->number);
+    const struct file_path name = log_files_name(segment->number);
     if (error != -ENOMEM && error != -EMFILE && error != -ENFILE && !segment->is_faulty) {
         segment->is_faulty = true;
         scrub->faults.total++;
@@ -106,11 +106,11 @@ static void piece_failed(struct log *log, struct log_segment *segment, int error
     }
     if (!read_failures_note(&segment->failures, scrub->is_bad_sector, now_ms) &&
         error != -EBADMSG) {
-        log_warning("a file of the log cannot be read", LOG_TEXT("file", name),
+        log_warning("a file of the log cannot be read", LOG_TEXT("file", name.text),
                     LOG_TEXT("cause", strerror(-error)));
     } else if (scrub->index > scrub->damaged) {
         log_warning("a file of the log is damaged: it goes once the state has its entries",
-                    LOG_TEXT("file", name), LOG_U64("index", scrub->index));
+                    LOG_TEXT("file", name.text), LOG_U64("index", scrub->index));
         scrub->damaged = scrub->index;
     }
 }

@@ -206,15 +206,15 @@ static bool cold_damage(struct sim_damage *damage, const struct sim_node *node,
                         const struct cold_location places[SIM_KEYS_MAX], size_t key)
 {
     const struct cold_location *place = &places[key];
-    char name[COLD_NAME_BYTES], path[PATH_MAX];
+    char path[PATH_MAX];
 
     for (size_t i = 0; i < SIM_KEYS_MAX; i++) {
         if (cold_copies_same_place(&places[i], place) && !may_damage(damage, node, i)) {
             return false;
         }
     }
-    cold_name_print(place->segment, name);
-    snprintf(path, sizeof(path), "%s/%s", node->tiers->cold->files.directory, name);
+    snprintf(path, sizeof(path), "%s/%s", node->tiers->cold->files.directory,
+             cold_name_of(place->segment).text);
     if (damage_place(path, place->offset + random_below(&damage->random, place->bytes),
                      DAMAGE_FLIP) == 0) {
         return false;

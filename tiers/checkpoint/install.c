@@ -203,11 +203,10 @@ static int segment_begin(struct install *install, uint64_t id)
     if (error) {
         return error;
     }
-    char name[COLD_NAME_BYTES];
-    cold_name_print(id, name);
-    install->segment_fd = file_open(install->cold_fd, name, install->create_flags, 0600);
+    const struct cold_name name = cold_name_of(id);
+    install->segment_fd = file_open(install->cold_fd, name.text, install->create_flags, 0600);
     if (install->segment_fd < 0) {
-        return file_fail(install, "cannot create cold segment %s", name);
+        return file_fail(install, "cannot create cold segment %s", name.text);
     }
     install->segment = id;
     install->segment_end = 0;
@@ -379,9 +378,8 @@ static uint64_t earlier_segments_size(const struct install *install)
 static int segment_resume(struct install *install)
 {
     struct checkpoint_receiver *receiver = &install->receiver;
-    char name[COLD_NAME_BYTES];
-    cold_name_print(install->segment, name);
-    install->segment_fd = file_open(install->cold_fd, name, O_RDWR, 0);
+    install->segment_fd =
+        file_open(install->cold_fd, cold_name_of(install->segment).text, O_RDWR, 0);
     if (install->segment_fd < 0 ||
         earlier_segments_size(install) + install->segment_end != receiver->sums.arrived_bytes) {
         return TIERS_CORRUPT;

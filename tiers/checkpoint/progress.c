@@ -5,8 +5,6 @@
 #include "base/bytes.h"
 #include "base/file.h"
 
-#include <limits.h>
-#include <stdio.h>
 #include <xxhash.h>
 
 #define MAGIC      "TKVPROG1"
@@ -14,15 +12,13 @@
 #define HASH_AT    (8 + 8 * WORDS)
 #define FILE_BYTES (HASH_AT + 8)
 
-static const char *path_of(const char *warm_dir, char ret_path[PATH_MAX])
+static struct file_path path_of(const char *warm_dir)
 {
-    snprintf(ret_path, PATH_MAX, "%s/progress", warm_dir);
-    return ret_path;
+    return file_path_of("%s/progress", warm_dir);
 }
 
 int checkpoint_progress_store(const char *warm_dir, const struct checkpoint_progress *progress)
 {
-    char path[PATH_MAX];
     unsigned char bytes[FILE_BYTES] = MAGIC;
     uint64_t words[WORDS];
     memcpy(words, progress, sizeof(words));
@@ -30,13 +26,12 @@ int checkpoint_progress_store(const char *warm_dir, const struct checkpoint_prog
         bytes_little_endian_put(bytes + 8 + 8 * i, words[i], 8);
     }
     bytes_little_endian_put(bytes + HASH_AT, XXH3_64bits(bytes, HASH_AT), 8);
-    return file_replace(path_of(warm_dir, path), bytes, sizeof(bytes));
+    return file_replace(path_of(warm_dir).text, bytes, sizeof(bytes));
 }
 
 int checkpoint_progress_remove(const char *warm_dir)
 {
-    char path[PATH_MAX];
-    if (file_unlink(AT_FDCWD, path_of(warm_dir, path)) != 0) {
+    if (file_unlink(AT_FDCWD, path_of(warm_dir).text) != 0) {
         return -1;
     }
     return file_path_sync(warm_dir);
@@ -44,10 +39,9 @@ int checkpoint_progress_remove(const char *warm_dir)
 
 bool checkpoint_progress_load(const char *warm_dir, struct checkpoint_progress *ret_progress)
 {
-    char path[PATH_MAX];
     unsigned char bytes[FILE_BYTES + 1];
     uint64_t words[WORDS];
-    if (file_load(AT_FDCWD, path_of(warm_dir, path), bytes, sizeof(bytes)) != FILE_BYTES ||
+    if (file_load(AT_FDCWD, path_of(warm_dir).text, bytes, sizeof(bytes)) != FILE_BYTES ||
         memcmp(bytes, MAGIC, 8) != 0 ||
         bytes_little_endian_get(bytes + HASH_AT, 8) != XXH3_64bits(bytes, HASH_AT)) {
         return false;

@@ -14,7 +14,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -104,14 +103,13 @@ static void memory_sort(struct row_sorter *sorter)
 /* Makes a file without a name. Where the file system cannot, the file has one for a moment. */
 static int file_make(struct row_sorter *sorter)
 {
-    char path[PATH_MAX];
     sorter->fd = file_open(AT_FDCWD, sorter->folder, O_TMPFILE | O_RDWR, 0600);
     if (sorter->fd >= 0) {
         return 0;
     }
-    snprintf(path, sizeof(path), "%s/tierkv-check-XXXXXX", sorter->folder);
-    sorter->fd = mkostemp(path, O_CLOEXEC);
-    return sorter->fd >= 0 && file_unlink(AT_FDCWD, path) == 0 ? 0 : TIERS_IO;
+    struct file_path path = file_path_of("%s/tierkv-check-XXXXXX", sorter->folder);
+    sorter->fd = mkostemp(path.text, O_CLOEXEC);
+    return sorter->fd >= 0 && file_unlink(AT_FDCWD, path.text) == 0 ? 0 : TIERS_IO;
 }
 
 /* Sorts the entries in memory, appends them to the file as a new run, and empties the memory. */

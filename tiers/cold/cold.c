@@ -255,8 +255,7 @@ static void active_close(struct cold *cold, uint64_t bytes)
 {
     /* Frees preallocated blocks. If this fails, the next open does it. */
     (void)file_truncate(cold->active_fd, bytes);
-    (void)close(cold->active_fd);
-    cold->active_fd = -1;
+    file_release(&cold->active_fd);
     cold->active = NULL;
     cold_dictionary_release(cold->active_dictionary);
     cold->active_dictionary = NULL;

@@ -170,22 +170,19 @@ static int open_maybe_direct(struct cold_files *files, const char *name, int fla
 
 int cold_files_descriptor(const struct cold_files *files, uint64_t id, int flags)
 {
-    char name[COLD_NAME_BYTES];
-    cold_name_print(id, name);
-    return file_open(files->directory_fd, name, flags, 0);
+    return file_open(files->directory_fd, cold_name_of(id).text, flags, 0);
 }
 
 int cold_files_create(struct cold_files *files, uint64_t id, struct cold_file **ret_file,
                       int *ret_fd)
 {
-    char name[COLD_NAME_BYTES];
-    cold_name_print(id, name);
+    const struct cold_name name = cold_name_of(id);
     struct cold_file *file = file_new(id, 0);
     if (file == NULL) {
         return TIERS_NO_MEMORY;
     }
     int status;
-    int fd = open_maybe_direct(files, name, O_WRONLY | O_CREAT | O_EXCL);
+    int fd = open_maybe_direct(files, name.text, O_WRONLY | O_CREAT | O_EXCL);
     if (fd == -1) {
         status = uring_status(errno);
         goto fail;
@@ -203,7 +200,7 @@ int cold_files_create(struct cold_files *files, uint64_t id, struct cold_file **
 fail:
     if (fd != -1) {
         (void)close(fd);
-        (void)file_unlink(files->directory_fd, name);
+        (void)file_unlink(files->directory_fd, name.text);
     }
     file_free(file);
     return status;
@@ -273,13 +270,12 @@ bool cold_files_delete(struct cold_files *files, uint64_t id)
         return false;
     }
 
-    char name[COLD_NAME_BYTES];
-    cold_name_print(id, name);
+    const struct cold_name name = cold_name_of(id);
     if (file->bytes > CUT_BYTES) {
-        file->cut_fd = file_open(files->directory_fd, name, O_WRONLY, 0);
+        file->cut_fd = file_open(files->directory_fd, name.text, O_WRONLY, 0);
     }
     /* If unlink fails, the file is deleted as a leftover when the cold tier is next opened. */
-    (void)file_unlink(files->directory_fd, name);
+    (void)file_unlink(files->directory_fd, name.text);
     cold_files_sweep(files);
     return true;
 }
@@ -325,14 +321,13 @@ uint64_t cold_files_after(struct cold_files *files, uint64_t id, uint64_t but)
  * deleted. */
 void cold_files_follow(struct cold_files *files, const struct cold_file *file)
 {
-    char name[COLD_NAME_BYTES];
     struct stat opened, named;
-    cold_name_print(file->id, name);
-    if (fstat(file->fd, &opened) != 0 || fstatat(files->directory_fd, name, &named, 0) != 0 ||
+    const struct cold_name name = cold_name_of(file->id);
+    if (fstat(file->fd, &opened) != 0 || fstatat(files->directory_fd, name.text, &named, 0) != 0 ||
         opened.st_ino == named.st_ino || (uint64_t)named.st_size < file->bytes) {
         return;
     }
-    const int fd = open_maybe_direct(files, name, O_RDONLY);
+    const int fd = open_maybe_direct(files, name.text, O_RDONLY);
     if (fd != -1) {
         (void)dup3(fd, file->fd, O_CLOEXEC);
         (void)close(fd);
@@ -370,9 +365,7 @@ int cold_files_acquire(struct cold_files *files, uint64_t id, struct cold_file *
     pthread_mutex_unlock(&files->lock);
 
     if (open_needed) {
-        char name[COLD_NAME_BYTES];
-        cold_name_print(id, name);
-        int fd = open_maybe_direct(files, name, O_RDONLY);
+        int fd = open_maybe_direct(files, cold_name_of(id).text, O_RDONLY);
         int error = fd == -1 ? errno : 0;
         /* Turn off read-ahead, so that the page cache does not read beyond a record when direct I/O
          * is off. Scans read large pieces anyway. */

@@ -134,25 +134,25 @@ static int handle_unknown_files(struct cold_files *files, bool takes, char *erro
 static int known_check_size(struct cold_files *files, const struct cold_file *file, bool cuts,
                             char *error_text, size_t error_text_size)
 {
-    char name[COLD_NAME_BYTES];
-    cold_name_print(file->id, name);
+    const struct cold_name name = cold_name_of(file->id);
     struct stat status;
-    if (fstatat(files->directory_fd, name, &status, AT_SYMLINK_NOFOLLOW) != 0) {
+    if (fstatat(files->directory_fd, name.text, &status, AT_SYMLINK_NOFOLLOW) != 0) {
         int error = errno;
-        int code = open_fail(error_text, error_text_size, error, "find", files->directory, name);
+        int code =
+            open_fail(error_text, error_text_size, error, "find", files->directory, name.text);
         return error == ENOENT ? TIERS_CORRUPT : code;
     }
     if (file->bytes == 0 || file->bytes % COLD_BLOCK_BYTES != 0) {
         snprintf(error_text, error_text_size,
                  "%s/%s: the index names an impossible size of %" PRIu64 " bytes", files->directory,
-                 name, file->bytes);
+                 name.text, file->bytes);
         return TIERS_CORRUPT;
     }
     uint64_t size = (uint64_t)status.st_size;
     if (!S_ISREG(status.st_mode) || size < file->bytes) {
         snprintf(error_text, error_text_size,
                  "%s/%s has %" PRIu64 " bytes, but the index expects %" PRIu64, files->directory,
-                 name, size, file->bytes);
+                 name.text, size, file->bytes);
         return TIERS_CORRUPT;
     }
     /* Check the allocated size, too: blocks that were preallocated before a crash may lie beyond
@@ -161,13 +161,13 @@ static int known_check_size(struct cold_files *files, const struct cold_file *fi
     if (!cuts || (size == file->bytes && allocated <= file->bytes + ALLOCATED_SLACK)) {
         return 0;
     }
-    int fd = file_open(files->directory_fd, name, O_WRONLY, 0);
+    int fd = file_open(files->directory_fd, name.text, O_WRONLY, 0);
     int error = fd == -1 || file_truncate(fd, file->bytes) != 0 ? errno : 0;
     if (fd != -1) {
         (void)close(fd);
     }
     if (error != 0) {
-        return open_fail(error_text, error_text_size, error, "cut", files->directory, name);
+        return open_fail(error_text, error_text_size, error, "cut", files->directory, name.text);
     }
     return 0;
 }
@@ -202,11 +202,10 @@ int cold_files_tidy(struct cold_files *files, const struct cold_file *active, ch
 static int known_check_header(struct cold_files *files, const struct cold_file *file,
                               char *error_text, size_t error_text_size)
 {
-    char name[COLD_NAME_BYTES];
-    cold_name_print(file->id, name);
-    int fd = file_open(files->directory_fd, name, O_RDONLY, 0);
+    const struct cold_name name = cold_name_of(file->id);
+    int fd = file_open(files->directory_fd, name.text, O_RDONLY, 0);
     if (fd == -1) {
-        return open_fail(error_text, error_text_size, errno, "open", files->directory, name);
+        return open_fail(error_text, error_text_size, errno, "open", files->directory, name.text);
     }
 
     unsigned char block[COLD_BLOCK_BYTES] = {0};
@@ -214,7 +213,7 @@ static int known_check_header(struct cold_files *files, const struct cold_file *
     int error = n < 0 ? errno : 0;
     (void)close(fd);
     if (error != 0) {
-        return open_fail(error_text, error_text_size, error, "read", files->directory, name);
+        return open_fail(error_text, error_text_size, error, "read", files->directory, name.text);
     }
 
     struct cold_header header;
@@ -222,11 +221,11 @@ static int known_check_header(struct cold_files *files, const struct cold_file *
     if (status == TIERS_VERSION) {
         snprintf(error_text, error_text_size,
                  "%s/%s has format version %u, but this program reads versions %d to %d",
-                 files->directory, name, cold_header_version(block), COLD_SEGMENT_FORMAT_OLDEST,
-                 COLD_SEGMENT_FORMAT);
+                 files->directory, name.text, cold_header_version(block),
+                 COLD_SEGMENT_FORMAT_OLDEST, COLD_SEGMENT_FORMAT);
     } else if (status != 0) {
         snprintf(error_text, error_text_size, "%s/%s has a damaged segment header",
-                 files->directory, name);
+                 files->directory, name.text);
     }
     return status;
 }
@@ -256,9 +255,7 @@ static int known_check_all(struct cold_files *files, char *error_text, size_t er
 static bool has_any(const struct cold_files *files)
 {
     for (size_t i = 0; i < files->n; i++) {
-        char name[COLD_NAME_BYTES];
-        cold_name_print(files->items[i]->id, name);
-        if (faccessat(files->directory_fd, name, F_OK, 0) == 0) {
+        if (faccessat(files->directory_fd, cold_name_of(files->items[i]->id).text, F_OK, 0) == 0) {
             return true;
         }
     }

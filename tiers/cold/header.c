@@ -19,9 +19,11 @@
 
 static const unsigned char magic[8] = "TKVcold";
 
-void cold_name_print(uint64_t id, char name[COLD_NAME_BYTES])
+struct cold_name cold_name_of(uint64_t id)
 {
-    snprintf(name, COLD_NAME_BYTES, "%016" PRIx64 ".seg", id);
+    struct cold_name name;
+    snprintf(name.text, sizeof(name.text), "%016" PRIx64 ".seg", id);
+    return name;
 }
 
 bool cold_name_parse(const char *name, uint64_t *ret_id)

@@ -29,8 +29,12 @@
 #define COLD_SEGMENT_FORMAT_OLDEST 2
 #define COLD_NAME_BYTES            24 /* Size of a segment's file name, terminator included */
 
-/* Writes the file name of segment `id`: 16 hex digits and ".seg". */
-void cold_name_print(uint64_t id, char name[COLD_NAME_BYTES]);
+struct cold_name {
+    char text[COLD_NAME_BYTES];
+};
+
+/* Returns the file name of segment `id`: 16 hex digits and ".seg". */
+struct cold_name cold_name_of(uint64_t id);
 /* Parses the id from a segment's file name. Returns false for any other name. */
 bool cold_name_parse(const char *name, uint64_t *ret_id);
 

@@ -111,16 +111,17 @@ static int directory_find(const struct cold_files *files)
 /* Checks that the next segment's file exists, cycling through all segments. After a failure, the
  * next call checks the same segment again. With accepts_damage, a missing file is no failure, and
  * its id goes to *ret_missing. */
-static int segment_find(struct cold *cold, char ret_name[COLD_NAME_BYTES], uint64_t *ret_missing)
+static int segment_find(struct cold *cold, struct cold_name *ret_name, uint64_t *ret_missing)
 {
     uint64_t *found = &cold->health.segment_found;
     uint64_t id = cold_files_after(&cold->files, *found, 0);
     if (id == 0) {
         id = cold_files_after(&cold->files, 0, 0);
     }
-    cold_name_print(id, ret_name);
+    *ret_name = cold_name_of(id);
     struct stat status;
-    int error = id == 0 || fstatat(cold->files.directory_fd, ret_name, &status, 0) == 0 ? 0 : errno;
+    int error =
+        id == 0 || fstatat(cold->files.directory_fd, ret_name->text, &status, 0) == 0 ? 0 : errno;
     /* Ignore the error if the engine itself has deleted the segment meanwhile. */
     if (error != 0 && cold_files_after(&cold->files, id - 1, 0) == id) {
         if (error != ENOENT || !cold->files.accepts_damage) {
@@ -197,16 +198,16 @@ int cold_health_check(struct cold *cold, bool writes, uint64_t *ret_missing, cha
                       size_t error_text_size)
 {
     const struct cold_health *health = &cold->health;
-    char name[COLD_NAME_BYTES] = "";
+    struct cold_name name = {0};
     const char *what = "read";
     int error = directory_find(&cold->files);
     if (error == 0) {
-        error = segment_find(cold, name, ret_missing);
+        error = segment_find(cold, &name, ret_missing);
     }
     if (error == ENOENT) {
         error_text_print(error_text, error_text_size,
                          "is gone: %s%s%s was unmounted, removed or replaced",
-                         cold->files.directory, name[0] != '\0' ? "/" : "", name);
+                         cold->files.directory, name.text[0] != '\0' ? "/" : "", name.text);
         return TIERS_NOT_FOUND;
     }
     if (!is_failure(error) && writes) {

@@ -20,7 +20,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,20 +34,17 @@
 
 /* ---- The marks: files that pair a warm and a cold directory ---- */
 
-static int mark_open(const char *directory, int flags, char ret_path[PATH_MAX])
+static struct file_path mark_path(const char *directory)
 {
-    if (snprintf(ret_path, PATH_MAX, "%s/" COLD_OWNER_MARK_NAME, directory) >= PATH_MAX) {
-        return -1;
-    }
-    return file_open(AT_FDCWD, ret_path, flags, 0600);
+    return file_path_of("%s/" COLD_OWNER_MARK_NAME, directory);
 }
 
 /* Returns the number in the directory's mark, or 0 if the mark is missing or damaged. */
 static uint64_t mark_read(const char *directory)
 {
-    char path[PATH_MAX], text[MARK_BYTES] = "";
+    char text[MARK_BYTES] = "";
     uint64_t number, again;
-    const int fd = mark_open(directory, O_RDONLY, path);
+    const int fd = file_open(AT_FDCWD, mark_path(directory).text, O_RDONLY, 0);
     if (fd < 0) {
         return 0;
     }
@@ -60,10 +56,11 @@ static uint64_t mark_read(const char *directory)
 
 static bool mark_write(const char *directory, uint64_t number)
 {
-    char path[PATH_MAX], text[MARK_BYTES];
+    char text[MARK_BYTES];
     const int n =
         snprintf(text, sizeof(text), MARK_MAGIC " %016" PRIx64 " %016" PRIx64 "\n", number, number);
-    const int fd = mark_open(directory, O_WRONLY | O_CREAT | O_TRUNC, path);
+    const int fd =
+        file_open(AT_FDCWD, mark_path(directory).text, O_WRONLY | O_CREAT | O_TRUNC, 0600);
     if (fd < 0) {
         return false;
     }
@@ -74,7 +71,7 @@ static bool mark_write(const char *directory, uint64_t number)
     if (file_close(fd, result) != 0) {
         return false;
     }
-    return file_parent_sync(path) == 0;
+    return file_parent_sync(mark_path(directory).text) == 0;
 }
 
 bool cold_owner_marks_differ(const char *warm_dir, const char *cold_dir)

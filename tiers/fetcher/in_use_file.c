@@ -144,8 +144,7 @@ bool in_use_writer_publish(struct in_use_writer *writer)
     if (file_rename(AT_FDCWD, writer->draft_path, writer->path) != 0) {
         return false;
     }
-    close(writer->fd);
-    writer->fd = -1;
+    file_release(&writer->fd);
     return true;
 }
 
@@ -177,12 +176,9 @@ static struct in_use_reader *reader_new(int fd, uint64_t position)
 
 struct in_use_reader *in_use_reader_open(const char *directory)
 {
-    char path[PATH_MAX];
-    if (!path_make(path, directory, IN_USE_FILE_NAME)) {
-        return NULL;
-    }
+    const struct file_path path = file_path_of("%s/" IN_USE_FILE_NAME, directory);
     struct in_use_reader *reader =
-        reader_new(file_open(AT_FDCWD, path, O_RDONLY, 0), IN_USE_FILE_HEADER_BYTES);
+        reader_new(file_open(AT_FDCWD, path.text, O_RDONLY, 0), IN_USE_FILE_HEADER_BYTES);
     if (reader == NULL) {
         return NULL;
     }

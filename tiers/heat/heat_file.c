@@ -16,8 +16,6 @@
 
 #define VERSION_AT  7
 #define PIECE_WORDS 4096
-#define PATH_BYTES  4096
-#define NEW_SUFFIX  ".new"
 /* Loading credits this many reads to each key that was in the hot tier, because only one in eight
  * hits in that tier was counted. */
 #define UNCOUNTED_HITS 4
@@ -93,11 +91,7 @@ static void hashes_read(int fd, struct heat *heat)
 
 bool heat_file_load(const char *directory, struct heat *heat)
 {
-    char path[PATH_BYTES];
-    if (snprintf(path, sizeof(path), "%s/" HEAT_FILE_NAME, directory) >= (int)sizeof(path)) {
-        return false;
-    }
-    int fd = file_open(AT_FDCWD, path, O_RDONLY, 0);
+    int fd = file_open(AT_FDCWD, file_path_of("%s/" HEAT_FILE_NAME, directory).text, O_RDONLY, 0);
     if (fd < 0) {
         return false;
     }
@@ -171,12 +165,9 @@ static uint64_t hashes_write(int fd, uint64_t at, heat_file_hashes next, void *c
 uint64_t heat_file_save(const char *directory, const struct heat *heat, heat_file_hashes next,
                         void *context)
 {
-    char path[PATH_BYTES], new_path[PATH_BYTES + sizeof(NEW_SUFFIX)];
-    if (snprintf(path, sizeof(path), "%s/" HEAT_FILE_NAME, directory) >= (int)sizeof(path)) {
-        return 0;
-    }
-    snprintf(new_path, sizeof(new_path), "%s" NEW_SUFFIX, path);
-    int fd = file_open(AT_FDCWD, new_path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    const struct file_path path = file_path_of("%s/" HEAT_FILE_NAME, directory);
+    const struct file_path new_path = file_path_of("%s.new", path.text);
+    int fd = file_open(AT_FDCWD, new_path.text, O_WRONLY | O_CREAT | O_TRUNC, 0600);
     if (fd < 0) {
         return 0;
     }
@@ -186,8 +177,8 @@ uint64_t heat_file_save(const char *directory, const struct heat *heat, heat_fil
         bytes = hashes_write(fd, hashes_offset(heat), next, context);
     }
     XXH3_freeState(hash);
-    if (close(fd) != 0 || bytes == 0 || file_rename(AT_FDCWD, new_path, path) != 0) {
-        (void)file_unlink(AT_FDCWD, new_path);
+    if (close(fd) != 0 || bytes == 0 || file_rename(AT_FDCWD, new_path.text, path.text) != 0) {
+        (void)file_unlink(AT_FDCWD, new_path.text);
         return 0;
     }
     return bytes;

@@ -63,9 +63,8 @@ static bool disk_reads_elsewhere(const struct check *check)
             return true;
         }
     }
-    char path[WARM_PATH_BYTES];
-    snprintf(path, sizeof(path), "%s/" COLD_OWNER_MARK_NAME, check->directory);
-    const int fd = warm_uncached_open(path, check->chunk, UNIT_BYTES);
+    const struct file_path path = file_path_of("%s/" COLD_OWNER_MARK_NAME, check->directory);
+    const int fd = warm_uncached_open(path.text, check->chunk, UNIT_BYTES);
     if (fd < 0) {
         return false;
     }

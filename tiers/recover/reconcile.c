@@ -19,7 +19,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -63,19 +62,18 @@ static bool reconcile_is_listed(const struct reconcile *reconcile, uint64_t id)
 
 static int reconcile_unlisted(struct reconcile *reconcile, const char *name)
 {
-    char path[PATH_MAX], aside_path[PATH_MAX];
+    const struct file_path path = file_path_of("%s/%s", reconcile->cold_dir, name);
     struct stat status;
-    snprintf(path, sizeof(path), "%s/%s", reconcile->cold_dir, name);
-    if (stat(path, &status) != 0) {
-        return reconcile_fail(reconcile, "look at", path);
+    if (stat(path.text, &status) != 0) {
+        return reconcile_fail(reconcile, "look at", path.text);
     }
     reconcile->misfit.surplus_bytes += (uint64_t)status.st_size;
     if (reconcile->aside_dir == NULL) {
         return 0;
     }
-    snprintf(aside_path, sizeof(aside_path), "%s/%s", reconcile->aside_dir, name);
-    if (file_rename(AT_FDCWD, path, aside_path) != 0) {
-        return reconcile_fail(reconcile, "move", path);
+    if (file_rename(AT_FDCWD, path.text, file_path_of("%s/%s", reconcile->aside_dir, name).text) !=
+        0) {
+        return reconcile_fail(reconcile, "move", path.text);
     }
     return 0;
 }
@@ -132,12 +130,11 @@ static int reconcile_end_copy(int fd, uint64_t offset, const char *path)
 static int reconcile_shorten(const struct reconcile *reconcile, const struct warm_segment *segment,
                              int fd, uint64_t size)
 {
-    char name[COLD_NAME_BYTES], path[PATH_MAX];
-    cold_name_print(segment->id, name);
     while (size > segment->bytes) {
         size -= number_min(size - segment->bytes, PIECE_BYTES);
-        snprintf(path, sizeof(path), "%s/%s.from-%" PRIu64, reconcile->aside_dir, name, size);
-        if (reconcile_end_copy(fd, size, path) != 0 || file_truncate(fd, size) != 0 ||
+        const struct file_path path = file_path_of("%s/%s.from-%" PRIu64, reconcile->aside_dir,
+                                                   cold_name_of(segment->id).text, size);
+        if (reconcile_end_copy(fd, size, path.text) != 0 || file_truncate(fd, size) != 0 ||
             file_sync(fd) != 0) {
             return -1;
         }
@@ -197,27 +194,26 @@ static void reconcile_count(struct reconcile *reconcile, const struct warm_segme
 
 static int reconcile_listed(struct reconcile *reconcile, const struct warm_segment *segment)
 {
-    char name[COLD_NAME_BYTES], path[PATH_MAX];
     struct stat status = {0};
-    cold_name_print(segment->id, name);
-    snprintf(path, sizeof(path), "%s/%s", reconcile->cold_dir, name);
-    if (stat(path, &status) != 0 && errno != ENOENT) {
-        return reconcile_fail(reconcile, "look at", path);
+    const struct file_path path =
+        file_path_of("%s/%s", reconcile->cold_dir, cold_name_of(segment->id).text);
+    if (stat(path.text, &status) != 0 && errno != ENOENT) {
+        return reconcile_fail(reconcile, "look at", path.text);
     }
     const uint64_t size = (uint64_t)status.st_size;
-    reconcile_count(reconcile, segment, path, size);
+    reconcile_count(reconcile, segment, path.text, size);
     if (size == segment->bytes || reconcile->aside_dir == NULL) {
         return 0;
     }
-    const int fd = file_open(AT_FDCWD, path, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
+    const int fd = file_open(AT_FDCWD, path.text, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
     if (fd < 0) {
-        return reconcile_fail(reconcile, "open", path);
+        return reconcile_fail(reconcile, "open", path.text);
     }
     const bool is_short = size < segment->bytes;
     const int result = is_short ? reconcile_extend(segment, fd, size)
                                 : reconcile_shorten(reconcile, segment, fd, size);
     if (file_close(fd, result) != 0) {
-        return reconcile_fail(reconcile, is_short ? "extend" : "set aside the end of", path);
+        return reconcile_fail(reconcile, is_short ? "extend" : "set aside the end of", path.text);
     }
     return 0;
 }

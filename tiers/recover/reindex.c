@@ -39,7 +39,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -333,11 +332,10 @@ static int on_damaged_segment_page(void *context, const MDB_val *low, const MDB_
 static int find_segment_size(const struct attempt *attempt, struct warm_segment_tally *segment)
 {
     assert(attempt->is_whole);
-    char name[COLD_NAME_BYTES], path[WARM_PATH_BYTES];
+    const struct file_path path =
+        file_path_of("%s/%s", attempt->cold_dir, cold_name_of(segment->id).text);
     struct stat status = {.st_size = (off_t)segment->stored.bytes};
-    cold_name_print(segment->id, name);
-    snprintf(path, sizeof(path), "%s/%s", attempt->cold_dir, name);
-    if (segment->stored.bytes < segment->counted.bytes && stat(path, &status) != 0) {
+    if (segment->stored.bytes < segment->counted.bytes && stat(path.text, &status) != 0) {
         return TIERS_IO;
     }
     segment->counted.bytes = number_max(cold_align_up(segment->counted.bytes),
@@ -634,7 +632,6 @@ static int reindex_run(const char *warm_dir, const char *cold_dir, size_t system
                                     .cold_dir = cold_dir,
                                     .failed_reads = &failed_reads,
                                     .may_lose_unreadable = may_lose_unreadable};
-    char path[WARM_PATH_BYTES];
     struct stat status = {0};
     struct cause cause = {0};
     int lock_fd = -1;
@@ -642,8 +639,8 @@ static int reindex_run(const char *warm_dir, const char *cold_dir, size_t system
     if (error != 0) {
         return error;
     }
-    snprintf(path, sizeof(path), "%s/data.mdb", warm_dir);
-    const int fd = file_open(AT_FDCWD, path, O_RDONLY, 0);
+    const struct file_path path = file_path_of("%s/data.mdb", warm_dir);
+    const int fd = file_open(AT_FDCWD, path.text, O_RDONLY, 0);
     error = check_old_index(warm_dir, fd, &status);
     if (error == TIERS_CORRUPT || (error == TIERS_IO && fd >= 0)) {
         error = warm_directory_lock(warm_dir, &lock_fd, NULL, 0);
@@ -656,14 +653,14 @@ static int reindex_run(const char *warm_dir, const char *cold_dir, size_t system
     if (error == TIERS_NO_SPACE) {
         error_text_print(error_text, error_text_size,
                          "cannot reindex %s: free up to %llu MiB on its disk, for a second copy",
-                         path, (unsigned long long)status.st_blocks / 2048 + 1);
+                         path.text, (unsigned long long)status.st_blocks / 2048 + 1);
     } else if (error == TIERS_CORRUPT) {
         error_text_print(error_text, error_text_size,
                          "cannot reindex %s: the damage may have taken something vital, or "
                          "lies in too many places. Restore a backup%s",
-                         path, cause.site.text);
+                         path.text, cause.site.text);
     } else if (error != 0 && error != TIERS_NOT_FOUND) {
-        error_text_print(error_text, error_text_size, "cannot reindex %s: %s", path,
+        error_text_print(error_text, error_text_size, "cannot reindex %s: %s", path.text,
                          tiers_strerror(error));
     }
     /* Clear this thread's note of where damage was found, so that a later error message does not

@@ -10,17 +10,14 @@
 #include "warm/private.h"
 
 #include <assert.h>
-#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define META_FILTERS "filters"
 
-static const char *path_of(const char *directory, const struct warm_run *run,
-                           char ret_path[WARM_PATH_BYTES])
+static struct file_path path_of(const char *directory, const struct warm_run *run)
 {
-    snprintf(ret_path, WARM_PATH_BYTES, "%s/filter.%u", directory, run->id);
-    return ret_path;
+    return file_path_of("%s/filter.%u", directory, run->id);
 }
 
 static MDB_val words_of(const struct warm_filter *filter)
@@ -61,10 +58,9 @@ static bool file_is_unlisted(const struct warm_run *run, const struct warm_runs 
 
 void warm_filter_files_save(const struct warm *warm, const struct warm_runs *before)
 {
-    char path[WARM_PATH_BYTES];
     for (size_t i = 1; i < before->n; i++) {
         if (file_is_unlisted(&before->runs[i], warm->runs)) {
-            (void)file_unlink(AT_FDCWD, path_of(warm->directory, &before->runs[i], path));
+            (void)file_unlink(AT_FDCWD, path_of(warm->directory, &before->runs[i]).text);
         }
     }
     for (size_t i = 1; i < warm->runs->n; i++) {
@@ -72,7 +68,7 @@ void warm_filter_files_save(const struct warm *warm, const struct warm_runs *bef
         if (!file_is_unlisted(run, before)) {
             continue;
         }
-        const int fd = file_open(AT_FDCWD, path_of(warm->directory, run, path),
+        const int fd = file_open(AT_FDCWD, path_of(warm->directory, run).text,
                                  O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, WARM_FILE_MODE);
         if (fd >= 0) {
             const MDB_val words = words_of(run->filter);
@@ -117,8 +113,7 @@ void warm_filter_files_load(const struct warm *warm, MDB_txn *txn, const char *d
         return;
     }
     for (size_t i = 1; i < runs->n; i++) {
-        char path[WARM_PATH_BYTES];
-        const int fd = file_open(AT_FDCWD, path_of(directory, &runs->runs[i], path), O_RDONLY, 0);
+        const int fd = file_open(AT_FDCWD, path_of(directory, &runs->runs[i]).text, O_RDONLY, 0);
         if (fd >= 0) {
             run_load(&runs->runs[i], fd, numbers[i]);
             (void)close(fd);

@@ -28,7 +28,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
@@ -55,18 +54,15 @@ bool warm_disk_is_short(const struct warm *warm)
  * way to notice a quota. */
 static bool quota_short(struct warm *warm)
 {
-    char path[WARM_PATH_BYTES];
-    if (snprintf(path, sizeof(path), "%s/probe", warm->directory) >= (int)sizeof(path)) {
-        return false;
-    }
+    const struct file_path path = file_path_of("%s/probe", warm->directory);
     int cause = 0;
-    int fd = file_open(AT_FDCWD, path, O_WRONLY | O_CREAT, WARM_FILE_MODE);
+    int fd = file_open(AT_FDCWD, path.text, O_WRONLY | O_CREAT, WARM_FILE_MODE);
     if (fd == -1 || file_allocate(fd, FALLOC_FL_KEEP_SIZE, 0, DISK_FREE_BYTES_MIN) != 0) {
         cause = errno;
     }
     if (fd != -1) {
         (void)close(fd);
-        (void)file_unlink(AT_FDCWD, path);
+        (void)file_unlink(AT_FDCWD, path.text);
     }
     return warm_error(cause) == TIERS_NO_SPACE;
 }

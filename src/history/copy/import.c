@@ -30,18 +30,16 @@ struct taking {
     struct history_import *import;
     const struct volume_series_options *options;
     const struct history_place *owner;
-    char folder[PATH_MAX];
+    struct file_path folder;
 };
 
 int history_import_drop(struct history_import *import, const char *directory)
 {
-    char folder[PATH_MAX];
     if (import->is_open) {
         volume_series_close(&import->series);
     }
     import->is_open = import->is_incomplete = false;
-    snprintf(folder, sizeof(folder), HISTORY_COPY_PATH, directory);
-    return history_folder_remove(folder);
+    return history_folder_remove(file_path_of(HISTORY_COPY_PATH, directory).text);
 }
 
 /* Creates the journal or a version store in the draft folder, beginning after `revision`. */
@@ -137,7 +135,7 @@ static int delete_summary_take(const struct taking *taking, struct bytes_reader 
     if (in->failed) {
         return DAMAGE_FOUND(-EBADMSG);
     }
-    return delete_summary_import(taking->folder, bytes, (size_t)n, end);
+    return delete_summary_import(taking->folder.text, bytes, (size_t)n, end);
 }
 
 static int run_end(struct taking *taking, uint64_t complete, uint64_t resumes, uint64_t *ret_period)
@@ -147,18 +145,18 @@ static int run_end(struct taking *taking, uint64_t complete, uint64_t resumes, u
     if (error != 0) {
         return error;
     }
-    error = number_file_write(taking->folder, NUMBER_FILE_INCOMPLETE,
+    error = number_file_write(taking->folder.text, NUMBER_FILE_INCOMPLETE,
                               import->is_incomplete ? import->end : complete);
     if (error != 0) {
         return error;
     }
     if (resumes != 0) {
-        error = number_file_write(taking->folder, NUMBER_FILE_RESUMES, resumes);
+        error = number_file_write(taking->folder.text, NUMBER_FILE_RESUMES, resumes);
         if (error != 0) {
             return error;
         }
     }
-    return history_folder_publish(taking->options->directory, taking->folder, ret_period);
+    return history_folder_publish(taking->options->directory, taking->folder.text, ret_period);
 }
 
 /* Decodes one record, and applies it to the draft folder. */
@@ -213,7 +211,8 @@ int history_import_take(struct history_import *import, const struct volume_serie
                         const struct history_place *owner, const void *bytes, size_t n,
                         uint64_t *ret_period)
 {
-    struct taking taking = {import, options, owner, ""};
+    struct taking taking = {import, options, owner,
+                            file_path_of(HISTORY_COPY_PATH, options->directory)};
     struct bytes_reader in = bytes_reader_of(bytes, n);
     int error = 0;
     if (n > 0 && bytes_get(&in, 8) != COPY_MAGIC) {
@@ -221,7 +220,6 @@ int history_import_take(struct history_import *import, const struct volume_serie
     } else if (n > 0 && !copy_version_is_known(bytes_get(&in, 1))) {
         error = -EPROTO;
     }
-    snprintf(taking.folder, sizeof(taking.folder), HISTORY_COPY_PATH, options->directory);
     *ret_period = 0;
     while (error == 0 && bytes_left(&in) > 0) {
         error = record_take(&taking, &in, ret_period);

@@ -11,7 +11,6 @@
 #include "history/number_file.h"
 
 #include <errno.h>
-#include <stdio.h>
 
 static int present_make(const struct history_restore *restore,
                         const struct volume_series_options *options)
@@ -26,14 +25,6 @@ static int present_make(const struct history_restore *restore,
         return error;
     }
     return number_file_write(restore->directory, NUMBER_FILE_ERASED, restore->erased);
-}
-
-static int closed_period_join(const struct history_restore *restore, uint64_t number)
-{
-    char path[PATH_MAX];
-    snprintf(path, sizeof(path), HISTORY_PERIOD_PATH, restore->directory,
-             (unsigned long long)number);
-    return number_file_write(path, NUMBER_FILE_RESUMES, restore->place.revision);
 }
 
 int history_restore(const struct history_restore *restore, uint8_t command_type)
@@ -53,7 +44,8 @@ int history_restore(const struct history_restore *restore, uint8_t command_type)
             error = history_import_take(&import, &options, &restore->place, bytes, n, &closed);
         }
         if (error == 0 && closed != 0 && import.end == restore->revision) {
-            error = closed_period_join(restore, closed);
+            error = number_file_write(history_folder_period(restore->directory, closed).text,
+                                      NUMBER_FILE_RESUMES, restore->place.revision);
         }
     }
     if (error == 0 && import.is_open) {

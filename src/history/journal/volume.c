@@ -18,7 +18,6 @@
 
 #include <endian.h>
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -94,10 +93,8 @@ static int trailer_read(int fd, uint64_t number, uint64_t *ret_contents)
 
 int volume_open(int folder, uint64_t number, struct volume *ret_volume)
 {
-    char name[32];
     uint64_t contents[BLOCK_BYTES / sizeof(uint64_t)] = {0};
-    snprintf(name, sizeof(name), VOLUME_NAME, (unsigned long long)number);
-    int fd = file_open(folder, name, O_RDONLY, 0);
+    int fd = file_open(folder, volume_name(number).text, O_RDONLY, 0);
     if (fd < 0) {
         return -errno;
     }
@@ -195,9 +192,7 @@ static int damaged_describe(int fd, uint64_t number, const struct volume *next,
 int volume_open_damaged(int folder, uint64_t number, const struct volume *next,
                         struct volume *ret_volume)
 {
-    char name[32];
-    snprintf(name, sizeof(name), VOLUME_NAME, (unsigned long long)number);
-    const int fd = file_open(folder, name, O_RDONLY, 0);
+    const int fd = file_open(folder, volume_name(number).text, O_RDONLY, 0);
     if (fd < 0) {
         return -errno;
     }

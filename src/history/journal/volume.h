@@ -19,6 +19,7 @@
 #define TIERKV_HISTORY_JOURNAL_VOLUME_H
 
 #include "base/damage_site.h"
+#include "base/file.h"
 #include "base/read_failures.h"
 #include "history/journal/split_entry.h"
 #include "history/journal/tree.h"
@@ -138,6 +139,11 @@ static inline int volume_doubt(struct volume *volume, int error)
 #define VOLUME_REWRITE_DRAFT "swept" VOLUME_SUFFIX
 /* The offset of a volume's first entry. */
 #define VOLUME_FIRST BLOCK_BYTES
+
+static inline struct file_path volume_name(uint64_t number)
+{
+    return file_path_of(VOLUME_NAME, (unsigned long long)number);
+}
 
 /* Opens a finished volume, and reads its trailer. Returns 0, -EBADMSG if it is damaged or
  * unfinished, or another negative errno number. The caller closes volume->fd. */

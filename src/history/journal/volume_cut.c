@@ -131,8 +131,7 @@ static int draft_finish(struct volume_cut *cut, const struct volume *volume)
     if (error != 0) {
         return error;
     }
-    close(cut->rest.fd);
-    cut->rest.fd = -1;
+    file_release(&cut->rest.fd);
     return 0;
 }
 

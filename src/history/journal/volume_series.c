@@ -39,27 +39,12 @@
 #define VOLUME_PLACES_MAX (UINT64_C(2) * WRITER_ROWS_MAX)
 #define VOLUME_LEAP_MAX   (UINT64_C(4) * UINT32_MAX)
 
-static void volume_name(uint64_t number, char ret_name[32])
-{
-    snprintf(ret_name, 32, VOLUME_NAME, (unsigned long long)number);
-}
-
-static void volume_close(struct volume *volume)
-{
-    if (volume->fd >= 0) {
-        close(volume->fd);
-    }
-    volume->fd = -1;
-}
-
 int volume_series_file_open(struct volume_series *series, size_t i)
 {
     assert(i <= series->n_volumes);
     struct volume *volume = volume_series_at(series, i);
-    char name[32];
     if (volume->fd < 0) {
-        volume_name(volume->number, name);
-        volume->fd = file_open(series->folder, name, O_RDONLY, 0);
+        volume->fd = file_open(series->folder, volume_name(volume->number).text, O_RDONLY, 0);
     }
     return volume->fd >= 0 ? 0 : -errno;
 }
@@ -68,7 +53,7 @@ void volume_series_file_release(struct volume_series *series, size_t i)
 {
     assert(i <= series->n_volumes);
     if (i + OPEN_MAX < series->n_volumes) {
-        volume_close(&series->volumes[i]);
+        file_release(&series->volumes[i].fd);
     }
 }
 
@@ -111,12 +96,11 @@ static int durably_unlink(const struct volume_series *series, const char *name)
 static int files_drop(struct volume_series *series, size_t n)
 {
     assert(n > 0 && n <= series->n_volumes && !volume_series_has_leftovers(series));
-    char name[32];
-    volume_name(series->volumes[n - 1].number, name);
+    const struct file_path name = volume_name(series->volumes[n - 1].number);
     if (n > 1) {
-        (void)file_rename(series->folder, name, VOLUME_DRAFT);
+        (void)file_rename(series->folder, name.text, VOLUME_DRAFT);
     }
-    const int error = durably_unlink(series, name);
+    const int error = durably_unlink(series, name.text);
     if (error == 0) {
         series->leftovers_first = series->volumes[0].number;
         series->leftovers_end = series->volumes[n - 1].number;
@@ -130,9 +114,8 @@ int volume_series_leftovers_remove(struct volume_series *series, uint64_t until_
         return 0;
     }
     for (;;) {
-        char name[32];
-        volume_name(series->leftovers_end - 1, name);
-        if (file_unlink(series->folder, name) != 0 && errno != ENOENT) {
+        if (file_unlink(series->folder, volume_name(series->leftovers_end - 1).text) != 0 &&
+            errno != ENOENT) {
             return -errno;
         }
         if (--series->leftovers_end == series->leftovers_first) {
@@ -155,7 +138,7 @@ int volume_series_drop_oldest(struct volume_series *series, size_t n)
         return 0;
     }
     for (size_t i = 0; i < n; i++) {
-        volume_close(&series->volumes[i]);
+        file_release(&series->volumes[i].fd);
     }
     int error = volume_series_leftovers_remove(series, STEP_UNLIMITED);
     if (error == 0) {
@@ -205,9 +188,7 @@ static void rearrangement_count(const struct volume_series *series)
 
 static void file_remove(const struct volume_series *series, uint64_t number)
 {
-    char name[32];
-    volume_name(number, name);
-    (void)file_unlink(series->folder, name);
+    (void)file_unlink(series->folder, volume_name(number).text);
 }
 
 /* Whether `next` continues `volume`. A version store may have a gap between the two. */
@@ -245,7 +226,7 @@ static int volumes_open(struct volume_series *series, const uint64_t *numbers, s
         if (error != 0) {
             break;
         }
-        volume_close(volume);
+        file_release(&volume->fd);
         if (!volume_reaches(series, volume, volume + 1)) {
             break;
         }
@@ -397,7 +378,7 @@ void volume_series_close(struct volume_series *series)
     (void)volume_series_leftovers_remove(series, STEP_UNLIMITED);
     rearrangement_count(series);
     for (size_t i = 0; i < series->n_volumes; i++) {
-        volume_close(&series->volumes[i]);
+        file_release(&series->volumes[i].fd);
     }
     free(series->volumes);
     if (series->folder >= 0) {
@@ -534,12 +515,12 @@ size_t volume_series_surplus(const struct volume_series *series, uint64_t oldest
 
 static int draft_publish(struct volume_series *series, const char *draft, uint64_t number)
 {
-    char name[32];
-    volume_name(number, name);
     series->reader.volume = 0;
     rearrangement_count(series);
-    return file_rename(series->folder, draft, name) == 0 && file_sync(series->folder) == 0 ? 0
-                                                                                           : -errno;
+    return file_rename(series->folder, draft, volume_name(number).text) == 0 &&
+                   file_sync(series->folder) == 0
+               ? 0
+               : -errno;
 }
 
 /* Replaces volume `i` by its shorter draft. The rename is the commit point: it leaves a gap before
@@ -557,7 +538,7 @@ int volume_series_cut(struct volume_series *series, size_t i, const struct volum
     if (error != 0) {
         return error;
     }
-    volume_close(&series->volumes[i]);
+    file_release(&series->volumes[i].fd);
     series->volumes[i] = *draft;
     series->volumes[i].rewrite = is_clean ? VOLUME_CLEAN : VOLUME_QUEUED;
     return volume_series_drop_oldest(series, i);
@@ -584,8 +565,8 @@ int volume_series_replace(struct volume_series *series, size_t i, struct writer 
     }
     error = draft_publish(series, draft->draft, volume->number);
     if (is_finished) {
-        volume_close(&finished);
-        volume_close(volume);
+        file_release(&finished.fd);
+        file_release(&volume->fd);
         *volume = finished;
         return error;
     }

@@ -28,7 +28,6 @@
 #include <assert.h>
 #include <endian.h>
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -52,14 +51,9 @@ int writer_open(struct writer *writer, int folder, uint8_t command_type, uint64_
 
 static void volume_forget(struct writer *writer)
 {
-    if (writer->volume.fd >= 0) {
-        close(writer->volume.fd);
-    }
-    if (writer->direct_fd >= 0) {
-        close(writer->direct_fd);
-    }
+    file_release(&writer->volume.fd);
+    file_release(&writer->direct_fd);
     writer->volume = (struct volume){.fd = -1, .unsaved = writer->buffer};
-    writer->direct_fd = -1;
     writer->used = 0;
     writer->carriers = (struct packed_entry_dictionary_carriers){0};
     rows_clear(&writer->rows);
@@ -466,10 +460,9 @@ int writer_sync(struct writer *writer)
 
 static int volume_attach(struct writer *writer, uint64_t number, int flags)
 {
-    char usual[32];
-    const char *name = writer->draft != NULL ? writer->draft : usual;
+    const struct file_path usual = volume_name(number);
+    const char *name = writer->draft != NULL ? writer->draft : usual.text;
     volume_forget(writer);
-    snprintf(usual, sizeof(usual), VOLUME_NAME, (unsigned long long)number);
     int fd = file_open(writer->folder, name, O_RDWR | flags, 0600);
     if (fd < 0) {
         return -errno;

@@ -15,8 +15,6 @@
 #include <assert.h>
 #include <endian.h>
 #include <errno.h>
-#include <limits.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 #include <xxhash.h>
@@ -32,10 +30,9 @@
 static_assert(INVENTORY_ROWS_MAX == (PERIODS_CLOSED_MAX + 1) * (HISTORY_PARTS + OTHER_FILES),
               "each past has its rows");
 
-static const char *path_of(const struct inventory *inventory, char ret_path[PATH_MAX])
+static struct file_path path_of(const struct inventory *inventory)
 {
-    snprintf(ret_path, PATH_MAX, "%s/" HISTORY_INVENTORY_NAME, inventory->directory);
-    return ret_path;
+    return file_path_of("%s/" HISTORY_INVENTORY_NAME, inventory->directory);
 }
 
 /* Decodes one stored row, and counts its missing files in `gap`. */
@@ -46,24 +43,24 @@ static int gap_find(const char *directory, const unsigned char *stored, struct i
     row->period[sizeof(row->period) - 1] = row->name[sizeof(row->name) - 1] = '\0';
     row->first = le64toh(row->first);
     row->last = le64toh(row->last);
-    char folder[PATH_MAX], path[PATH_MAX + 32];
+    const struct file_path folder = file_path_of("%s%s%s", directory, row->period, row->name);
     uint64_t marked = 0;
-    snprintf(folder, sizeof(folder), "%s%s%s", directory, row->period, row->name);
     for (uint64_t number = row->first; number <= row->last; number++) {
-        snprintf(path, sizeof(path), "%s/" VOLUME_NAME, folder, (unsigned long long)number);
-        gap->has_last = access(number != 0 ? path : folder, F_OK) != 0;
+        const struct file_path path = file_path_of("%s/%s", folder.text, volume_name(number).text);
+        gap->has_last = access(number != 0 ? path.text : folder.text, F_OK) != 0;
         if (gap->has_last && errno != ENOENT) {
             return -errno;
         }
-        if (gap->has_last && number < row->last && missing_file_is_marked(folder, number)) {
+        if (gap->has_last && number < row->last && missing_file_is_marked(folder.text, number)) {
             marked = number;
             continue;
         }
         gap->first = gap->n == 0 ? number : gap->first;
         gap->n += gap->has_last;
     }
-    snprintf(path, sizeof(path), "%s/" VOLUME_NAME, folder, (unsigned long long)row->last + 1);
-    gap->has_later = access(path, F_OK) == 0;
+    const struct file_path later =
+        file_path_of("%s/%s", folder.text, volume_name(row->last + 1).text);
+    gap->has_later = access(later.text, F_OK) == 0;
     /* Report a missing journal volume even if it has a marker file (missing_files.h): the start
      * that wrote the marker may have failed before it reported the loss. */
     if (gap->n == 0 && marked != 0 && row->name[0] == '\0') {
@@ -90,11 +87,10 @@ static int contents_check(const unsigned char *file, size_t n)
 int inventory_open(struct inventory *inventory, const char *directory,
                    struct inventory_missing *missing)
 {
-    char path[PATH_MAX];
     unsigned char file[FILE_BYTES_MAX + 1];
     *inventory = (struct inventory){.directory = directory};
     *missing = (struct inventory_missing){0};
-    const ssize_t n = file_load(AT_FDCWD, path_of(inventory, path), file, sizeof(file));
+    const ssize_t n = file_load(AT_FDCWD, path_of(inventory).text, file, sizeof(file));
     if (n < 0 && !volume_is_damage(-errno)) {
         return errno == ENOENT ? 0 : -errno;
     }
@@ -147,7 +143,6 @@ static void period_put(struct bytes_writer *out, const struct inventory *invento
 
 int inventory_store(struct inventory *inventory, struct period *present)
 {
-    char path[PATH_MAX];
     unsigned char file[FILE_BYTES_MAX] = {0};
     struct bytes_writer out = bytes_writer_of(file, sizeof(file));
     bytes_put_string(&out, MAGIC, MAGIC_BYTES);
@@ -157,7 +152,7 @@ int inventory_store(struct inventory *inventory, struct period *present)
     const uint64_t checksum = XXH3_64bits(file, (size_t)(out.at - file));
     bytes_put(&out, checksum, CHECKSUM_BYTES);
     if (checksum != inventory->checksum &&
-        file_replace(path_of(inventory, path), file, (size_t)(out.at - file)) != 0) {
+        file_replace(path_of(inventory).text, file, (size_t)(out.at - file)) != 0) {
         return errno == ENOSPC || errno == EDQUOT ? 0 : -errno;
     }
     inventory->checksum = checksum;

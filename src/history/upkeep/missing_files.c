@@ -30,13 +30,10 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#define NAME_BYTES 32
 /* The most volumes that are marked for one gap. A stray file may have any number, and so cause a
  * huge gap. */
 #define GAP_MARKS_MAX 1024
@@ -60,7 +57,7 @@ struct terms {
 /* A folder of volumes. */
 struct volume_folder {
     const char *directory; /* The history's top directory */
-    char period[PATH_MAX], path[PATH_MAX];
+    struct file_path period, path;
     bool is_version_store, is_replaced;
     int fd;
     /* The numbers of the volumes present, and of those marked as missing. */
@@ -68,42 +65,35 @@ struct volume_folder {
     size_t n, n_marks;
 };
 
-static void set_folder_paths(struct volume_folder *site, const char *directory, const char *period,
-                             const char *part)
+static struct volume_folder folder_of(const char *directory, const char *period, const char *part)
 {
-    *site = (struct volume_folder){.directory = directory,
-                                   .is_version_store = part[0] != '\0',
-                                   .is_replaced =
-                                       strcmp(part, history_parts[FOLDER_PART_REPLACED]) == 0};
-    snprintf(site->period, sizeof(site->period), "%s%s", directory, period);
-    snprintf(site->path, sizeof(site->path), "%s%s%s", directory, period, part);
+    return (struct volume_folder){.directory = directory,
+                                  .period = file_path_of("%s%s", directory, period),
+                                  .path = file_path_of("%s%s%s", directory, period, part),
+                                  .is_version_store = part[0] != '\0',
+                                  .is_replaced =
+                                      strcmp(part, history_parts[FOLDER_PART_REPLACED]) == 0};
 }
 
-static const char *name_of(uint64_t number, const char *suffix, char ret_name[NAME_BYTES])
+static struct file_path name_of(uint64_t number, const char *suffix)
 {
-    snprintf(ret_name, NAME_BYTES, "%016" PRIu64 "%s", number, suffix);
-    return ret_name;
+    return file_path_of("%016" PRIu64 "%s", number, suffix);
 }
 
-/* Builds the path of a numbered file. Returns "", which names no file, if the path is too long. */
-static const char *path_of(const char *folder, uint64_t number, const char *suffix,
-                           char ret_path[PATH_MAX])
+/* Returns the path of a numbered file. */
+static struct file_path path_of(const char *folder, uint64_t number, const char *suffix)
 {
-    return snprintf(ret_path, PATH_MAX, "%s/%016" PRIu64 "%s", folder, number, suffix) < PATH_MAX
-               ? ret_path
-               : "";
+    return file_path_of("%s/%s", folder, name_of(number, suffix).text);
 }
 
 static bool may_have(const char *folder, uint64_t number, const char *suffix)
 {
-    char path[PATH_MAX];
-    return file_exists(path_of(folder, number, suffix, path), NULL, 0) != 0;
+    return file_exists(path_of(folder, number, suffix).text, NULL, 0) != 0;
 }
 
 static int durably_remove(const char *folder, uint64_t number, const char *suffix)
 {
-    char path[PATH_MAX];
-    return file_unlink(AT_FDCWD, path_of(folder, number, suffix, path)) == 0 &&
+    return file_unlink(AT_FDCWD, path_of(folder, number, suffix).text) == 0 &&
                    file_path_sync(folder) == 0
                ? 0
                : -errno;
@@ -153,46 +143,44 @@ static int erasures_repeat(const char *directory, const char *folder, const char
 static int volumes_mark(const struct volume_folder *site, uint64_t first, uint64_t last,
                         bool is_loss)
 {
-    char name[NAME_BYTES];
     int error = 0;
     for (uint64_t number = first; number <= last && error == 0; number++) {
-        if (may_have(site->path, number, VOLUME_SUFFIX) ||
-            missing_file_is_marked(site->path, number)) {
+        if (may_have(site->path.text, number, VOLUME_SUFFIX) ||
+            missing_file_is_marked(site->path.text, number)) {
             continue;
         }
         if (is_loss && site->is_replaced) {
-            error = number_file_write(site->period, NUMBER_FILE_INCOMPLETE, UINT64_MAX);
+            error = number_file_write(site->period.text, NUMBER_FILE_INCOMPLETE, UINT64_MAX);
         }
         if (error != 0) {
             return error;
         }
-        error = mark_write(site->directory, site->path, name_of(number, MISSING_SUFFIX, name));
+        error = mark_write(site->directory, site->path.text, name_of(number, MISSING_SUFFIX).text);
     }
     return error;
 }
 
 int missing_files_mark(const char *directory, const struct inventory_row *row)
 {
-    char name[NAME_BYTES];
-    struct volume_folder site;
     if (row->first == 0) {
         return 0;
     }
-    set_folder_paths(&site, directory, row->period, row->name);
+    const struct volume_folder site = folder_of(directory, row->period, row->name);
     if (row->period[0] != '\0') {
         const uint64_t closed = strtoull(row->period + 1, NULL, 10);
-        name_of(closed, MISSING_PERIOD_SUFFIX, name);
-        if (file_exists(site.period, NULL, 0) == 0) {
-            return mark_write(directory, directory, name);
+        const struct file_path name = name_of(closed, MISSING_PERIOD_SUFFIX);
+        if (file_exists(site.period.text, NULL, 0) == 0) {
+            return mark_write(directory, directory, name.text);
         }
         if (!may_have(directory, closed, MISSING_PERIOD_SUFFIX)) {
-            const int error = number_file_write(directory, name, PERIOD_IS_HERE);
+            const int error = number_file_write(directory, name.text, PERIOD_IS_HERE);
             if (error != 0) {
                 return error;
             }
         }
     }
-    const int fd = file_folder_open(site.path); /* Creates the folder if that is missing, too */
+    const int fd =
+        file_folder_open(site.path.text); /* Creates the folder if that is missing, too */
     if (fd < 0) {
         return -errno;
     }
@@ -202,14 +190,13 @@ int missing_files_mark(const char *directory, const struct inventory_row *row)
 
 int missing_files_copy_marks(const char *from, const char *to, uint64_t after, uint64_t before)
 {
-    char name[NAME_BYTES];
     int error = 0;
     for (uint64_t number = after + 1;
          number < before && error == 0 && missing_file_is_marked(from, number); number++) {
+        const struct file_path name = name_of(number, MISSING_SUFFIX);
         uint64_t erased;
-        if ((error = number_file_read(from, name_of(number, MISSING_SUFFIX, name), SERIAL_UNKNOWN,
-                                      &erased)) == 0) {
-            error = number_file_write(to, name, erased);
+        if ((error = number_file_read(from, name.text, SERIAL_UNKNOWN, &erased)) == 0) {
+            error = number_file_write(to, name.text, erased);
         }
     }
     return error;
@@ -219,13 +206,12 @@ int missing_files_copy_marks(const char *from, const char *to, uint64_t after, u
  * with an empty mark returns, its missed erasures count as unknown. */
 static int marks_empty(const char *folder, const char *suffix)
 {
-    char path[PATH_MAX];
     uint64_t *marks;
     size_t n;
     int error = history_folder_list(folder, suffix, &marks, &n);
     for (size_t i = 0; i < n && error == 0; i++) {
         const int fd =
-            file_open(AT_FDCWD, path_of(folder, marks[i], suffix, path), O_WRONLY | O_TRUNC, 0);
+            file_open(AT_FDCWD, path_of(folder, marks[i], suffix).text, O_WRONLY | O_TRUNC, 0);
         error = fd >= 0 && file_close(fd, file_sync(fd)) == 0 ? 0 : -errno;
     }
     free(marks);
@@ -236,9 +222,8 @@ int missing_files_abandon(const char *directory)
 {
     int error = marks_empty(directory, MISSING_PERIOD_SUFFIX);
     for (enum history_part part = FOLDER_PART_JOURNAL; part < HISTORY_PARTS && error == 0; part++) {
-        struct volume_folder site;
-        set_folder_paths(&site, directory, "", history_parts[part]);
-        error = marks_empty(site.path, MISSING_SUFFIX);
+        const struct volume_folder site = folder_of(directory, "", history_parts[part]);
+        error = marks_empty(site.path.text, MISSING_SUFFIX);
     }
     return error;
 }
@@ -248,7 +233,7 @@ int missing_files_abandon(const char *directory)
 static int list_volumes(struct volume_folder *site)
 {
     uint64_t *numbers;
-    const int error = history_folder_list(site->path, VOLUME_SUFFIX, &numbers, &site->n);
+    const int error = history_folder_list(site->path.text, VOLUME_SUFFIX, &numbers, &site->n);
     free(site->numbers);
     site->numbers = numbers;
     return error;
@@ -280,10 +265,9 @@ static int last_index_read(const struct volume_folder *site, uint64_t number, ui
 static int follows(const struct volume_folder *site, size_t i)
 {
     assert(i > 0 && i < site->n);
-    char name[NAME_BYTES];
     uint64_t begin = 0, end = 0;
     const uint64_t number = site->numbers[i];
-    int error = volume_header_read(site->fd, name_of(number, VOLUME_SUFFIX, name), number, &begin);
+    int error = volume_header_read(site->fd, volume_name(number).text, number, &begin);
     if (error == -EBADMSG) {
         /* A crash may leave the newest volume without a header. volume_series_open handles that. */
         return i + 1 == site->n;
@@ -298,9 +282,8 @@ static int follows(const struct volume_folder *site, size_t i)
  * still being written when it went missing. */
 static int returned_check(const struct volume_folder *site, uint64_t number, struct terms terms)
 {
-    char name[NAME_BYTES];
-    int result = erasures_repeat(site->directory, site->path, name_of(number, MISSING_SUFFIX, name),
-                                 terms.mark_min);
+    int result = erasures_repeat(site->directory, site->path.text,
+                                 name_of(number, MISSING_SUFFIX).text, terms.mark_min);
     if (result == 0 && (result = last_index_read(site, number, &(uint64_t){0})) == -EBADMSG) {
         struct writer writer;
         struct volume volume;
@@ -312,7 +295,7 @@ static int returned_check(const struct volume_folder *site, uint64_t number, str
         writer_close(&writer);
     }
     if (result > 0 || result == -EBADMSG) {
-        return durably_remove(site->path, number, VOLUME_SUFFIX);
+        return durably_remove(site->path.text, number, VOLUME_SUFFIX);
     }
     return result;
 }
@@ -333,7 +316,8 @@ static int returned_split(struct volume_folder *site)
             if (result != 0) {
                 continue;
             }
-            result = history_folder_split(site->directory, site->path, numbers + first, i - first);
+            result =
+                history_folder_split(site->directory, site->path.text, numbers + first, i - first);
         }
         first = i;
     }
@@ -369,11 +353,12 @@ static int older_split(const struct volume_folder *site, size_t first, size_t en
 {
     assert(!site->is_version_store);
     assert(first < end && end < site->n);
-    int error = number_file_write(site->period, NUMBER_FILE_INCOMPLETE, UINT64_MAX);
-    if (error == 0 && (error = history_folder_split(site->directory, site->path,
+    int error = number_file_write(site->period.text, NUMBER_FILE_INCOMPLETE, UINT64_MAX);
+    if (error == 0 && (error = history_folder_split(site->directory, site->path.text,
                                                     site->numbers + first, end - first)) == 0) {
         log_warning("the history has a gap: a file is missing, and the older ones are kept",
-                    LOG_TEXT("directory", site->path), LOG_U64("volume", site->numbers[end] - 1));
+                    LOG_TEXT("directory", site->path.text),
+                    LOG_U64("volume", site->numbers[end] - 1));
     }
     return error;
 }
@@ -406,7 +391,7 @@ static int gaps_secure(const struct volume_folder *site)
 /* Runs the four steps of this file's head in one folder. */
 static int reconcile_folder(struct volume_folder *site, struct terms terms)
 {
-    int error = history_folder_list(site->path, MISSING_SUFFIX, &site->marks, &site->n_marks);
+    int error = history_folder_list(site->path.text, MISSING_SUFFIX, &site->marks, &site->n_marks);
     if (error != 0) {
         return error;
     }
@@ -439,7 +424,7 @@ static int reconcile_folder(struct volume_folder *site, struct terms terms)
     }
     for (size_t i = 0; i < site->n && error == 0; i++) {
         if (has_returned(site, i)) {
-            error = durably_remove(site->path, site->numbers[i], MISSING_SUFFIX);
+            error = durably_remove(site->path.text, site->numbers[i], MISSING_SUFFIX);
         }
     }
     return error;
@@ -453,9 +438,8 @@ static int reconcile_parts(const char *directory, const char *period, struct ter
 {
     int error = 0;
     for (enum history_part part = FOLDER_PART_JOURNAL; part < HISTORY_PARTS && error == 0; part++) {
-        struct volume_folder site;
-        set_folder_paths(&site, directory, period, history_parts[part]);
-        if ((site.fd = file_open(AT_FDCWD, site.path, O_RDONLY | O_DIRECTORY, 0)) < 0) {
+        struct volume_folder site = folder_of(directory, period, history_parts[part]);
+        if ((site.fd = file_open(AT_FDCWD, site.path.text, O_RDONLY | O_DIRECTORY, 0)) < 0) {
             error = errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
             continue;
         }
@@ -471,28 +455,26 @@ static int reconcile_parts(const char *directory, const char *period, struct ter
  * volumes. */
 static int reconcile_closed_period(const char *directory, uint64_t closed, struct terms terms)
 {
-    char name[NAME_BYTES], path[PATH_MAX];
     uint64_t mark = PERIOD_IS_HERE;
-    name_of(closed, MISSING_PERIOD_SUFFIX, name);
-    int result = file_exists(path_of(directory, closed, MISSING_PERIOD_SUFFIX, path), NULL, 0);
+    const struct file_path name = name_of(closed, MISSING_PERIOD_SUFFIX);
+    int result = file_exists(path_of(directory, closed, MISSING_PERIOD_SUFFIX).text, NULL, 0);
     if (result < 0) {
         return -EIO;
     }
     if (result > 0) {
-        result = number_file_read(directory, name, 0, &mark);
+        result = number_file_read(directory, name.text, 0, &mark);
     }
     if (result == 0 && mark != PERIOD_IS_HERE &&
-        (result = erasures_repeat(directory, directory, name, terms.mark_min)) == 0) {
-        result = number_file_write(directory, name, PERIOD_IS_HERE);
+        (result = erasures_repeat(directory, directory, name.text, terms.mark_min)) == 0) {
+        result = number_file_write(directory, name.text, PERIOD_IS_HERE);
     }
     if (result < 0) {
         return result;
     }
     if (result > 0) {
-        return history_folder_remove(path_of(directory, closed, ".era", path));
+        return history_folder_remove(history_folder_period(directory, closed).text);
     }
-    snprintf(name, sizeof(name), HISTORY_PERIOD_PATH, "", (unsigned long long)closed);
-    return reconcile_parts(directory, name, terms);
+    return reconcile_parts(directory, history_folder_period("", closed).text, terms);
 }
 
 int missing_files_reconcile(const char *directory, uint8_t command_type, uint64_t forgotten)

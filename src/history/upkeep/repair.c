@@ -25,8 +25,6 @@
 #include "history/versions/delete_summary.h"
 #include "runtime/log.h"
 
-#include <limits.h>
-#include <stdio.h>
 #include <string.h>
 
 #define PAUSE_MS_MIN 2000
@@ -43,9 +41,8 @@ static void report_damage(struct history_repair *repair, const char *directory, 
 static void report_damaged_volume(struct history_repair *repair, const struct period_volume *at,
                                   struct damage_site site)
 {
-    char name[32];
-    snprintf(name, sizeof(name), VOLUME_NAME, (unsigned long long)at->volume->number);
-    report_damage(repair, at->series->options.directory, name, site);
+    report_damage(repair, at->series->options.directory, volume_name(at->volume->number).text,
+                  site);
 }
 
 void history_repair_count_loss(struct history_repair *repair, const struct period *present)
@@ -90,19 +87,20 @@ static int report_missing_files(struct history_repair *repair, struct period *pr
                                 const struct inventory_gap *gap)
 {
     const struct inventory_row *row = &gap->row;
-    char directory[PATH_MAX], name[64];
-    snprintf(directory, sizeof(directory), "%s%s", present->journal.options.directory, row->period);
+    const struct file_path directory =
+        file_path_of("%s%s", present->journal.options.directory, row->period);
     struct period *period = present;
-    while (period != NULL && strcmp(period->journal.options.directory, directory) != 0) {
+    while (period != NULL && strcmp(period->journal.options.directory, directory.text) != 0) {
         period = period->older;
     }
     if (gap->is_marked && period != NULL &&
         volume_series_at(&period->journal, 0)->number <= row->first) {
         return 0; /* The journal has gone on without a gap in its changes */
     }
-    snprintf(name, sizeof(name), "%s/" VOLUME_NAME, row->name, (unsigned long long)gap->first);
-    log_error("a file of the history is missing", LOG_TEXT("directory", directory),
-              LOG_TEXT("file", (gap->first != 0 ? name : row->name) + 1), LOG_U64("files", gap->n));
+    const struct file_path name = file_path_of("%s/%s", row->name, volume_name(gap->first).text);
+    log_error("a file of the history is missing", LOG_TEXT("directory", directory.text),
+              LOG_TEXT("file", (gap->first != 0 ? name.text : row->name) + 1),
+              LOG_U64("files", gap->n));
     repair->damages_total++;
     const bool is_cut =
         period == present && row->name[0] == '\0' && gap->has_last && !gap->has_later;
@@ -111,7 +109,7 @@ static int report_missing_files(struct history_repair *repair, struct period *pr
         /* Only the journal's end is missing, so the remaining volumes are complete. */
         return 0;
     }
-    copy_want(repair, present, directory, (struct damage_site){0});
+    copy_want(repair, present, directory.text, (struct damage_site){0});
     if (period == NULL) {
         return 0;
     }

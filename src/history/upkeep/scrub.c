@@ -19,7 +19,6 @@
 #include "log/format.h"
 
 #include <assert.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -47,7 +46,6 @@ static int piece_read(struct piece *piece, int folder)
     const size_t n = log_round_up(piece->end - piece->offset, BLOCK_BYTES);
     const uint64_t saved_end = number_min(piece->offset + n, volume->unsaved_offset);
     const size_t saved = saved_end > piece->offset ? saved_end - piece->offset : 0;
-    char name[32];
     if ((piece->bytes = aligned_alloc(BLOCK_BYTES, n)) == NULL) {
         return -ENOMEM;
     }
@@ -56,8 +54,8 @@ static int piece_read(struct piece *piece, int folder)
                volume->unsaved + (piece->offset + saved - volume->unsaved_offset),
                piece->end - piece->offset - saved);
     }
-    snprintf(name, sizeof(name), VOLUME_NAME, (unsigned long long)volume->number);
-    const int fd = file_open_direct(folder, name, O_RDONLY, BLOCK_BYTES);
+    const int fd =
+        file_open_direct(folder, volume_name(volume->number).text, O_RDONLY, BLOCK_BYTES);
     ssize_t got = -1;
     if (fd >= 0) {
         got = file_read(fd, piece->bytes, saved, piece->offset);

@@ -26,8 +26,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <xxhash.h>
@@ -211,7 +209,6 @@ static void bound_put(struct bytes_writer *out, struct bound bound)
 /* Encodes the summary, and replaces its file atomically. */
 static int delete_summary_store(const char *directory, const struct delete_summary *summary)
 {
-    char path[PATH_MAX];
     const size_t n = bytes_of(summary);
     unsigned char *bytes = malloc(n);
     if (bytes == NULL) {
@@ -231,8 +228,8 @@ static int delete_summary_store(const char *directory, const struct delete_summa
         bytes_put_varint(&out, end->unlisted);
     }
     bytes_put(&out, XXH3_64bits(bytes, n - sizeof(uint64_t)), 8);
-    snprintf(path, sizeof(path), "%s/" HISTORY_DELETE_SUMMARY_NAME, directory);
-    const int error = file_replace(path, bytes, n) == 0 ? 0 : -errno;
+    const struct file_path path = file_path_of("%s/" HISTORY_DELETE_SUMMARY_NAME, directory);
+    const int error = file_replace(path.text, bytes, n) == 0 ? 0 : -errno;
     free(bytes);
     return error;
 }

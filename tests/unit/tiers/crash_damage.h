@@ -45,12 +45,10 @@ static inline bool scenario_is_cold(struct tiers *tiers, size_t number,
 static inline void scenario_damage_flip(const struct scenario *scenario,
                                         const struct cold_location *place)
 {
-    char name[COLD_NAME_BYTES];
     char path[TEMP_FOLDER_PATH_BYTES + 64];
     unsigned char byte;
     off_t at = (off_t)(place->offset + place->bytes / 2);
-    cold_name_print(place->segment, name);
-    snprintf(path, sizeof(path), "%s/cold/%s", scenario->base, name);
+    snprintf(path, sizeof(path), "%s/cold/%s", scenario->base, cold_name_of(place->segment).text);
     int fd = open(path, O_RDWR | O_CLOEXEC);
     assert_true(fd >= 0);
     assert_int_equal(pread(fd, &byte, 1, at), 1);

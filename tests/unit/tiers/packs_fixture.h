@@ -89,9 +89,7 @@ static inline size_t packs_member(struct fixture *f, size_t number)
 static inline void packs_segment_path(const struct fixture *f, uint64_t id,
                                       char ret_path[SEGMENT_PATH_BYTES])
 {
-    char name[COLD_NAME_BYTES];
-    cold_name_print(id, name);
-    snprintf(ret_path, SEGMENT_PATH_BYTES, "%s/%s", f->cold_dir, name);
+    snprintf(ret_path, SEGMENT_PATH_BYTES, "%s/%s", f->cold_dir, cold_name_of(id).text);
 }
 
 /* Flips a bit in the pack of this key. Returns the pack's location. */

@@ -143,18 +143,14 @@ static int file_pad(struct warm *warm, const char *directory, char *error_text,
  * its file, so the file gets its name only when it is complete. Returns an error of LMDB. */
 static int environment_make(const char *directory)
 {
-    char path[WARM_PATH_BYTES];
-    char new_path[WARM_PATH_BYTES];
-    if (snprintf(path, sizeof(path), "%s/data.mdb", directory) >= (int)sizeof(path) ||
-        snprintf(new_path, sizeof(new_path), "%s/new.mdb", directory) >= (int)sizeof(new_path)) {
-        return ENAMETOOLONG;
-    }
-    if (access(path, F_OK) == 0) {
+    const struct file_path path = file_path_of("%s/data.mdb", directory);
+    const struct file_path new_path = file_path_of("%s/new.mdb", directory);
+    if (access(path.text, F_OK) == 0) {
         return 0;
     }
     /* Create the file only if it is certainly absent. A new file must not replace one that merely
      * could not be accessed. */
-    if (errno != ENOENT || (file_unlink(AT_FDCWD, new_path) != 0 && errno != ENOENT)) {
+    if (errno != ENOENT || (file_unlink(AT_FDCWD, new_path.text) != 0 && errno != ENOENT)) {
         return errno;
     }
     MDB_env *env = NULL;
@@ -162,7 +158,7 @@ static int environment_make(const char *directory)
     if (rc != 0) {
         return rc;
     }
-    rc = mdb_env_open(env, new_path, MDB_NOSUBDIR | MDB_NOLOCK, WARM_FILE_MODE);
+    rc = mdb_env_open(env, new_path.text, MDB_NOSUBDIR | MDB_NOLOCK, WARM_FILE_MODE);
     mdb_filehandle_t fd = -1;
     if (rc == 0) {
         rc = mdb_env_get_fd(env, &fd);
@@ -177,7 +173,7 @@ static int environment_make(const char *directory)
     if (rc != 0) {
         return rc;
     }
-    return file_rename(AT_FDCWD, new_path, path) == 0 ? 0 : errno;
+    return file_rename(AT_FDCWD, new_path.text, path.text) == 0 ? 0 : errno;
 }
 
 static bool address_space_has(uint64_t bytes)

@@ -90,8 +90,7 @@ int warm_uncached_open(const char *path, void *page, size_t page_bytes)
         return -1;
     }
     if (fd != -1 && file_read(fd, page, page_bytes, 0) < 0 && errno == EINVAL) {
-        (void)close(fd);
-        fd = -1;
+        file_release(&fd);
     }
     if (fd != -1) {
         return fd;

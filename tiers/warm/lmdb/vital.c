@@ -85,9 +85,7 @@ static const MDB_val seed = {0};
 
 static int named_open(const char *directory, const char *name, int flags)
 {
-    char path[WARM_PATH_BYTES];
-    snprintf(path, sizeof(path), "%s/%s", directory, name);
-    return file_open(AT_FDCWD, path, flags, WARM_FILE_MODE);
+    return file_open(AT_FDCWD, file_path_of("%s/%s", directory, name).text, flags, WARM_FILE_MODE);
 }
 
 /* ---- Reading the file's list of slots, the page copies, and the index's pages ---- */
@@ -358,14 +356,12 @@ static bool vital_write(struct warm *warm, bool checks)
  * warm_overwrite_allow tells whether the node has peers, an existing file is kept up to date. */
 void warm_vital_save(struct warm *warm, bool checks)
 {
-    char path[WARM_PATH_BYTES];
     if (!warm_is_alone(warm) && (checks || !warm->has_vital)) {
         return;
     }
     warm->has_vital = !warm->has_peers && vital_write(warm, checks);
     if (!warm->has_vital) {
-        snprintf(path, sizeof(path), "%s/" WARM_VITAL_FILE, warm->directory);
-        (void)file_unlink(AT_FDCWD, path);
+        (void)file_unlink(AT_FDCWD, file_path_of("%s/" WARM_VITAL_FILE, warm->directory).text);
     }
 }
 

@@ -119,7 +119,7 @@ TEST(a_power_cut_leaves_what_the_progress_names)
 static const char *segment_path(const struct rot *rot, uint64_t id)
 {
     static char path[sizeof(rot->to->cold_dir) + COLD_NAME_BYTES];
-    cold_name_print(id, path + sprintf(path, "%s/", rot->to->cold_dir));
+    snprintf(path, sizeof(path), "%s/%s", rot->to->cold_dir, cold_name_of(id).text);
     return path;
 }
 

@@ -31,13 +31,15 @@ int fstatvfs(int fildes, struct statvfs *buf)
 /* Flips a bit behind the mark of a value, by which it is still found. Returns its key. */
 static size_t value_damage(struct rot *rot, size_t from, bool cold, bool seals)
 {
-    char path[sizeof(rot->from->cold_dir) + 32], name[COLD_NAME_BYTES] = "data.mdb";
+    char path[sizeof(rot->from->cold_dir) + 32];
+    struct cold_name name = {"data.mdb"};
     struct warm_item item;
     size_t n, number = rot_key(rot, from, cold, &item);
     if (cold) {
-        cold_name_print(item.location.segment, name);
+        name = cold_name_of(item.location.segment);
     }
-    snprintf(path, sizeof(path), "%s/%s", cold ? rot->from->cold_dir : rot->from->warm_dir, name);
+    snprintf(path, sizeof(path), "%s/%s", cold ? rot->from->cold_dir : rot->from->warm_dir,
+             name.text);
     unsigned char *bytes = (unsigned char *)whole_file_read(path, &n), *value = bytes;
     assert_non_null(rot_find(rot, number, bytes, n));
     const int fd = open(path, O_WRONLY | O_CLOEXEC);
@@ -225,7 +227,7 @@ ROT_TEST(a_backup_goes_on_with_repaired_cold_values)
     struct rot *rot = *test_state;
     struct tiers_checkpoint *checkpoint = NULL;
     struct tiers_position position;
-    char path[sizeof(rot->from->cold_dir) + 32], name[COLD_NAME_BYTES];
+    char path[sizeof(rot->from->cold_dir) + 32];
     pthread_t supplier;
     fixture_fill(rot->from, rot->model, 20, 5, VALUE_BYTES);
     assert_int_equal(tiers_flush(rot->from->tiers), 0);
@@ -233,8 +235,8 @@ ROT_TEST(a_backup_goes_on_with_repaired_cold_values)
         static const unsigned char zeros[2 * COLD_BLOCK_BYTES];
         struct warm_item item;
         rot_key(rot, 40 * i, true, &item);
-        cold_name_print(item.location.segment, name);
-        snprintf(path, sizeof(path), "%s/%s", rot->from->cold_dir, name);
+        snprintf(path, sizeof(path), "%s/%s", rot->from->cold_dir,
+                 cold_name_of(item.location.segment).text);
         const int fd = open(path, O_WRONLY | O_CLOEXEC);
         const off_t at = (off_t)item.location.offset + (i % 2 ? 1 : 100);
         assert_true(pwrite(fd, zeros, i == 2 ? sizeof(zeros) : 16, at) > 0);

@@ -184,9 +184,7 @@ static inline void sync_all(struct fixture *f)
 
 static inline void segment_path(const struct fixture *f, uint64_t id, char path[1024])
 {
-    char name[COLD_NAME_BYTES];
-    cold_name_print(id, name);
-    snprintf(path, 1024, "%s/%s", f->folder, name);
+    snprintf(path, 1024, "%s/%s", f->folder, cold_name_of(id).text);
 }
 
 static inline bool segment_exists(const struct fixture *f, uint64_t id)

@@ -101,12 +101,11 @@ TEST_WITH(room_that_a_crash_left_in_a_segment_is_given_back, fixture_set_up, fix
 
 static void assert_open_refused(struct fixture *f, int status, uint64_t id, const char *word)
 {
-    char name[COLD_NAME_BYTES];
-    cold_name_print(id, name);
+    const struct cold_name name = cold_name_of(id);
     write_file(f->folder, "00000000000000ff.seg");
     assert_int_equal(fixture_try_open(f), status);
     assert_null(f->cold);
-    if (strstr(f->text, name) == NULL || strstr(f->text, word) == NULL) {
+    if (strstr(f->text, name.text) == NULL || strstr(f->text, word) == NULL) {
         fail_msg("unclear message: %s", f->text);
     }
     /* A refused open has deleted nothing. */

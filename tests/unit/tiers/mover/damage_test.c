@@ -51,11 +51,9 @@ static void record_damage(const struct story *story, const struct cold_location 
                           size_t at, const unsigned char *mask, size_t n)
 {
     unsigned char bytes[16];
-    char name[COLD_NAME_BYTES];
     char path[1024];
     assert_true(n <= sizeof(bytes));
-    cold_name_print(location->segment, name);
-    snprintf(path, sizeof(path), "%s/%s", story->f->cold_dir, name);
+    snprintf(path, sizeof(path), "%s/%s", story->f->cold_dir, cold_name_of(location->segment).text);
     int fd = open(path, O_RDWR | O_CLOEXEC);
     assert_true(fd >= 0);
     off_t offset = (off_t)(location->offset + at);

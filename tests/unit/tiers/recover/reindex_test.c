@@ -169,12 +169,10 @@ static void image_take(void)
 /* The last two transactions have the same keys. */
 static void store_end(struct fixture *f)
 {
-    char name[COLD_NAME_BYTES];
     run_write(f, UINT64_MAX, 0);
     story.live_bytes = live_bytes(f, SEGMENT);
     index_close(f);
-    cold_name_print(SEGMENT, name);
-    snprintf(story.path, sizeof(story.path), "%s/%s", f->folder, name);
+    snprintf(story.path, sizeof(story.path), "%s/%s", f->folder, cold_name_of(SEGMENT).text);
     file_put(story.path, "", 0, SEGMENT_BYTES);
     snprintf(story.path, sizeof(story.path), "%s/data.mdb", f->folder);
     image_take();

@@ -51,9 +51,7 @@ static size_t key_in(struct story *story, bool cold)
 
 static void segment_path(const struct fixture *f, uint64_t segment, char ret_path[PATH_BYTES])
 {
-    char name[COLD_NAME_BYTES];
-    cold_name_print(segment, name);
-    snprintf(ret_path, PATH_BYTES, "%s/%s", f->cold_dir, name);
+    snprintf(ret_path, PATH_BYTES, "%s/%s", f->cold_dir, cold_name_of(segment).text);
 }
 
 static const void *value_of(struct model *model, size_t number)
