@@ -2,7 +2,7 @@
  * `items` is the address of that pointer. Growing may move the array; new items are not
  * initialized.
  *
- * Both macros return false if allocation fails or the size overflows. The array is unchanged then.
+ * The macros that allocate return false if that fails or the size overflows. The array is unchanged then.
  */
 #ifndef TIERKV_BASE_ARRAY_H
 #define TIERKV_BASE_ARRAY_H
@@ -20,6 +20,11 @@
  * must be at least 1. */
 #define array_resize(items, n) array_resize_sized(items, n, sizeof(**(items)))
 
+/* Returns how many of the `n` items lie before `key`, by a binary search. `is_before` must be true for
+ * these items, and false for all later ones. */
+#define array_count_before(items, n, is_before, key)                                               \
+    array_count_before_sized(items, n, sizeof(*(items)), is_before, key)
+
 /* The following functions implement the macros above. */
 [[nodiscard]] bool array_resize_sized(void *items, size_t n, size_t item_bytes);
 [[nodiscard]] bool array_grow(void *items, size_t *capacity, size_t n, size_t item_bytes);
@@ -28,6 +33,22 @@
                                                      size_t item_bytes)
 {
     return n <= *capacity || array_grow(items, capacity, n, item_bytes);
+}
+
+static inline size_t array_count_before_sized(const void *items, size_t n, size_t item_bytes,
+                                              bool (*is_before)(const void *item, const void *key),
+                                              const void *key)
+{
+    size_t low = 0;
+    for (size_t high = n; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (is_before((const char *)items + middle * item_bytes, key)) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
 }
 
 #endif

@@ -225,10 +225,7 @@ void period_count_lost(struct period *period, uint64_t revision, uint64_t n)
 static void replaced_count(struct volume_series *journal,
                            const struct volume_series_change *version)
 {
-    size_t i = journal->n_volumes;
-    while (i > 0 && journal->volumes[i - 1].last_revision >= version->until) {
-        i--;
-    }
+    const size_t i = volume_series_find(journal, version->until);
     volume_series_at(journal, i)->replaced_bytes += VERSION_BYTES + 3 * version->key_len +
                                                     version->entry.op.value_len +
                                                     version->entry.note_len;

@@ -2,6 +2,7 @@
  * offset is kept in memory), or from where the last read ended. */
 #include "log/private.h"
 
+#include "base/array.h"
 #include "base/number.h"
 
 #include <errno.h>
@@ -75,19 +76,15 @@ int log_place_read(log_bytes_read read, void *context, struct log_place *place, 
     return -EBADMSG;
 }
 
+static bool is_at_or_before(const void *mark, const void *index)
+{
+    return ((const struct log_mark *)mark)->index <= *(const uint64_t *)index;
+}
+
 static const struct log_mark *mark_before(const struct log_segment *segment, uint64_t index)
 {
-    size_t low = 0;
-    size_t high = segment->n_marks;
-    while (high - low > 1) {
-        size_t middle = low + (high - low) / 2;
-        if (segment->marks[middle].index <= index) {
-            low = middle;
-        } else {
-            high = middle;
-        }
-    }
-    return &segment->marks[low];
+    const size_t n = array_count_before(segment->marks, segment->n_marks, is_at_or_before, &index);
+    return &segment->marks[n > 0 ? n - 1 : 0];
 }
 
 int log_locate(struct log *log, uint64_t index, struct log_place *ret_place)

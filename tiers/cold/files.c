@@ -29,20 +29,16 @@
 
 /* ---- The in-memory lists of segment files ---- */
 
+static bool is_below(const void *item, const void *id)
+{
+    return (*(struct cold_file *const *)item)->id < *(const uint64_t *)id;
+}
+
 /* The index of the first item whose id is not below `id`. */
 static size_t items_find(const struct cold_files *files, uint64_t id)
 {
-    size_t low = 0;
-    size_t high = files->n;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (files->items[middle]->id < id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return array_count_before_sized(files->items, files->n, sizeof(struct cold_file *), is_below,
+                                    &id);
 }
 
 static int items_append(struct cold_files *files, struct cold_file *file)

@@ -73,20 +73,18 @@ static void list_sort(struct fetch_list *list)
     list->sorted = true;
 }
 
+static bool lies_before(const void *key, const void *head)
+{
+    return cold_location_compare(&(*(struct fetch_key *const *)key)->location, head) < 0;
+}
+
 /* Returns the index of the first key that does not lie before the end of the last batch, which
  * may be within a pack. If there is no such key, returns 0, which starts a new sweep. */
 static size_t list_next(const struct fetch_list *list)
 {
-    size_t low = 0;
-    for (size_t high = list->n; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (cold_location_compare(&list->keys[middle]->location, &list->head) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low < list->n ? low : 0;
+    const size_t i = array_count_before_sized(list->keys, list->n, sizeof(struct fetch_key *),
+                                              lies_before, &list->head);
+    return i < list->n ? i : 0;
 }
 
 static bool is_neighbour(const struct cold_location *before, const struct cold_location *location)

@@ -14,6 +14,7 @@
  */
 #include "mover/compact_plan.h"
 
+#include "base/array.h"
 #include "base/number.h"
 #include "cold/dictionary.h"
 #include "cold/gather.h"
@@ -74,19 +75,16 @@ void compact_plan_free(struct compact_plan *plan)
     free(plan);
 }
 
+static bool is_below(const void *segment, const void *id)
+{
+    return ((const struct tally *)segment)->id < *(const uint64_t *)id;
+}
+
 /* Returns the index of segment `id` in the plan, or plan->n if it is absent. */
 static size_t segment_find(const struct compact_plan *plan, uint64_t id)
 {
-    size_t low = 0, high = plan->n;
-    while (low < high) {
-        const size_t middle = (low + high) / 2;
-        if (plan->segments[middle].id < id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low < plan->n && plan->segments[low].id == id ? low : plan->n;
+    const size_t i = array_count_before(plan->segments, plan->n, is_below, &id);
+    return i < plan->n && plan->segments[i].id == id ? i : plan->n;
 }
 
 static void tally_add(struct tally *sum, const struct tally *part)

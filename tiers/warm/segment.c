@@ -177,26 +177,23 @@ int warm_segment_delete(struct warm_write *write, uint64_t id)
                             mdb_del(write->view.txn, write->view.warm->segments, &key, NULL));
 }
 
+static bool is_below(const void *tally, const void *id)
+{
+    return ((const struct warm_segment_tally *)tally)->id < *(const uint64_t *)id;
+}
+
 struct warm_segment_tally *warm_segment_tally_of(struct warm_segment_tallies *tallies, uint64_t id)
 {
-    size_t low = 0;
-    for (size_t high = tallies->n; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (tallies->items[middle].id < id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    if (low == tallies->n || tallies->items[low].id != id) {
+    const size_t at = array_count_before(tallies->items, tallies->n, is_below, &id);
+    if (at == tallies->n || tallies->items[at].id != id) {
         if (!array_reserve(&tallies->items, &tallies->capacity, tallies->n + 1)) {
             return NULL;
         }
-        memmove(&tallies->items[low + 1], &tallies->items[low],
-                (tallies->n++ - low) * sizeof(*tallies->items));
-        tallies->items[low] = (struct warm_segment_tally){.id = id};
+        memmove(&tallies->items[at + 1], &tallies->items[at],
+                (tallies->n++ - at) * sizeof(*tallies->items));
+        tallies->items[at] = (struct warm_segment_tally){.id = id};
     }
-    return &tallies->items[low];
+    return &tallies->items[at];
 }
 
 int warm_segment_tallies_add(struct warm_segment_tallies *tallies, const struct warm_item *item)

@@ -136,18 +136,15 @@ static int order_of(const struct entry_key *key, const void *other, size_t other
     return key_compare(key->key, key->key_len, other, other_len);
 }
 
-static size_t keys_before(struct keys keys, const void *key, size_t key_len)
+static int keys_compare(const void *a, const void *b)
 {
-    size_t low = 0;
-    for (size_t high = keys.n; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (order_of(&keys.keys[middle], key, key_len) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    const struct entry_key *other = b;
+    return order_of(a, other->key, other->key_len);
+}
+
+static bool is_before(const void *key, const void *other)
+{
+    return keys_compare(key, other) < 0;
 }
 
 /* Returns the key's slot, or the empty slot where it belongs. */
@@ -184,7 +181,8 @@ static void change_note(struct entry_key *key, const struct outcome_put *put)
 
 static void range_note(struct keys keys, const struct command_op *op, uint32_t number)
 {
-    for (size_t i = keys_before(keys, op->key, op->key_len);
+    const struct entry_key from = {.key = op->key, .key_len = (uint32_t)op->key_len};
+    for (size_t i = array_count_before(keys.keys, keys.n, is_before, &from);
          i < keys.n &&
          (op->value_len == 0 || order_of(&keys.keys[i], op->value, op->value_len) < 0);
          i++) {
@@ -240,12 +238,6 @@ static int table_add(struct volume_entry_reader *reader, const void *key, size_t
     }
     reader->keys[reader->n_keys++] = (struct entry_key){.key = key, .key_len = (uint32_t)key_len};
     return 0;
-}
-
-static int keys_compare(const void *a, const void *b)
-{
-    const struct entry_key *other = b;
-    return order_of(a, other->key, other->key_len);
 }
 
 /* Collects the command's keys from the outcome, which includes the keys of deleted ranges. If the

@@ -10,6 +10,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+static bool ends_before(const void *span, const void *row)
+{
+    return !row_span_ends_after(span, row);
+}
+
+const struct history_span *row_span_find(const struct history_span *spans, size_t n,
+                                         const struct tree_row *row)
+{
+    const size_t i = array_count_before(spans, n, ends_before, row);
+    return i < n ? &spans[i] : NULL;
+}
+
 int row_list_add(struct row_list *found, const struct tree_row *row)
 {
     if (!array_reserve(&found->rows, &found->capacity, found->n + 1) ||

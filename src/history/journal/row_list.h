@@ -34,6 +34,10 @@ static inline bool row_span_has(const struct history_span *span, const struct tr
            row_span_ends_after(span, row);
 }
 
+/* Returns the first of `n` sorted and disjoint spans that ends after the row's key, or NULL. */
+const struct history_span *row_span_find(const struct history_span *spans, size_t n,
+                                         const struct tree_row *row);
+
 int row_list_add(struct row_list *found, const struct tree_row *row);
 /* Adds a finished volume's rows within `span` and strictly between the two revisions. The volume's
  * file must be open. */

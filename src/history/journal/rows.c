@@ -69,19 +69,14 @@ void rows_get(const struct rows *rows, size_t i, struct tree_row *ret_row)
                                  .command = row->command};
 }
 
+static bool is_earlier(const void *row, const void *revision)
+{
+    return ((const struct row *)row)->revision < *(const uint64_t *)revision;
+}
+
 size_t rows_before(const struct rows *rows, uint64_t revision)
 {
-    size_t low = 0;
-    size_t high = rows->n;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (rows->rows[middle].revision < revision) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return array_count_before(rows->rows, rows->n, is_earlier, &revision);
 }
 
 static bool has_key(const struct rows *rows, size_t i, const void *key, size_t key_len)

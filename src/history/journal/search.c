@@ -164,16 +164,8 @@ struct walk {
 
 static bool is_wanted(const struct walk *walk, const struct tree_row *row)
 {
-    size_t low = 0, high = walk->n_parts - 1;
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        if (row_span_ends_after(&walk->parts[middle], row)) {
-            high = middle;
-        } else {
-            low = middle + 1;
-        }
-    }
-    return row_span_has(&walk->parts[low], row);
+    const struct history_span *part = row_span_find(walk->parts, walk->n_parts, row);
+    return part != NULL && row_span_has(part, row);
 }
 
 static int visit_listed_rows(struct walk *walk)

@@ -162,18 +162,14 @@ int volume_series_remove_oldest(struct volume_series *series, size_t n)
     return volume_series_leftovers_remove(series, STEP_UNLIMITED);
 }
 
+static bool ends_before(const void *volume, const void *revision)
+{
+    return ((const struct volume *)volume)->last_revision < *(const uint64_t *)revision;
+}
+
 size_t volume_series_find(const struct volume_series *series, uint64_t revision)
 {
-    size_t low = 0;
-    for (size_t high = series->n_volumes; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (series->volumes[middle].last_revision < revision) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return array_count_before(series->volumes, series->n_volumes, ends_before, &revision);
 }
 
 /* Tells paused queries that positions in the volumes, or the series itself, are no longer valid. */

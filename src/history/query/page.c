@@ -171,22 +171,6 @@ static void key_free(const struct place *place)
     free((void *)(uintptr_t)place->row.key);
 }
 
-/* Returns the first of the query's parts that ends after the row's key, or NULL. */
-static const struct history_span *part_find(const struct history_changes *changes,
-                                            const struct tree_row *row)
-{
-    size_t low = 0;
-    for (size_t high = changes->n_parts; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (row_span_ends_after(&changes->parts[middle], row)) {
-            high = middle;
-        } else {
-            low = middle + 1;
-        }
-    }
-    return low < changes->n_parts ? &changes->parts[low] : NULL;
-}
-
 /* Advances to the next wanted key that has changed after the revision `after`. Returns -ENOENT if there is
  * none before `end`, which may be NULL. */
 static int change_seek(const struct page *page, struct walk *walk, uint64_t after,
@@ -196,7 +180,8 @@ static int change_seek(const struct page *page, struct walk *walk, uint64_t afte
     unsigned char key[TREE_KEY_BYTES_MAX];
     int error = 0;
     while (error == 0 && (end == NULL || key_order(row, end->key, end->key_len) < 0)) {
-        const struct history_span *part = part_find(page->changes, row);
+        const struct history_span *part =
+            row_span_find(page->changes->parts, page->changes->n_parts, row);
         if (part == NULL && page->changes->parts != NULL) {
             break;
         }

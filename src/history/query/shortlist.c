@@ -29,22 +29,6 @@ static bool revision_insert(struct shortlist *list, size_t at, uint64_t revision
 
 /* ---- The index in memory ---- */
 
-/* Returns the first span that ends after the row's key, or NULL. */
-static const struct history_span *span_find(const struct shortlist *list,
-                                            const struct tree_row *row)
-{
-    size_t low = 0, high = list->n_spans;
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        if (row_span_ends_after(&list->spans[middle], row)) {
-            high = middle;
-        } else {
-            low = middle + 1;
-        }
-    }
-    return low < list->n_spans ? &list->spans[low] : NULL;
-}
-
 /* Counts the rows within the spans for the list's last revision, and adds the first of them.
  * `order` has the revision's n rows, sorted by key. */
 static int ordered_take(struct shortlist *list, const struct rows *rows, const uint32_t *order,
@@ -55,7 +39,7 @@ static int ordered_take(struct shortlist *list, const struct rows *rows, const u
     for (size_t at = 0; at < n && error == 0;) {
         struct tree_row row;
         rows_get(rows, order[at], &row);
-        const struct history_span *span = span_find(list, &row);
+        const struct history_span *span = row_span_find(list->spans, list->n_spans, &row);
         if (span == NULL) {
             break;
         }
@@ -90,7 +74,7 @@ int shortlist_from_memory(struct shortlist *list, const struct rows *rows)
     for (size_t end = rows_before(rows, list->before); end > 0 && error == 0;) {
         struct tree_row row;
         rows_get(rows, end - 1, &row);
-        const struct history_span *span = span_find(list, &row);
+        const struct history_span *span = row_span_find(list->spans, list->n_spans, &row);
         if (span == NULL || !row_span_has(span, &row)) {
             end--;
         } else if (list->n == list->revisions_max) {
@@ -108,26 +92,16 @@ int shortlist_from_memory(struct shortlist *list, const struct rows *rows)
 
 /* ---- The index of a file ---- */
 
-/* Returns how many of the list's revisions are newer than this one. */
-static size_t newer_count(const struct shortlist *list, uint64_t revision)
+static bool is_newer(const void *listed, const void *revision)
 {
-    size_t low = 0, high = list->n;
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        if (list->revisions[middle].revision > revision) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return ((const struct shortlist_revision *)listed)->revision > *(const uint64_t *)revision;
 }
 
 /* Counts the row, and adds it if it is among the first of its revision. A new revision pushes the
  * oldest out of a full list, whose rows are dropped later. */
 static int row_offer(struct shortlist *list, const struct tree_row *row)
 {
-    const size_t at = newer_count(list, row->revision);
+    const size_t at = array_count_before(list->revisions, list->n, is_newer, &row->revision);
     if (at == list->revisions_max) {
         list->has_older = true;
         return 0;

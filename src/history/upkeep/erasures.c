@@ -8,6 +8,7 @@
  */
 #include "history/upkeep/erasures.h"
 
+#include "base/array.h"
 #include "base/bytes.h"
 #include "base/key.h"
 #include "history/journal/row_list.h"
@@ -150,21 +151,18 @@ static uint64_t later_of(uint64_t revision, const struct erasure *erasure,
                                                                              : revision;
 }
 
+static bool begins_by(const void *place, const void *row)
+{
+    const struct history_span *keys = &((const struct erasure_place *)place)->erasure->keys;
+    return tree_compare(row, keys->from, keys->from_len, UINT64_MAX) >= 0;
+}
+
 static uint64_t sorted_search(const struct erasures *erasures, const struct tree_row *row)
 {
     uint64_t revision = erasures->all_revision;
-    size_t low = 0;
-    for (size_t high = erasures->n; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        const struct history_span *keys = &erasures->sorted[middle].erasure->keys;
-        if (key_compare(keys->from, keys->from_len, row->key, row->key_len) <= 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    for (; low > 0 && row_span_ends_after(erasures->sorted[low - 1].furthest, row); low--) {
-        revision = later_of(revision, erasures->sorted[low - 1].erasure, row);
+    for (size_t n = array_count_before(erasures->sorted, erasures->n, begins_by, row);
+         n > 0 && row_span_ends_after(erasures->sorted[n - 1].furthest, row); n--) {
+        revision = later_of(revision, erasures->sorted[n - 1].erasure, row);
     }
     return revision;
 }

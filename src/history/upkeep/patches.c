@@ -141,16 +141,13 @@ void patches_end(struct patches *patches)
     patches->state = PATCHES_READY;
 }
 
+static bool begins_before(const void *patch, const void *revision)
+{
+    return ((const struct patch *)patch)->before < *(const uint64_t *)revision;
+}
+
 const struct patch *patches_from(const struct patches *patches, uint64_t revision)
 {
-    size_t low = 0;
-    for (size_t high = patches->n; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (patches->items[middle].before < revision) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low < patches->n ? &patches->items[low] : NULL;
+    const size_t i = array_count_before(patches->items, patches->n, begins_before, &revision);
+    return i < patches->n ? &patches->items[i] : NULL;
 }

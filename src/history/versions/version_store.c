@@ -259,15 +259,9 @@ static int oldest_remove(struct version_store *store)
 
 /* Returns the first volume with a version after the sequence number `place`, or else the volume
  * being written. */
-static const struct volume *volume_after(const struct version_store *store, uint64_t place)
+static const struct volume *volume_after(struct version_store *store, uint64_t place)
 {
-    const struct volume_series *series = &store->series;
-    for (size_t i = 0; i < series->n_volumes; i++) {
-        if (series->volumes[i].last_revision > place) {
-            return &series->volumes[i];
-        }
-    }
-    return &series->writer.volume;
+    return volume_series_at(&store->series, volume_series_find(&store->series, place + 1));
 }
 
 int version_store_expire_step(struct version_store *store, uint64_t stamp_max, uint64_t until_ms)
