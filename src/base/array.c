@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 
 bool array_resize_sized(void *items, size_t n, size_t item_bytes)
 {
@@ -29,5 +30,21 @@ bool array_grow(void *items, size_t *capacity, size_t n, size_t item_bytes)
         return false;
     }
     *capacity = wanted;
+    return true;
+}
+
+bool array_grow_aligned(unsigned char **bytes, size_t *capacity, size_t used, size_t n)
+{
+    void *grown;
+
+    if (posix_memalign(&grown, 4096, n) != 0) {
+        return false;
+    }
+    if (used > 0) {
+        memcpy(grown, *bytes, used);
+    }
+    free(*bytes);
+    *bytes = grown;
+    *capacity = n;
     return true;
 }

@@ -20,6 +20,11 @@
  * must be at least 1. */
 #define array_resize(items, n) array_resize_sized(items, n, sizeof(**(items)))
 
+/* Moves the first `used` bytes of a buffer into a new one of `n` bytes, which is aligned to a block
+ * of 4 KiB for direct I/O. Returns false if out of memory; the buffer is unchanged then. */
+[[nodiscard]] bool array_grow_aligned(unsigned char **bytes, size_t *capacity, size_t used,
+                                      size_t n);
+
 /* Returns how many of the `n` items lie before `key`, by a binary search. `is_before` must be true for
  * these items, and false for all later ones. */
 #define array_count_before(items, n, is_before, key)                                               \

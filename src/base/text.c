@@ -13,11 +13,11 @@ char *text_room(struct text *text, size_t n)
     return text->n > 0 ? text->bytes + text->n : text->bytes;
 }
 
-void text_add(struct text *text, const char *bytes, size_t n)
+void text_add(struct text *text, const void *bytes, size_t n)
 {
     char *out = text_room(text, n);
 
-    if (out != NULL) {
+    if (out != NULL && n > 0) {
         memcpy(out, bytes, n);
         text->n += n;
     }

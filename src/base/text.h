@@ -11,7 +11,7 @@ struct text {
     bool failed; /* An allocation has failed, so the text is incomplete */
 };
 
-void text_add(struct text *text, const char *bytes, size_t n);
+void text_add(struct text *text, const void *bytes, size_t n);
 void text_add_string(struct text *text, const char *more);
 /* Reserves `n` more bytes, and returns their address, or NULL if out of memory. The caller fills
  * them, and then increases text->n. */

@@ -89,6 +89,13 @@ void history_free(struct history *history)
     free(history);
 }
 
+/* Wakes the history's thread for a request that the caller has stored, and releases the lock. */
+static void notify_and_unlock(struct history *history)
+{
+    thread_notify(&history->thread);
+    thread_unlock(&history->thread);
+}
+
 uint64_t history_asks(const struct history *history)
 {
     return atomic_load_explicit(&history->intake.requested_index, memory_order_acquire);
@@ -104,8 +111,7 @@ static void post_offer(struct history *history, const struct history_log_offer *
     thread_lock(&history->thread);
     history->intake.next_offer = *offer;
     atomic_store(&history->intake.requested_index, 0);
-    thread_notify(&history->thread);
-    thread_unlock(&history->thread);
+    notify_and_unlock(history);
 }
 
 void history_tell(struct history *history, const struct log_place *place,
@@ -250,8 +256,7 @@ uint64_t history_durable(struct history *history, bool soon)
     if (soon) {
         thread_lock(&history->thread);
         history->sync.is_requested = true;
-        thread_notify(&history->thread);
-        thread_unlock(&history->thread);
+        notify_and_unlock(history);
     }
     return atomic_load(&history->sync.durable_index);
 }
@@ -261,32 +266,28 @@ void history_erase(struct history *history, const struct history_erasure *erasur
     thread_lock(&history->thread);
     erasures_add(&history->erase.incoming, erasure->serial, erasure->revision,
                  atomic_load(&history->intake.applying_index), &erasure->keys);
-    thread_notify(&history->thread);
-    thread_unlock(&history->thread);
+    notify_and_unlock(history);
 }
 
 void history_copy_end(struct history *history, uint64_t wanted)
 {
     thread_lock(&history->thread);
     history->copy.ended_revision = wanted;
-    thread_notify(&history->thread);
-    thread_unlock(&history->thread);
+    notify_and_unlock(history);
 }
 
 void history_copy_again(struct history *history)
 {
     thread_lock(&history->thread);
     history->recopy.is_requested = true;
-    thread_notify(&history->thread);
-    thread_unlock(&history->thread);
+    notify_and_unlock(history);
 }
 
 void history_copy_expect(struct history *history, bool expects)
 {
     thread_lock(&history->thread);
     history->erase.copy_expected_until_ms = expects ? clock_now_ms() + EXPECT_MS : 0;
-    thread_notify(&history->thread);
-    thread_unlock(&history->thread);
+    notify_and_unlock(history);
 }
 
 uint64_t history_holes_get(struct history *history, struct history_holes *ret_holes)
@@ -302,8 +303,7 @@ void history_holes_end(struct history *history, uint64_t number)
 {
     thread_lock(&history->thread);
     history->erase.ended_patch_request = number;
-    thread_notify(&history->thread);
-    thread_unlock(&history->thread);
+    notify_and_unlock(history);
 }
 
 void history_status(const struct history *history, struct history_status *ret_status)

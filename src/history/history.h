@@ -288,6 +288,9 @@ void history_changes_abandon(struct history_search *search);
 /* Copies a change with its key and value, for an answer. Returns 0 or -ENOMEM. */
 int history_change_copy(const struct volume_series_change *found,
                         struct history_change *ret_change);
+/* Appends such a copy to an answer whose array has this capacity. Returns 0 or -ENOMEM. */
+int history_changes_add(struct history_changes *changes, size_t *capacity,
+                        const struct volume_series_change *found);
 /* history_changes_cut frees all changes of an answer but the first n. history_previous_drop frees a
  * change's previous version, and history_latest_drop its key's last change. */
 void history_changes_cut(struct history_changes *changes, size_t n);

@@ -202,19 +202,8 @@ static int write_reserve(struct log_write *write, size_t bytes)
         return 0;
     }
     /* Allocate enough for any normal write at once, but no extra room for a large entry. */
-    size_t usual = WRITE_BYTES_MAX + LOG_BLOCK_BYTES;
-    wanted = wanted < usual ? usual : wanted;
-    void *grown;
-    if (posix_memalign(&grown, LOG_BLOCK_BYTES, wanted) != 0) {
-        return -ENOMEM;
-    }
-    if (write->used > 0) {
-        memcpy(grown, write->buffer, write->used);
-    }
-    free(write->buffer);
-    write->buffer = grown;
-    write->capacity = wanted;
-    return 0;
+    wanted = number_max(wanted, WRITE_BYTES_MAX + LOG_BLOCK_BYTES);
+    return array_grow_aligned(&write->buffer, &write->capacity, write->used, wanted) ? 0 : -ENOMEM;
 }
 
 /* Begins the write with the header of a new segment. */

@@ -2,6 +2,7 @@
  * possible, since each entry is read only once. */
 #include "log/reader.h"
 
+#include "base/array.h"
 #include "base/file.h"
 #include "log/files.h"
 #include "log/private.h"
@@ -57,34 +58,19 @@ static int segment_open(struct log_reader *reader, uint64_t segment)
     return reader->fd >= 0 ? 0 : errno == ENOENT ? -EBADMSG : -errno;
 }
 
-static int blocks_reserve(struct log_reader *reader, size_t bytes)
-{
-    void *grown;
-    if (bytes <= reader->capacity) {
-        return 0;
-    }
-    if (posix_memalign(&grown, LOG_BLOCK_BYTES, bytes) != 0) {
-        return -ENOMEM;
-    }
-    free(reader->blocks);
-    reader->blocks = grown;
-    reader->capacity = bytes;
-    return 0;
-}
-
 static int read_aligned(void *context, uint64_t segment, uint64_t offset, size_t bytes,
                         const void **ret_bytes, size_t *ret_n)
 {
     struct log_reader *reader = context;
     size_t before = offset % LOG_BLOCK_BYTES;
     size_t wanted = log_round_up(before + bytes, LOG_BLOCK_BYTES);
-    int error = segment_open(reader, segment);
+    const int error = segment_open(reader, segment);
     if (error != 0) {
         return error;
     }
-    error = blocks_reserve(reader, wanted);
-    if (error != 0) {
-        return error;
+    if (wanted > reader->capacity &&
+        !array_grow_aligned(&reader->blocks, &reader->capacity, 0, wanted)) {
+        return -ENOMEM;
     }
     const ssize_t n = file_read(reader->fd, reader->blocks, wanted, offset - before);
     if (n <= (ssize_t)before) {

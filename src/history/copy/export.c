@@ -60,8 +60,7 @@ struct piece {
 
 /* ---- Appending records to a piece ---- */
 
-/* Appends a record to the piece, after the header if the piece is empty. `entry` is NULL, or an
- * outcome and its entry. */
+/* Appends a record to the piece, after the header if the piece is empty. `entry` is NULL, or has the two payloads that follow, of `first` and `second` bytes. */
 static int record_put(struct piece *piece, enum copy_record kind, uint64_t first, uint64_t second,
                       const struct log_entry entry[2])
 {
@@ -281,24 +280,12 @@ static int version_store_send(struct piece *piece, enum history_part part, struc
 /* Appends the summary of deletes of the run's oldest period, if it has one. */
 static int delete_summary_send(struct piece *piece)
 {
-    struct history_copy *copy = piece->copy;
     unsigned char *bytes;
     size_t n;
     int error = delete_summary_export(piece->run[piece->n - 1], &bytes, &n);
-    if (error != 0 || n == 0) {
-        goto done;
+    if (error == 0 && n > 0) {
+        error = record_put(piece, COPY_ENDS, n, 0, (struct log_entry[2]){{.payload = bytes}});
     }
-    error = record_put(piece, COPY_ENDS, n, 0, NULL);
-    if (error != 0) {
-        goto done;
-    }
-    if (!array_reserve(&copy->bytes, &piece->capacity, copy->n + n)) {
-        error = -ENOMEM;
-        goto done;
-    }
-    memcpy(copy->bytes + copy->n, bytes, n);
-    copy->n += n;
-done:
     free(bytes);
     return error;
 }
@@ -382,20 +369,9 @@ static void run_find(struct piece *piece, struct period *period)
 
 /* ---- Sending patches for another member's damaged entries ---- */
 
-static bool has_blank(struct command_entry_view entry)
+static bool is_blank(const struct command_view *, const struct command_op *op)
 {
-    for (size_t i = 0; i < entry.count; i++) {
-        struct command_view command;
-        command_entry_view_next(&entry, &command);
-        for (size_t k = 0; k < command.n_ops; k++) {
-            struct command_op op;
-            command_view_next(&command, &op);
-            if (command_op_puts(&op) && op.expires_ms == COMMAND_ERASED) {
-                return true;
-            }
-        }
-    }
-    return false;
+    return command_op_puts(op) && op->expires_ms == COMMAND_ERASED;
 }
 
 /* Appends the volume's readable entries as patches for a member's repair. Works even if the
@@ -425,7 +401,7 @@ static int patches_send(struct piece *piece, struct period_volume at)
         position = reader->end;
         revision = volume_entry_revision(reader, before);
         if (before >= *after && revision > before &&
-            !(before < at.period->incomplete_upto && has_blank(reader->entry))) {
+            !(before < at.period->incomplete_upto && volume_entry_has_op(reader, is_blank))) {
             *misses |= before > *after;
             *after = revision;
             error = record_put(piece, COPY_RUN, before, 0, NULL);

@@ -2,6 +2,7 @@
  * of the history's numbered files. */
 #include "history/journal/block.h"
 
+#include "base/bytes.h"
 #include "base/damage_site.h"
 #include "base/file.h"
 
@@ -19,7 +20,7 @@
 static uint64_t check(const void *contents, uint64_t volume, uint64_t number)
 {
     uint64_t place[2] = {htole64(volume), htole64(number)};
-    return htole64(XXH3_64bits_withSeed(contents, BLOCK_ROOM, XXH3_64bits(place, sizeof(place))));
+    return XXH3_64bits_withSeed(contents, BLOCK_ROOM, XXH3_64bits(place, sizeof(place)));
 }
 
 int block_flush(struct block_writer *writer)
@@ -35,19 +36,17 @@ int block_put(struct block_writer *writer, const void *contents)
 {
     if (writer->buffer == NULL) {
         writer->buffer = malloc(BUFFER_BYTES);
-        writer->capacity = BUFFER_BYTES;
         if (writer->buffer == NULL) {
             return -ENOMEM;
         }
     }
-    assert(writer->used + BLOCK_BYTES <= writer->capacity);
+    assert(writer->used + BLOCK_BYTES <= BUFFER_BYTES);
     unsigned char *block = writer->buffer + writer->used;
-    uint64_t sum = check(contents, writer->volume, writer->next);
     memcpy(block, contents, BLOCK_ROOM);
-    memcpy(block + BLOCK_ROOM, &sum, sizeof(sum));
+    bytes_little_endian_put(block + BLOCK_ROOM, check(contents, writer->volume, writer->next), 8);
     writer->used += BLOCK_BYTES;
     writer->next++;
-    if (writer->used == writer->capacity) {
+    if (writer->used == BUFFER_BYTES) {
         return block_flush(writer);
     }
     return 0;
@@ -55,9 +54,8 @@ int block_put(struct block_writer *writer, const void *contents)
 
 bool block_is_sound(const void *block, uint64_t volume, uint64_t number)
 {
-    uint64_t sum;
-    memcpy(&sum, (const unsigned char *)block + BLOCK_ROOM, sizeof(sum));
-    return sum == check(block, volume, number);
+    return bytes_little_endian_get((const unsigned char *)block + BLOCK_ROOM, 8) ==
+           check(block, volume, number);
 }
 
 int block_read(int fd, uint64_t volume, uint64_t number, void *ret_block)

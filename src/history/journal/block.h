@@ -16,7 +16,7 @@ struct block_writer {
     uint64_t volume; /* The volume's number, which is part of each checksum */
     uint64_t next;   /* Number of the next block: its position in the file / BLOCK_BYTES */
     unsigned char *buffer;
-    size_t used, capacity;
+    size_t used;
 };
 
 /* block_put buffers a block with the first BLOCK_ROOM bytes of `contents`. block_flush writes the

@@ -4,16 +4,17 @@
  */
 #include "history/journal/filter.h"
 
-#include <endian.h>
+#include "base/bytes.h"
+
 #include <stdlib.h>
-#include <string.h>
 #include <xxhash.h>
 
 #define BITS_PER_KEY 10
 /* The 32-bit words in a line, which is the part of a block that holds all bits of a key. A key sets
  * one bit in each word. */
 #define LINE_WORDS 8
-#define LINE_BYTES (LINE_WORDS * sizeof(uint32_t))
+#define WORD_BYTES sizeof(uint32_t)
+#define LINE_BYTES (LINE_WORDS * WORD_BYTES)
 #define LINES      (BLOCK_ROOM / LINE_BYTES)
 
 uint64_t filter_hash(const void *key, size_t key_len)
@@ -52,10 +53,9 @@ void filter_add(struct filter *filter, uint64_t hash)
     unsigned char *line =
         filter->blocks + filter_block(filter->n_blocks, hash) * BLOCK_BYTES + line_of(hash);
     for (unsigned i = 0; i < LINE_WORDS; i++) {
-        uint32_t word;
-        memcpy(&word, line + i * sizeof(word), sizeof(word));
-        word |= htole32(bit_of(hash, i));
-        memcpy(line + i * sizeof(word), &word, sizeof(word));
+        unsigned char *word = line + i * WORD_BYTES;
+        bytes_little_endian_put(word, bytes_little_endian_get(word, WORD_BYTES) | bit_of(hash, i),
+                                WORD_BYTES);
     }
 }
 
@@ -63,9 +63,7 @@ bool filter_has(const void *block, uint64_t hash)
 {
     const unsigned char *line = (const unsigned char *)block + line_of(hash);
     for (unsigned i = 0; i < LINE_WORDS; i++) {
-        uint32_t word;
-        memcpy(&word, line + i * sizeof(word), sizeof(word));
-        if ((word & htole32(bit_of(hash, i))) == 0) {
+        if ((bytes_little_endian_get(line + i * WORD_BYTES, WORD_BYTES) & bit_of(hash, i)) == 0) {
             return false;
         }
     }

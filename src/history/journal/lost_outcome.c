@@ -152,16 +152,10 @@ static int outcome_make(struct volume_series *journal, struct command_entry_view
 static int outcome_derive(struct volume_series *journal, const struct log_entry *entry,
                           struct outcome *ret_outcome)
 {
-    const void *plain;
-    size_t bytes;
     struct command_entry_view view;
-    int error = command_entry_decompress(journal->writer.decompressor, entry->payload, entry->bytes,
-                                         &plain, &bytes);
-    if (error == 0) {
-        error = command_entry_decode(plain, bytes, &view);
-    }
+    int error = writer_entry_decode(&journal->writer, entry, &view);
     if (error != 0) {
-        return error == TIERS_NO_MEMORY ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
+        return error;
     }
     if (outcome_is_needed(view)) {
         return -ENODATA;

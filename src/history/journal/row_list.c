@@ -52,14 +52,8 @@ static int compare(const void *a, const void *b)
 }
 
 int row_list_collect(struct row_list *found, const struct volume *volume,
-                     const struct history_span *span, uint64_t after, uint64_t before)
-{
-    return row_list_collect_few(found, volume, span, after, before, SIZE_MAX);
-}
-
-int row_list_collect_few(struct row_list *found, const struct volume *volume,
-                         const struct history_span *span, uint64_t after, uint64_t before,
-                         size_t rows_max)
+                     const struct history_span *span, uint64_t after, uint64_t before,
+                     size_t rows_max)
 {
     struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
     int error = tree_seek(&cursor, span->from, span->from_len, UINT64_MAX);

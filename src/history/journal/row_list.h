@@ -40,14 +40,10 @@ const struct history_span *row_span_find(const struct history_span *spans, size_
 
 int row_list_add(struct row_list *found, const struct tree_row *row);
 /* Adds a finished volume's rows within `span` and strictly between the two revisions. The volume's
- * file must be open. */
+ * file must be open. Returns -E2BIG if the span has more than `rows_max` rows of any revision. */
 int row_list_collect(struct row_list *found, const struct volume *volume,
-                     const struct history_span *span, uint64_t after, uint64_t before);
-/* Like row_list_collect, but returns -E2BIG if the span has more than `rows_max` rows of any
- * revision. */
-int row_list_collect_few(struct row_list *found, const struct volume *volume,
-                         const struct history_span *span, uint64_t after, uint64_t before,
-                         size_t rows_max);
+                     const struct history_span *span, uint64_t after, uint64_t before,
+                     size_t rows_max);
 /* Removes the rows of earlier revisions. Must come before row_list_sort. */
 void row_list_drop_before(struct row_list *found, uint64_t revision);
 /* Sorts the rows by revision, then by key. No row may be added afterwards until row_list_clear. */

@@ -251,8 +251,8 @@ static int tree_visit(struct walk *walk, size_t rows_max)
     const size_t n = are_few ? walk->n_parts : 1;
     int error = 0;
     for (size_t i = 0; i < n && error == 0; i++) {
-        error = row_list_collect_few(&walk->found, walk->volume, &spans[i], walk->after, UINT64_MAX,
-                                     rows_max / n);
+        error = row_list_collect(&walk->found, walk->volume, &spans[i], walk->after, UINT64_MAX,
+                                 rows_max / n);
     }
     if (error != 0) {
         row_list_clear(&walk->found);

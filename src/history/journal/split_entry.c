@@ -14,6 +14,7 @@
 #include "base/damage_site.h"
 #include "base/key.h"
 #include "base/number.h"
+#include "base/text.h"
 
 #include <errno.h>
 #include <lz4.h>
@@ -60,53 +61,31 @@ static void head_ops_skip(struct command_view *command)
 
 /* ---- Growing buffers ---- */
 
-struct buffer {
-    unsigned char *bytes;
-    size_t n, capacity;
-    bool has_failed; /* Memory ran out, so the contents are incomplete */
-};
-
-/* Returns room for n further bytes, or NULL. */
-static unsigned char *buffer_reserve(struct buffer *buffer, size_t n)
-{
-    buffer->has_failed |= !array_reserve(&buffer->bytes, &buffer->capacity, buffer->n + n + 1);
-    return buffer->has_failed ? NULL : buffer->bytes + buffer->n;
-}
-
-static void buffer_add(struct buffer *buffer, const void *bytes, size_t n)
-{
-    unsigned char *end = buffer_reserve(buffer, n);
-    if (end != NULL && n > 0) {
-        memcpy(end, bytes, n);
-        buffer->n += n;
-    }
-}
-
-static void buffer_add_number(struct buffer *buffer, uint64_t number, size_t size)
+static void buffer_add_number(struct text *buffer, uint64_t number, size_t size)
 {
     unsigned char bytes[sizeof(number)];
     bytes_little_endian_put(bytes, number, size);
-    buffer_add(buffer, bytes, size);
+    text_add(buffer, bytes, size);
 }
 
-static void buffer_add_varint(struct buffer *buffer, uint64_t number)
+static void buffer_add_varint(struct text *buffer, uint64_t number)
 {
-    unsigned char *end = buffer_reserve(buffer, BYTES_VARINT_MAX);
+    char *end = text_room(buffer, BYTES_VARINT_MAX);
     if (end != NULL) {
-        buffer->n += (size_t)((unsigned char *)bytes_varint_put(end, number) - end);
+        buffer->n += (size_t)((char *)bytes_varint_put(end, number) - end);
     }
 }
 
 /* Appends `plain` as an LZ4 block, and returns the block's size. */
-static size_t buffer_add_compressed(struct buffer *buffer, const struct buffer *plain)
+static size_t buffer_add_compressed(struct text *buffer, const struct text *plain)
 {
     const int bound = LZ4_compressBound((int)plain->n);
-    buffer->has_failed |= plain->has_failed;
-    char *end = (char *)buffer_reserve(buffer, (size_t)bound);
+    buffer->failed |= plain->failed;
+    char *end = text_room(buffer, (size_t)bound);
     if (end == NULL) {
         return 0;
     }
-    const int n = LZ4_compress_default((const char *)plain->bytes, end, (int)plain->n, bound);
+    const int n = LZ4_compress_default(plain->bytes, end, (int)plain->n, bound);
     buffer->n += (size_t)n;
     return (size_t)n;
 }
@@ -128,7 +107,7 @@ struct splitter {
     uint32_t number;               /* its index in the entry, */
     struct pair *pairs;            /* and its operations */
     size_t pairs_capacity;
-    struct buffer head, pieces, rest, plain;
+    struct text head, pieces, rest, plain;
     uint32_t n_slots;
     struct pair last_slot;
     size_t piece_bytes; /* The plain size at which the next piece ends */
@@ -210,7 +189,7 @@ static size_t pairs_choose(struct pair *pairs, size_t n)
 static void piece_encode(struct splitter *splitter, const struct pair *pairs, size_t n)
 {
     const struct command_view *command = &splitter->command;
-    struct buffer *plain = &splitter->plain;
+    struct text *plain = &splitter->plain;
     struct command_view after_head = *command;
     head_ops_skip(&after_head);
     const size_t head_ops_bytes = (size_t)(after_head.next_op - command->next_op);
@@ -226,16 +205,16 @@ static void piece_encode(struct splitter *splitter, const struct pair *pairs, si
     buffer_add_number(plain, splitter->is_puts, 1);
     buffer_add_number(plain, splitter->n_slots, 4);
     buffer_add_number(plain, bytes, 4);
-    buffer_add(plain, header, sizeof(header));
-    buffer_add(plain, command->next_op, head_ops_bytes);
+    text_add(plain, header, sizeof(header));
+    text_add(plain, command->next_op, head_ops_bytes);
     for (size_t i = 0; i < n; i++) {
-        buffer_add(plain, pairs[i].op, pairs[i].op_bytes);
+        text_add(plain, pairs[i].op, pairs[i].op_bytes);
     }
-    buffer_add(plain, command->signature, command->signature_bytes);
+    text_add(plain, command->signature, command->signature_bytes);
     for (size_t i = 0; i < n; i++) {
         buffer_add_varint(plain, pairs[i].number);
         buffer_add_varint(plain, pairs[i].change_bytes);
-        buffer_add(plain, pairs[i].change, pairs[i].change_bytes);
+        text_add(plain, pairs[i].change, pairs[i].change_bytes);
     }
 }
 
@@ -243,7 +222,7 @@ static void piece_encode(struct splitter *splitter, const struct pair *pairs, si
 static void piece_add(struct splitter *splitter, const struct pair *pairs, size_t n)
 {
     const struct split_entry_whole *whole = splitter->whole;
-    struct buffer *head = &splitter->head, *pieces = &splitter->pieces;
+    struct text *head = &splitter->head, *pieces = &splitter->pieces;
     piece_encode(splitter, pairs, n);
     const size_t bytes = buffer_add_compressed(pieces, &splitter->plain);
     if (bytes == 0) {
@@ -254,11 +233,11 @@ static void piece_add(struct splitter *splitter, const struct pair *pairs, size_
     buffer_add_number(head, XXH3_64bits(pieces->bytes + pieces->n - bytes, bytes), 8);
     buffer_add_number(head, splitter->number, 4);
     buffer_add_number(head, pairs[0].key_len, 2);
-    buffer_add(head, pairs[0].key, pairs[0].key_len);
+    text_add(head, pairs[0].key, pairs[0].key_len);
     splitter->piece_bytes =
         number_min(PIECE_BYTES * splitter->plain.n / bytes, PIECE_PLAIN_BYTES_MAX);
 
-    unsigned char *entry = splitter->rest.bytes, *outcome = entry + whole->entry_bytes;
+    char *entry = splitter->rest.bytes, *outcome = entry + whole->entry_bytes;
     for (size_t i = 0; i < n; i++) {
         memset(entry + (pairs[i].op - whole->entry), 0, pairs[i].op_bytes);
         memset(outcome + (pairs[i].change - whole->outcome), 0, pairs[i].change_bytes);
@@ -291,12 +270,12 @@ static void command_split(struct splitter *splitter)
 static int entry_split(struct splitter *splitter, struct command_entry_view entry, uint64_t volume)
 {
     const struct split_entry_whole *whole = splitter->whole;
-    struct buffer *head = &splitter->head;
-    buffer_add(head, (unsigned char[HEAD_PIECES]){0}, HEAD_PIECES);
-    (void)buffer_reserve(&splitter->rest, whole->entry_bytes + whole->outcome_bytes);
-    buffer_add(&splitter->rest, whole->entry, whole->entry_bytes);
-    buffer_add(&splitter->rest, whole->outcome, whole->outcome_bytes);
-    if (splitter->rest.has_failed) {
+    struct text *head = &splitter->head;
+    text_add(head, (unsigned char[HEAD_PIECES]){0}, HEAD_PIECES);
+    (void)text_room(&splitter->rest, whole->entry_bytes + whole->outcome_bytes);
+    text_add(&splitter->rest, whole->entry, whole->entry_bytes);
+    text_add(&splitter->rest, whole->outcome, whole->outcome_bytes);
+    if (splitter->rest.failed) {
         return -ENOMEM;
     }
     for (; splitter->number < entry.count; splitter->number++) {
@@ -309,10 +288,10 @@ static int entry_split(struct splitter *splitter, struct command_entry_view entr
         }
     }
     const size_t head_bytes = head->n;
-    head->has_failed |= splitter->pieces.has_failed;
-    buffer_add(head, splitter->pieces.bytes, splitter->pieces.n);
+    head->failed |= splitter->pieces.failed;
+    text_add(head, splitter->pieces.bytes, splitter->pieces.n);
     (void)buffer_add_compressed(head, &splitter->rest);
-    if (head->has_failed) {
+    if (head->failed) {
         return -ENOMEM;
     }
     bytes_little_endian_put(head->bytes, MAGIC, 4);

@@ -456,6 +456,25 @@ int volume_entry_load(struct volume_entry_reader *reader, const struct volume *v
     return 0;
 }
 
+bool volume_entry_has_op(const struct volume_entry_reader *reader,
+                         bool (*is_wanted)(const struct command_view *command,
+                                           const struct command_op *op))
+{
+    struct command_entry_view entry = reader->entry;
+    for (size_t i = 0; i < entry.count; i++) {
+        struct command_view command;
+        command_entry_view_next(&entry, &command);
+        for (size_t k = 0; k < command.n_ops; k++) {
+            struct command_op op;
+            command_view_next(&command, &op);
+            if (is_wanted(&command, &op)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 int volume_entry_unpack(struct volume_entry_reader *reader)
 {
     if (reader->dictionary == NULL) {

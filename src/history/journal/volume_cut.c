@@ -3,6 +3,7 @@
 
 #include "base/damage_site.h"
 #include "base/file.h"
+#include "base/number.h"
 #include "history/journal/filter.h"
 #include "history/step.h"
 
@@ -14,11 +15,6 @@
  * this factor. A small cut gains nothing, because the old versions that the remaining entries have
  * replaced must be saved elsewhere. */
 #define CUT_FACTOR 3
-
-static uint64_t without(uint64_t a, uint64_t b)
-{
-    return a > b ? a - b : 0;
-}
 
 /* Finds the revision and position of the first change at or after `position`. Returns false if
  * there is none, or if the volume's index cannot be read. */
@@ -63,8 +59,10 @@ static bool first_find(const struct volume_series *journal, size_t i, uint64_t o
     for (size_t k = i + 1; k < journal->n_volumes; k++) {
         taken += journal->volumes[k].bytes;
     }
-    const uint64_t room = without(journal->options.bytes_max, taken), copies = keys_bytes(volume);
-    const uint64_t excess = without(volume->bytes, copies < room / 2 ? room - copies : room / 2);
+    const uint64_t room = number_minus(journal->options.bytes_max, taken),
+                   copies = keys_bytes(volume);
+    const uint64_t excess =
+        number_minus(volume->bytes, copies < room / 2 ? room - copies : room / 2);
     const double share = (double)(excess > usual ? excess : usual) / (double)volume->bytes;
     const uint64_t position = VOLUME_FIRST + (uint64_t)(share * (double)volume->entries_end);
     return change_from(volume, position, ret_first);

@@ -326,10 +326,8 @@ struct history_place volume_series_stored_place(const char *directory, uint8_t c
 int volume_series_open(struct volume_series *series, const struct volume_series_options *options)
 {
     *series = (struct volume_series){.options = *options, .writer.volume.fd = -1};
-    uint64_t volume_bytes = options->bytes_max / VOLUME_SERIES_PARTS;
-    volume_bytes = volume_bytes < VOLUME_BYTES_MIN   ? VOLUME_BYTES_MIN
-                   : volume_bytes > VOLUME_BYTES_MAX ? VOLUME_BYTES_MAX
-                                                     : volume_bytes;
+    const uint64_t volume_bytes =
+        number_clamp(options->bytes_max / VOLUME_SERIES_PARTS, VOLUME_BYTES_MIN, VOLUME_BYTES_MAX);
     series->folder = file_folder_open(options->directory);
     if (series->folder < 0) {
         return -errno;
@@ -465,11 +463,6 @@ int volume_series_sync(struct volume_series *series)
     return writer_sync(&series->writer);
 }
 
-static uint64_t without(uint64_t a, uint64_t b)
-{
-    return a > b ? a - b : 0;
-}
-
 struct volume_series_disk_room volume_series_disk_room(const struct volume_series *series)
 {
     const struct volume_series_options *options = &series->options;
@@ -478,8 +471,8 @@ struct volume_series_disk_room volume_series_disk_room(const struct volume_serie
         return (struct volume_series_disk_room){.bytes = DISK_BYTES_UNKNOWN};
     }
     const uint64_t free_bytes = disk_free_bytes(&fs), least = options->free_bytes_min;
-    const uint64_t for_all = without(free_bytes + series->reusable_bytes, least);
-    const uint64_t for_log = without(free_bytes, options->log_free_bytes_min);
+    const uint64_t for_all = number_minus(free_bytes + series->reusable_bytes, least);
+    const uint64_t for_log = number_minus(free_bytes, options->log_free_bytes_min);
     const uint64_t bytes = for_all < for_log ? for_all : for_log;
     const uint64_t part = (uint64_t)fs.f_blocks * fs.f_frsize / 16;
     return (struct volume_series_disk_room){.bytes = bytes,

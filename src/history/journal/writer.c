@@ -16,6 +16,7 @@
  */
 #include "history/journal/writer.h"
 
+#include "base/array.h"
 #include "base/damage_site.h"
 #include "base/file.h"
 #include "base/number.h"
@@ -83,22 +84,15 @@ void writer_dictionary_set(struct writer *writer, const struct tiers_dictionary 
 
 static int buffer_reserve(struct writer *writer, size_t bytes)
 {
-    size_t wanted = log_round_up(writer->used + bytes, BLOCK_BYTES);
-    void *grown;
+    const size_t wanted = log_round_up(writer->used + bytes, BLOCK_BYTES);
     if (wanted <= writer->capacity) {
         return 0;
     }
-    wanted = wanted > 2 * writer->capacity ? wanted : 2 * writer->capacity;
-    if (posix_memalign(&grown, BLOCK_BYTES, wanted) != 0) {
+    if (!array_grow_aligned(&writer->buffer, &writer->capacity, writer->used,
+                            number_max(wanted, 2 * writer->capacity))) {
         return -ENOMEM;
     }
-    if (writer->used > 0) {
-        memcpy(grown, writer->buffer, writer->used);
-    }
-    free(writer->buffer);
-    writer->buffer = grown;
-    writer->capacity = wanted;
-    writer->volume.unsaved = grown;
+    writer->volume.unsaved = writer->buffer;
     return 0;
 }
 
@@ -506,7 +500,6 @@ int writer_begin(struct writer *writer, uint64_t number)
 
 int writer_restart(struct writer *writer, uint64_t number, const struct history_place *place)
 {
-    volume_forget(writer);
     writer->place = *place;
     return writer_begin(writer, number);
 }

@@ -1,4 +1,5 @@
 /* Copies stored changes into the answer to a query (changes.h), and frees such answers. */
+#include "base/array.h"
 #include "history/history.h"
 #include "history/journal/volume_series.h"
 
@@ -55,6 +56,17 @@ int history_change_copy(const struct volume_series_change *found, struct history
                                           .flags = op->flags,
                                           .expires_ms = op->expires_ms,
                                           .claims = found->entry.put.claims};
+    return 0;
+}
+
+int history_changes_add(struct history_changes *changes, size_t *capacity,
+                        const struct volume_series_change *found)
+{
+    if (!array_reserve(&changes->changes, capacity, changes->n + 1) ||
+        history_change_copy(found, &changes->changes[changes->n]) != 0) {
+        return -ENOMEM;
+    }
+    changes->n++;
     return 0;
 }
 

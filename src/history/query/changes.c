@@ -11,7 +11,6 @@
  * The search may pause after each volume, and goes on by revision. If the history has lost what the
  * search needs meanwhile, it begins again, and then makes no pause.
  */
-#include "base/array.h"
 #include "base/damage_site.h"
 #include "base/key.h"
 #include "base/number.h"
@@ -70,12 +69,7 @@ static int change_add(void *context, const struct volume_series_change *found)
     if (!history_changes_may_hold(changes, search->bytes)) {
         return 0;
     }
-    if (!array_reserve(&changes->changes, &search->capacity, changes->n + 1)) {
-        return -ENOMEM;
-    }
-    int error = history_change_copy(found, &changes->changes[changes->n]);
-    changes->n += error == 0;
-    return error;
+    return history_changes_add(changes, &search->capacity, found);
 }
 
 /* Orders changes by revision, then by operation, then by key. */

@@ -11,7 +11,6 @@
  *
  * history.h defines the terms.
  */
-#include "base/array.h"
 #include "base/clock.h"
 #include "base/key.h"
 #include "history/history.h"
@@ -307,14 +306,13 @@ static int keys_choose(struct period *period, const struct history_changes lists
 
     while (result == 0 && !changes->is_cut && (item = key_next(lists, at, items)) != NULL) {
         const struct volume_series_change key = {.key = item->key, .key_len = item->key_len};
-        if (!array_reserve(&changes->changes, &capacity, changes->n + 1) ||
-            history_change_copy(&key, &changes->changes[changes->n]) != 0) {
+        if (history_changes_add(changes, &capacity, &key) != 0) {
             return -ENOMEM;
         }
         struct chain chain = {.period = period,
                               .query = changes,
                               .present = items[LIST_PRESENT],
-                              .result = &changes->changes[changes->n++]};
+                              .result = &changes->changes[changes->n - 1]};
         chain.result->existed = false;
         result = key_choose(&chain, items[LIST_DELETED], revision);
         bytes += item->key_len + item->value_len + chain.bytes;

@@ -153,16 +153,6 @@ static int volume_search(struct search *search, struct volume_entry_reader *read
     return error;
 }
 
-static int finished_search(struct search *search, struct volume_series *journal, size_t i)
-{
-    int error = volume_series_file_open(journal, i);
-    if (error == 0) {
-        error = volume_search(search, &journal->reader, &journal->volumes[i]);
-    }
-    volume_series_file_release(journal, i);
-    return error;
-}
-
 static int journal_search(struct search *search, struct volume_series *journal)
 {
     const size_t n = journal->n_volumes + 1;
@@ -173,11 +163,11 @@ static int journal_search(struct search *search, struct volume_series *journal)
         if (!has_side(search, volume->first_ms, volume->last_ms)) {
             continue;
         }
-        if (i < journal->n_volumes) {
-            error = finished_search(search, journal, i);
-        } else {
+        error = volume_series_file_open(journal, i);
+        if (error == 0) {
             error = volume_search(search, &journal->reader, volume);
         }
+        volume_series_file_release(journal, i);
         (void)volume_doubt(volume, error);
     }
     return error;

@@ -45,7 +45,7 @@ static int change_add(struct walk *walk, const struct volume *volume, const stru
     struct volume_series_change change = {
         .key = row->key, .key_len = row->key_len, .revision = row->revision};
     const uint64_t n_loads = reader->n_loads;
-    int error = volume_entry_change(reader, volume, row, &change.entry);
+    const int error = volume_entry_change(reader, volume, row, &change.entry);
     if (error != 0) {
         return error;
     }
@@ -63,12 +63,7 @@ static int change_add(struct walk *walk, const struct volume *volume, const stru
         change.entry.op.value_len = 0;
     }
     walk->bytes += sizeof(*changes->changes) + row->key_len + change.entry.op.value_len;
-    if (!array_reserve(&changes->changes, &walk->changes_capacity, changes->n + 1)) {
-        return -ENOMEM;
-    }
-    error = history_change_copy(&change, &changes->changes[changes->n]);
-    changes->n += error == 0;
-    return error;
+    return history_changes_add(changes, &walk->changes_capacity, &change);
 }
 
 /* Adds a revision, with as many changes of its n rows as fit. */
@@ -127,7 +122,7 @@ static int volume_walk(struct walk *walk, size_t i)
 {
     struct volume_series *journal = walk->journal;
     const bool is_finished = i < journal->n_volumes;
-    const struct volume *volume = is_finished ? &journal->volumes[i] : &journal->writer.volume;
+    struct volume *volume = volume_series_at(journal, i);
     struct shortlist list = {.spans = walk->back->spans,
                              .n_spans = walk->back->n_spans,
                              .before = walk->before,
@@ -158,7 +153,7 @@ static int volume_walk(struct walk *walk, size_t i)
         volume_series_file_release(journal, i);
     }
     shortlist_free(&list);
-    return volume_doubt(volume_series_at(journal, i), error);
+    return volume_doubt(volume, error);
 }
 
 int history_revisions_find(struct period *period, struct history_changes *changes,

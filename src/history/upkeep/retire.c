@@ -162,20 +162,10 @@ static int cut_step(struct retirement *retirement, struct period *period, uint64
 
 /* ---- Step 1: scanning the entries for times, deletes, authors and notes ---- */
 
-static bool has_names(struct command_entry_view entry)
+static bool is_name(const struct command_view *command, const struct command_op *op)
 {
-    for (size_t i = 0; i < entry.count; i++) {
-        struct command_view command;
-        command_entry_view_next(&entry, &command);
-        for (size_t k = 0; command.type == COMMAND_TXN && k < command.n_ops; k++) {
-            struct command_op op;
-            command_view_next(&command, &op);
-            if (op.type == COMMAND_OP_AUTHOR || op.type == COMMAND_OP_NOTE) {
-                return true;
-            }
-        }
-    }
-    return false;
+    return command->type == COMMAND_TXN &&
+           (op->type == COMMAND_OP_AUTHOR || op->type == COMMAND_OP_NOTE);
 }
 
 /* Collects the next entry's time and deletes, and notes whether it has an author or a note. */
@@ -199,7 +189,7 @@ static int entry_survey(struct retirement *retirement, struct period *period)
     if (error != 0 || reader->is_puts) {
         return error;
     }
-    if (has_names(reader->entry)) {
+    if (volume_entry_has_op(reader, is_name)) {
         error = survivors_name(&retirement->survivors, retirement->n_surveyed, reader->position);
         if (error != 0) {
             return error;

@@ -320,7 +320,7 @@ static int hole_keep(const struct step *step, uint64_t upto)
     int error = 0;
     if (!rewrite->is_spoiled) {
         error = row_list_collect(&found, step->at.volume, &(struct history_span){.from = ""},
-                                 rewrite->revision, upto + 1);
+                                 rewrite->revision, upto + 1, SIZE_MAX);
     }
     row_list_sort(&found);
     rewrite->is_spoiled |= volume_is_damage(error);

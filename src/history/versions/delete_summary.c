@@ -486,14 +486,9 @@ static int answer_make(const struct delete_summary *summary, struct history_chan
                                                     .key_len = end->first.len,
                                                     .revision = first_after(end, changes->after),
                                                     .entry.op.type = COMMAND_OP_DELETE};
-        if (!is_asked(end, changes)) {
-            continue;
-        }
-        if (!array_reserve(&changes->changes, &capacity, changes->n + 1) ||
-            history_change_copy(&change, &changes->changes[changes->n]) != 0) {
+        if (is_asked(end, changes) && history_changes_add(changes, &capacity, &change) != 0) {
             return -ENOMEM;
         }
-        changes->n++;
     }
     return 0;
 }

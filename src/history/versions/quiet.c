@@ -72,11 +72,6 @@ static uint64_t span_of(const struct quiet *quiet)
     return present_of(quiet) - volume_series_begin(quiet->journal);
 }
 
-static uint64_t without(uint64_t a, uint64_t b)
-{
-    return a > b ? a - b : 0;
-}
-
 static void tally_add(struct quiet_tally *tally, unsigned rank, uint64_t bytes)
 {
     assert(rank < QUIET_RANKS);
@@ -156,8 +151,8 @@ static uint64_t writes_within_age(const struct quiet *quiet, const struct tiers_
     const struct volume *newest = journal->writer.rows.n > 0 || journal->n_volumes == 0
                                       ? &journal->writer.volume
                                       : &journal->volumes[journal->n_volumes - 1];
-    const double life_ms = (double)without(present_of(quiet), key->create_revision) *
-                           (double)without(newest->last_ms, volume_series_begin_ms(journal)) /
+    const double life_ms = (double)number_minus(present_of(quiet), key->create_revision) *
+                           (double)number_minus(newest->last_ms, volume_series_begin_ms(journal)) /
                            (double)(span_of(quiet) + 1);
     const double age_ms = (double)journal->options.age_ms_max;
     return life_ms > age_ms ? (uint64_t)((double)key->version * age_ms / life_ms) : key->version;
@@ -283,7 +278,7 @@ static uint64_t busier_bytes(const struct quiet *quiet, unsigned rank, uint64_t 
     const uint64_t all = quiet->tally.all_bytes;
     const uint64_t busier = all - bytes_before(&quiet->tally, rank + 1);
     return busier +
-           (uint64_t)((double)without(files_bytes, all) * (double)busier / (double)(all + 1));
+           (uint64_t)((double)number_minus(files_bytes, all) * (double)busier / (double)(all + 1));
 }
 
 static bool is_overfull(const struct quiet *quiet)
@@ -432,11 +427,11 @@ static void quotas_set(struct quiet *quiet)
         (uint64_t)((double)tally->all_bytes * (double)limit_of(quiet) / (double)quiet_bytes(quiet));
     uint64_t spare = limit_of(quiet) / WORTH / 2;
     for (unsigned rank = 0; rank < RANK_OUTDATED; rank++) {
-        const uint64_t beyond = without(tally->bytes[rank], room);
+        const uint64_t beyond = number_minus(tally->bytes[rank], room);
         const bool fits = beyond <= spare;
         quiet->quotas[rank] = !fits ? room : room > 0 ? UINT64_MAX : beyond;
         spare -= fits ? beyond : 0;
-        room = without(room, tally->bytes[rank]);
+        room = number_minus(room, tally->bytes[rank]);
     }
     quiet->volume_ms = 0;
 }
@@ -460,7 +455,7 @@ static int pass_end(struct quiet *quiet, uint64_t now_ms)
         pass_begin(quiet);
         return version_store_follow(quiet->next, quiet->kept);
     }
-    const uint64_t took_ms = quiet->begun_ms != 0 ? without(now_ms, quiet->begun_ms) : 0;
+    const uint64_t took_ms = quiet->begun_ms != 0 ? number_minus(now_ms, quiet->begun_ms) : 0;
     quiet->phase = QUIET_RESTS;
     quiet->rests_until_ms = now_ms + kinds[quiet->kind].rest_factor * took_ms;
     return 0;

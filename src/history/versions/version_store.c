@@ -122,7 +122,7 @@ static void entry_compress(struct version_store *store, struct log_entry *entry)
 }
 
 /* Appends the buffered entry to the series. Creates the folder on first use. */
-static int entry_end(struct version_store *store)
+int version_store_flush(struct version_store *store)
 {
     if (version_entry_bytes(&store->entry) == 0) {
         return 0;
@@ -196,7 +196,7 @@ int version_store_add(struct version_store *store, const struct volume_series_ch
     int error = 0;
     if (store->plain_bytes + plain_bytes > ENTRY_BYTES ||
         packed_entry_packer_is_full(&store->packing)) {
-        error = entry_end(store);
+        error = version_store_flush(store);
     }
     if (error == 0 && version->packed != NULL) {
         error = packed_entry_packer_add(&store->packing, version->packed, puts);
@@ -220,15 +220,10 @@ static bool has_begun(const struct version_store *store)
     return store->is_open && store->series.writer.rows.n > 0;
 }
 
-int version_store_flush(struct version_store *store)
-{
-    return entry_end(store);
-}
-
 int version_store_sync(struct version_store *store, bool finish)
 {
     const struct writer *writer = &store->series.writer;
-    const int error = entry_end(store);
+    const int error = version_store_flush(store);
     if (store->entry.capacity > 2 * ENTRY_BYTES) { /* A large value has grown the buffers */
         version_entry_free(&store->entry);
         packed_entry_packer_close(&store->packing);
@@ -266,7 +261,7 @@ static const struct volume *volume_after(struct version_store *store, uint64_t p
 
 int version_store_expire_step(struct version_store *store, uint64_t stamp_max, uint64_t until_ms)
 {
-    int result = entry_end(store);
+    int result = version_store_flush(store);
     while (result == 0 && version_store_bytes(store) > 0 &&
            volume_after(store, 0)->last_ms <= stamp_max) {
         result = oldest_remove(store);

@@ -72,7 +72,7 @@ static void last_change_flip(struct volume_series *series, size_t i)
     struct row_list found = {0};
     assert_int_equal(volume_series_file_open(series, i), 0);
     assert_int_equal(row_list_collect(&found, &series->volumes[i],
-                                      &(struct history_span){.from = ""}, 0, UINT64_MAX),
+                                      &(struct history_span){.from = ""}, 0, UINT64_MAX, SIZE_MAX),
                      0);
     row_list_sort(&found);
     flip(series, i, found.rows[found.n - 1].row.position + 8);
