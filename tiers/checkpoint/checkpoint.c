@@ -81,10 +81,8 @@ void tiers_checkpoint_allow_lost(struct tiers_checkpoint *checkpoint)
     checkpoint->allows_lost = true;
 }
 
-static int item_ignore(void *context, enum tiers_space space, const MDB_val *key,
-                       const struct warm_item *item)
+static int item_ignore(void *, enum tiers_space, const MDB_val *, const struct warm_item *)
 {
-    (void)context, (void)space, (void)key, (void)item;
     return 0;
 }
 

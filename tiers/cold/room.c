@@ -25,18 +25,13 @@ static uint64_t disk_free(const struct cold *cold, uint64_t *ret_disk_bytes)
     return tells ? (uint64_t)disk.f_bavail * disk.f_frsize : UINT64_MAX;
 }
 
-static uint64_t subtract_or_zero(uint64_t from, uint64_t bytes)
-{
-    return from > bytes ? from - bytes : 0;
-}
-
 uint64_t cold_room_spare(const struct cold *cold, uint64_t kept_bytes)
 {
     uint64_t disk_bytes;
     const uint64_t free_bytes = disk_free(cold, &disk_bytes);
     const uint64_t left_bytes = number_min(number_max(RESERVE_BYTES, kept_bytes), UINT64_MAX / 2);
-    return subtract_or_zero(free_bytes,
-                            number_max(2 * left_bytes, number_min(SHORT_BYTES, disk_bytes / 4)));
+    return number_minus(free_bytes,
+                        number_max(2 * left_bytes, number_min(SHORT_BYTES, disk_bytes / 4)));
 }
 
 uint64_t cold_room_claim(struct cold *cold, uint64_t bytes)
@@ -66,7 +61,7 @@ bool cold_room_has(const struct cold *cold, uint64_t bytes, uint64_t *ret_spare_
 {
     uint64_t disk_bytes;
     const uint64_t free_bytes = disk_free(cold, &disk_bytes);
-    *ret_spare_bytes = subtract_or_zero(free_bytes, RESERVE_BYTES + cold->claim.bytes);
-    return bytes <= (cold->claim.is_used ? subtract_or_zero(free_bytes, cold->claim.leaves_bytes)
+    *ret_spare_bytes = number_minus(free_bytes, RESERVE_BYTES + cold->claim.bytes);
+    return bytes <= (cold->claim.is_used ? number_minus(free_bytes, cold->claim.leaves_bytes)
                                          : *ret_spare_bytes);
 }

@@ -84,19 +84,11 @@ int reindex_begin(struct reindex *reindex)
 int reindex_put(struct reindex *reindex, enum warm_tree tree, const MDB_val *key,
                 const MDB_val *row, uint64_t part)
 {
-    MDB_val room = {.mv_size = row->mv_size};
     const int error = reindex_begin(reindex);
     if (error != 0) {
         return error;
     }
-    const int rc = warm_table_reserve(&reindex->write->view, tree, key, &room);
-    if (rc != 0) {
-        return warm_write_error(reindex->write, rc);
-    }
-    memcpy(room.mv_data, row->mv_data, row->mv_size);
-    reindex->write->changed_bytes += number_max(row->mv_size, WARM_BLOCK_BYTES_MAX);
-    warm_sum_add(reindex->write, tree, key, part);
-    return 0;
+    return warm_row_put(reindex->write, tree, key, row, part);
 }
 
 /* ---- Creating the new index, and copying the LMDB tree "meta" ---- */
@@ -120,9 +112,8 @@ static int copy_meta_row(void *context, const MDB_val *key, size_t len, MDB_val 
 
 /* Handles a damaged page of "meta". The attempt fails, unless the page held only rows of long keys.
  */
-static int on_damaged_meta_page(void *context, const MDB_val *low, const MDB_val *high)
+static int on_damaged_meta_page(void *, const MDB_val *low, const MDB_val *)
 {
-    (void)context, (void)high;
     if (!warm_long_is_row(low)) {
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
@@ -237,8 +228,7 @@ static int put_value(struct reindex *reindex, uint64_t id, bool may_have_duplica
 {
     assert(reindex->write != NULL);
     unsigned char bytes[WARM_VALUE_KEY_BYTES];
-    warm_segment_key(id, bytes);
-    const MDB_val key = warm_val(bytes, sizeof(bytes));
+    const MDB_val key = warm_segment_key(id, bytes);
     MDB_val other;
     if (warm_table_get(&reindex->write->view, WARM_TREE_VALUES, &key, &other) != 0) {
         return reindex_put(reindex, WARM_TREE_VALUES, &key, row, id);
@@ -319,9 +309,8 @@ static int note_segment_row(void *context, const MDB_val *key, size_t len, MDB_v
     return 0;
 }
 
-static int on_damaged_segment_page(void *context, const MDB_val *low, const MDB_val *high)
+static int on_damaged_segment_page(void *context, const MDB_val *, const MDB_val *)
 {
-    (void)low, (void)high;
     ((struct attempt *)context)->lacks_segment_rows = true;
     return 0;
 }

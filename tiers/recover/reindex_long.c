@@ -62,11 +62,10 @@ static int take_leaf_or_link(void *context, const MDB_val *key, size_t len, MDB_
 }
 
 /* Opens a hole after the last intact row, unless a hole is open already. */
-static int open_hole(void *context, const MDB_val *low, const MDB_val *high)
+static int open_hole(void *context, const MDB_val *, const MDB_val *)
 {
     struct copy *copy = context;
     const MDB_val last = reindex_name_whole(&copy->last);
-    (void)low, (void)high;
     if (copy->is_in_hole) {
         return 0;
     }
@@ -106,8 +105,7 @@ static bool node_has_keys(struct copy *copy, uint64_t node)
 {
     struct warm_name room;
     unsigned char number[WARM_LONG_NODE_BYTES];
-    warm_segment_key(node, number);
-    MDB_val name = warm_val(number, sizeof(number)), key, item;
+    MDB_val name = warm_segment_key(node, number), key, item;
     (void)reindex_spans_resolve_name(copy->spans, &name, &room);
     const MDB_val with_space = warm_key_plain(&name), prefix = warm_key_plain(&with_space);
     const struct warm_long_keys keys = warm_table_long_keys(

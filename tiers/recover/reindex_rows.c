@@ -83,10 +83,9 @@ static int add_loss(struct rows *rows, struct loss loss)
 
 /* Opens a loss after the last intact row, unless one is open. The loss reaches to the end of the
  * key space until an intact row closes it. */
-static int open_loss(void *context, const MDB_val *low, const MDB_val *high)
+static int open_loss(void *context, const MDB_val *, const MDB_val *)
 {
     struct rows *rows = context;
-    (void)low, (void)high;
     if (rows->is_in_loss) {
         return 0;
     }

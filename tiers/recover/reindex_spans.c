@@ -31,8 +31,7 @@ static const MDB_val none;
 static int link_put(struct reindex_spans *spans, uint64_t child, const MDB_val *link)
 {
     unsigned char number[WARM_LONG_NODE_BYTES];
-    warm_segment_key(child, number);
-    const MDB_val node = warm_val(number, sizeof(number));
+    const MDB_val node = warm_segment_key(child, number);
     return reindex_put(spans->reindex, LINKS, &node, link, 0);
 }
 
@@ -71,8 +70,7 @@ int reindex_spans_link_note(struct reindex_spans *spans, const MDB_val *key, con
 bool reindex_spans_node_next(struct reindex_spans *spans, uint64_t *node, uint64_t *ret_parent)
 {
     unsigned char number[WARM_LONG_NODE_BYTES];
-    warm_segment_key(*node, number);
-    MDB_val key = warm_val(number, sizeof(number)), link;
+    MDB_val key = warm_segment_key(*node, number), link;
     if (warm_table_seek(&spans->reindex->write->view, LINKS, true, &key, &link) != 0) {
         return false;
     }
@@ -133,8 +131,7 @@ int reindex_spans_node_add(struct reindex_spans *spans, uint64_t node, const MDB
 {
     struct warm_name room, ends[2];
     unsigned char number[WARM_LONG_NODE_BYTES];
-    warm_segment_key(node, number);
-    MDB_val prefix = warm_val(number, sizeof(number));
+    MDB_val prefix = warm_segment_key(node, number);
     if (!reindex_spans_resolve_name(spans, &prefix, &room)) {
         /* A link to the node is lost, and the span of that link covers the node's names. */
         return 0;

@@ -28,14 +28,18 @@
 #include <time.h>
 #include <unistd.h>
 
+/* A list of operations, oldest first. */
+struct batch {
+    struct uring_op *first;
+    struct uring_op **tail;
+    unsigned n;
+};
+
 struct threads_ring {
     struct uring common;
     struct uring_threads *threads;
-    struct uring_op *noted; /* Operations that are queued, but not started */
-    struct uring_op **noted_tail;
-    struct uring_op *taken; /* Finished operations whose callback has not run yet, oldest first */
-    struct uring_op **taken_tail;
-    unsigned n_taken;
+    struct batch noted; /* Operations that are queued, but not started */
+    struct batch taken; /* Finished operations whose callback has not run yet */
     /* The system refuses RWF_NOWAIT, so reads from the page cache alone are not tried. */
     bool cache_refused;
     struct uring_aio *aio;
@@ -137,12 +141,29 @@ void uring_op_run(struct uring_op *op)
 
 /* ---- Starting operations and collecting their results, on the owner's thread ---- */
 
+static void batch_add(struct batch *batch, struct uring_op *op)
+{
+    op->next = NULL;
+    *batch->tail = op;
+    batch->tail = &op->next;
+    batch->n++;
+}
+
+static struct uring_op *batch_take(struct batch *batch)
+{
+    struct uring_op *op = batch->first;
+    assert(op != NULL);
+    batch->first = op->next;
+    if (batch->first == NULL) {
+        batch->tail = &batch->first;
+    }
+    batch->n--;
+    return op;
+}
+
 static void threads_prepare(struct uring *common, struct uring_op *op)
 {
-    struct threads_ring *ring = threads_ring(common);
-    op->next = NULL;
-    *ring->noted_tail = op;
-    ring->noted_tail = &op->next;
+    batch_add(&threads_ring(common)->noted, op);
 }
 
 /* Tries to complete a read from the page cache, without blocking. Returns false unless it got all
@@ -176,21 +197,6 @@ static bool aio_open(struct threads_ring *ring)
     }
     ring->aio_tried = true;
     return ring->aio != NULL;
-}
-
-/* A list of operations that go to the worker threads, or to AIO, together. */
-struct batch {
-    struct uring_op *first;
-    struct uring_op **tail;
-    unsigned n;
-};
-
-static void batch_add(struct batch *batch, struct uring_op *op)
-{
-    op->next = NULL;
-    *batch->tail = op;
-    batch->tail = &op->next;
-    batch->n++;
 }
 
 /* Hands a batch to the worker threads. If there is no worker and none can be started, runs the
@@ -231,12 +237,9 @@ static bool threads_start(struct uring *common)
 {
     struct threads_ring *ring = threads_ring(common);
     struct batch for_threads = {.tail = &for_threads.first}, for_aio = {.tail = &for_aio.first};
-    for (struct uring_op *op = ring->noted, *next; op != NULL; op = next) {
-        next = op->next;
-        complete_or_batch(ring, op, &for_threads, &for_aio);
+    while (ring->noted.n > 0) {
+        complete_or_batch(ring, batch_take(&ring->noted), &for_threads, &for_aio);
     }
-    ring->noted = NULL;
-    ring->noted_tail = &ring->noted;
     if (for_aio.n > 0) {
         struct uring_op *refused = uring_aio_start(ring->aio, for_aio.first, for_aio.n);
         for (struct uring_op *next; refused != NULL; refused = next) {
@@ -253,14 +256,7 @@ static void aio_take(struct threads_ring *ring)
     struct batch for_threads = {.tail = &for_threads.first};
     for (struct uring_op *op = uring_aio_take(ring->aio), *next; op != NULL; op = next) {
         next = op->next;
-        if (op->result == -EAGAIN) {
-            batch_add(&for_threads, op);
-            continue;
-        }
-        op->next = NULL;
-        *ring->taken_tail = op;
-        ring->taken_tail = &op->next;
-        ring->n_taken++;
+        batch_add(op->result == -EAGAIN ? &for_threads : &ring->taken, op);
     }
     threads_submit(ring, &for_threads);
 }
@@ -272,48 +268,35 @@ static unsigned threads_ready(struct uring *common)
     struct threads_ring *ring = threads_ring(common);
     struct uring_op *op = atomic_exchange(&ring->done, NULL);
     struct uring_op *oldest = NULL;
-    struct uring_op **end = op == NULL ? ring->taken_tail : &op->next;
+    struct uring_op **end = op == NULL ? ring->taken.tail : &op->next;
     while (op != NULL) {
         struct uring_op *before = op->next;
         op->next = oldest;
         oldest = op;
         op = before;
-        ring->n_taken++;
+        ring->taken.n++;
     }
-    *ring->taken_tail = oldest;
-    ring->taken_tail = end;
-    if (ring->n_taken < URING_REAP_MAX) {
+    *ring->taken.tail = oldest;
+    ring->taken.tail = end;
+    if (ring->taken.n < URING_REAP_MAX) {
         aio_take(ring);
     }
-    return ring->n_taken;
+    return ring->taken.n;
 }
 
 static struct uring_op *threads_take(struct uring *common)
 {
-    struct threads_ring *ring = threads_ring(common);
-    struct uring_op *op = ring->taken;
-    assert(op != NULL);
-    ring->taken = op->next;
-    if (ring->taken == NULL) {
-        ring->taken_tail = &ring->taken;
-    }
-    ring->n_taken--;
-    return op;
+    return batch_take(&threads_ring(common)->taken);
 }
 
 /* Takes the first queued operation for the owner to run itself. Returns NULL if there is none, or
  * if it has an artificial delay. */
 static struct uring_op *noted_take(struct threads_ring *ring)
 {
-    struct uring_op *op = ring->noted;
-    if (op == NULL || !has_no_delay(op)) {
+    if (ring->noted.n == 0 || !has_no_delay(ring->noted.first)) {
         return NULL;
     }
-    ring->noted = op->next;
-    if (ring->noted == NULL) {
-        ring->noted_tail = &ring->noted;
-    }
-    return op;
+    return batch_take(&ring->noted);
 }
 
 /* Waits for a completion from a worker thread or from AIO. Both signal the event_fd. */
@@ -394,8 +377,8 @@ int uring_threads_open(struct uring_threads *threads, const struct uring *common
     ring->common = *common;
     ring->common.backend = &backend;
     ring->threads = threads;
-    ring->noted_tail = &ring->noted;
-    ring->taken_tail = &ring->taken;
+    ring->noted.tail = &ring->noted.first;
+    ring->taken.tail = &ring->taken.first;
     pthread_mutex_init(&ring->mutex, NULL);
     pthread_cond_init(&ring->cond, NULL);
     uring_threads_explain(threads, reason);

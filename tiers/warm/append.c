@@ -21,6 +21,19 @@ void warm_sum_add(struct warm_write *write, enum warm_tree tree, const MDB_val *
     }
 }
 
+int warm_row_put(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
+                 const MDB_val *row, uint64_t part)
+{
+    MDB_val reserved = {.mv_size = row->mv_size};
+    const int rc = warm_table_reserve(&write->view, tree, key, &reserved);
+    if (rc == 0) {
+        memcpy(reserved.mv_data, row->mv_data, row->mv_size);
+        write->changed_bytes += number_max(row->mv_size, WARM_BLOCK_BYTES_MAX);
+        warm_sum_add(write, tree, key, part);
+    }
+    return warm_write_error(write, rc);
+}
+
 int warm_row_delete(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
                     uint64_t part)
 {
@@ -76,8 +89,7 @@ int warm_append_value(struct warm_write *write, struct warm_entry *entry, unsign
     assert(entry->item.mv_size > WARM_BLOCK_ITEM_BYTES_MAX);
     const uint64_t id = ++write->view.runs->totals.next_value;
     MDB_val row = {.mv_size = WARM_VALUE_HEAD_BYTES + entry->key.mv_size + entry->item.mv_size};
-    warm_segment_key(id, room);
-    entry->item = warm_val(room, WARM_VALUE_KEY_BYTES);
+    entry->item = warm_segment_key(id, room);
     entry->is_elsewhere = true;
     entry->is_decoded = false;
     const int rc = warm_table_reserve(&write->view, WARM_TREE_VALUES, &entry->item, &row);

@@ -40,6 +40,9 @@ void warm_appender_begin(struct warm_appender *appender, struct warm_run *run);
  * missing. */
 [[nodiscard]] int warm_row_delete(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
                                   uint64_t part);
+/* Stores a copy of a finished row, which must not lie in the map, and adds `part` to the sum. */
+[[nodiscard]] int warm_row_put(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
+                               const MDB_val *row, uint64_t part);
 /* Adds `part`, the share of the row `key`, to the sum. The scrubber recomputes the sum in the
  * background. If it has already passed that row, the commit corrects the scrubber's sum too. */
 void warm_sum_add(struct warm_write *write, enum warm_tree tree, const MDB_val *key, uint64_t part);

@@ -29,12 +29,6 @@ static MDB_val name_copy(const MDB_val *name, unsigned run_flipped, struct warm_
     return warm_val(room->bytes, room->len);
 }
 
-static MDB_val value_key(uint64_t id, unsigned char room[WARM_VALUE_KEY_BYTES])
-{
-    warm_segment_key(id, room);
-    return warm_val(room, WARM_VALUE_KEY_BYTES);
-}
-
 /* ---- Choosing between a row and its duplicate when reading ---- */
 
 /* Whether the item passes its checksum and, for a system key, its value matches the digest. Values
@@ -94,7 +88,7 @@ void warm_duplicate_choose(struct warm_view *view, bool needs_items, MDB_val *na
 void warm_duplicate_choose_value(struct warm_view *view, const MDB_val *id, MDB_val *row)
 {
     unsigned char room[WARM_VALUE_KEY_BYTES];
-    const MDB_val key = value_key(warm_segment_id(id) | WARM_DUPLICATE_VALUE, room);
+    const MDB_val key = warm_segment_key(warm_segment_id(id) | WARM_DUPLICATE_VALUE, room);
     MDB_val duplicate;
     struct warm_entry entry;
     if (warm_table_get(view, WARM_TREE_VALUES, &key, &duplicate) == 0 &&
@@ -140,23 +134,10 @@ static bool row_is_absent(struct warm_write *write, enum warm_tree tree, const M
     return warm_table_get(&write->view, tree, key, &row) == MDB_NOTFOUND;
 }
 
-static int duplicate_put(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
-                         const MDB_val *copy, uint64_t part)
-{
-    MDB_val row = {.mv_size = copy->mv_size};
-    const int rc = warm_table_reserve(&write->view, tree, key, &row);
-    if (rc == 0) {
-        memcpy(row.mv_data, copy->mv_data, copy->mv_size);
-        write->changed_bytes += number_max(row.mv_size, WARM_BLOCK_BYTES_MAX);
-        warm_sum_add(write, tree, key, part);
-    }
-    return warm_write_error(write, rc);
-}
-
 static int value_duplicate_add(struct warm_write *write, const MDB_val *id)
 {
     unsigned char room[WARM_VALUE_KEY_BYTES];
-    const MDB_val key = value_key(warm_segment_id(id) | WARM_DUPLICATE_VALUE, room);
+    const MDB_val key = warm_segment_key(warm_segment_id(id) | WARM_DUPLICATE_VALUE, room);
     MDB_val copy = {0};
     /* Skip this row of the tree "values" if it has a duplicate already. Also skip it if it no
      * longer exists, because its key has been overwritten or deleted. */
@@ -168,7 +149,7 @@ static int value_duplicate_add(struct warm_write *write, const MDB_val *id)
     if (error) {
         return error;
     }
-    error = duplicate_put(write, WARM_TREE_VALUES, &key, &copy, warm_segment_id(&key));
+    error = warm_row_put(write, WARM_TREE_VALUES, &key, &copy, warm_segment_id(&key));
     free(copy.mv_data);
     return error;
 }
@@ -221,7 +202,7 @@ int warm_duplicates_add(struct warm_write *write, const MDB_val *name)
     if (warm_block_open(name, &copy, &block) == 0) {
         copy.mv_size = number_max(copy.mv_size, WARM_BLOCK_PADDED_BYTES);
         const uint64_t check = warm_block_check_set(&duplicate_name, &copy);
-        error = duplicate_put(write, WARM_TREE_BLOCKS, &duplicate_name, &copy, check);
+        error = warm_row_put(write, WARM_TREE_BLOCKS, &duplicate_name, &copy, check);
     }
     while (error == 0 && !warm_block_is_at_end(&block) &&
            (error = warm_block_next(&block, &room, &entry)) == 0) {
@@ -265,7 +246,7 @@ int warm_duplicates_delete(struct warm_write *write, const MDB_val *name)
 static int value_delete(struct warm_write *write, uint64_t id)
 {
     unsigned char room[WARM_VALUE_KEY_BYTES];
-    const MDB_val key = value_key(id, room);
+    const MDB_val key = warm_segment_key(id, room);
     MDB_val row;
     const int error = warm_error(warm_table_get(&write->view, WARM_TREE_VALUES, &key, &row));
     if (error || !warm_value_row_is_sound(&row)) {

@@ -157,8 +157,7 @@ static int node_first(const struct warm_long_keys *keys, uint64_t node, MDB_val 
                       MDB_val *ret_data)
 {
     unsigned char number[WARM_LONG_NODE_BYTES];
-    warm_segment_key(node, number);
-    MDB_val row_key = warm_val(number, sizeof(number));
+    MDB_val row_key = warm_segment_key(node, number);
     int rc = row_step(keys, &row_key, ret_data);
     *ret_row_key = rc == 0 ? row_key : (MDB_val){0};
     return rc;

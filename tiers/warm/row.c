@@ -40,9 +40,10 @@ int warm_numbers_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_n
     return 0;
 }
 
-void warm_segment_key(uint64_t id, unsigned char ret_key[WARM_SEGMENT_KEY_BYTES])
+MDB_val warm_segment_key(uint64_t id, unsigned char ret_key[WARM_SEGMENT_KEY_BYTES])
 {
     bytes_big_endian_put(ret_key, id, WARM_SEGMENT_KEY_BYTES);
+    return warm_val(ret_key, WARM_SEGMENT_KEY_BYTES);
 }
 
 uint64_t warm_segment_id(const MDB_val *key)

@@ -48,7 +48,8 @@ static inline int warm_val_compare(const MDB_val *a, const MDB_val *b)
     return key_compare(a->mv_data, a->mv_size, b->mv_data, b->mv_size);
 }
 
-void warm_segment_key(uint64_t id, unsigned char ret_key[WARM_SEGMENT_KEY_BYTES]);
+/* Encodes the number in `ret_key`, and returns that as a key for LMDB. */
+MDB_val warm_segment_key(uint64_t id, unsigned char ret_key[WARM_SEGMENT_KEY_BYTES]);
 uint64_t warm_segment_id(const MDB_val *key);
 
 /* The following functions encode and decode one kind of row each. They take the row's key for the

@@ -18,8 +18,7 @@
 static int segment_row_get(struct warm_write *write, uint64_t id, struct warm_segment_row *ret_row)
 {
     unsigned char key_bytes[WARM_SEGMENT_KEY_BYTES];
-    warm_segment_key(id, key_bytes);
-    MDB_val key = warm_val(key_bytes, sizeof(key_bytes));
+    MDB_val key = warm_segment_key(id, key_bytes);
     MDB_val data;
     int rc = mdb_get(write->view.txn, write->view.warm->segments, &key, &data);
     if (rc != 0) {
@@ -171,8 +170,7 @@ int warm_segment_delete(struct warm_write *write, uint64_t id)
         return DAMAGE_FOUND(TIERS_CORRUPT);
     }
     unsigned char key_bytes[WARM_SEGMENT_KEY_BYTES];
-    warm_segment_key(id, key_bytes);
-    MDB_val key = warm_val(key_bytes, sizeof(key_bytes));
+    MDB_val key = warm_segment_key(id, key_bytes);
     return warm_write_error(write,
                             mdb_del(write->view.txn, write->view.warm->segments, &key, NULL));
 }

@@ -10,9 +10,8 @@ static thread_local sigjmp_buf *way_out;
 
 /* LMDB's callback for a failed assertion. Jumps back to warm_cursor_get if that is running.
  * Otherwise it returns, and LMDB aborts. */
-static void on_assertion(MDB_env *env, const char *text)
+static void on_assertion(MDB_env *, const char *)
 {
-    (void)env, (void)text;
     if (way_out != NULL) {
         siglongjmp(*way_out, 1);
     }

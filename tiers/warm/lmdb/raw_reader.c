@@ -186,9 +186,8 @@ static int visit_leaf(struct raw_reader_reader *reader, const struct raw_reader_
 
 /* ---- Walking down a tree, and checking its pages ---- */
 
-int raw_reader_ignore_span(void *context, const MDB_val *low, const MDB_val *high)
+int raw_reader_ignore_span(void *, const MDB_val *, const MDB_val *)
 {
-    (void)context, (void)low, (void)high;
     return 0;
 }
 
@@ -390,15 +389,13 @@ int raw_reader_visit_stray_leaves(struct raw_reader_reader *reader,
 
 /* This callback and the next make raw_reader_open fail at a damaged page. They are separate because
  * DAMAGE_FOUND records the source line, which then tells which tree is damaged. */
-static int on_damaged_free_list(void *context, const MDB_val *low, const MDB_val *high)
+static int on_damaged_free_list(void *, const MDB_val *, const MDB_val *)
 {
-    (void)context, (void)low, (void)high;
     return DAMAGE_FOUND(TIERS_CORRUPT);
 }
 
-static int on_damaged_main_tree(void *context, const MDB_val *low, const MDB_val *high)
+static int on_damaged_main_tree(void *, const MDB_val *, const MDB_val *)
 {
-    (void)context, (void)low, (void)high;
     return DAMAGE_FOUND(TIERS_CORRUPT);
 }
 
