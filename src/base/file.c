@@ -496,10 +496,9 @@ int file_publish(const char *draft_path, const char *path)
     return file_close(fd, result);
 }
 
-int file_replace(const char *path, const void *bytes, size_t n_bytes)
+int file_store(const char *path, const void *bytes, size_t n_bytes)
 {
-    const struct file_path draft = file_path_of("%s.new", path);
-    const int fd = file_open(AT_FDCWD, draft.text, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    const int fd = file_open(AT_FDCWD, path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
     if (fd < 0) {
         return -1;
     }
@@ -507,7 +506,13 @@ int file_replace(const char *path, const void *bytes, size_t n_bytes)
     if (result == 0) {
         result = file_sync(fd);
     }
-    if (file_close(fd, result) != 0) {
+    return file_close(fd, result);
+}
+
+int file_replace(const char *path, const void *bytes, size_t n_bytes)
+{
+    const struct file_path draft = file_path_of("%s.new", path);
+    if (file_store(draft.text, bytes, n_bytes) != 0) {
         return -1;
     }
     return file_publish(draft.text, path);

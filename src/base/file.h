@@ -107,6 +107,8 @@ int file_explain(const char *action, const char *path, char *error_text, size_t 
 /* Durably renames the temporary file `draft_path` to `path`, replacing any file there. The caller
  * must have synced the file's contents. */
 [[nodiscard]] int file_publish(const char *draft_path, const char *path);
+/* Creates or overwrites a file with mode 0600, and syncs it, but not its folder. */
+[[nodiscard]] int file_store(const char *path, const void *bytes, size_t n_bytes);
 /* Replaces a small file durably, through the temporary file PATH.new, which may be left behind.
  * After a crash or a failure the file has either the old or the new contents. The file gets mode
  * 0600. */

@@ -291,11 +291,10 @@ int history_change_copy(const struct volume_series_change *found,
 /* Appends such a copy to an answer whose array has this capacity. Returns 0 or -ENOMEM. */
 int history_changes_add(struct history_changes *changes, size_t *capacity,
                         const struct volume_series_change *found);
-/* history_changes_cut frees all changes of an answer but the first n. history_previous_drop frees a
- * change's previous version, and history_latest_drop its key's last change. */
+/* history_changes_cut frees all changes of an answer but the first n. */
 void history_changes_cut(struct history_changes *changes, size_t n);
-void history_previous_drop(struct history_change *change);
-void history_latest_drop(struct history_change *change);
+/* Frees a change's `previous` or `latest`, if it is set, and sets it to NULL. */
+void history_version_drop(struct history_change **version);
 /* Drops the changes from `revision` on. If none is left, the answer says that the history begins at
  * `oldest`. */
 void history_changes_end_before(struct history_changes *changes, uint64_t revision,

@@ -71,13 +71,19 @@ static uint64_t due_ms_of(struct history *history, size_t i)
     return job->due_ms(history);
 }
 
-/* Runs one step of job `i`, and releases the caller's lock meanwhile. */
-static void job_step(struct history *history, size_t i)
+/* Runs one step of job `i` if it is due by `now_ms`, and releases the caller's lock meanwhile.
+ * Returns HISTORY_JOB_NOW if it has run, or else when it is due. */
+static uint64_t job_try(struct history *history, size_t i, uint64_t now_ms)
 {
+    const uint64_t due_ms = due_ms_of(history, i);
+    if (due_ms > now_ms) {
+        return due_ms;
+    }
     thread_unlock(&history->thread);
     damage_site_clear();
     history_jobs[i].step(history, step_begin());
     thread_lock(&history->thread);
+    return HISTORY_JOB_NOW;
 }
 
 /* Runs a step of each foreground job that is due. Returns HISTORY_JOB_NOW if any has run, or else
@@ -86,12 +92,7 @@ static uint64_t foreground_turn(struct history *history)
 {
     uint64_t first_ms = HISTORY_JOB_NEVER;
     for (size_t i = 0; i < HISTORY_FOREGROUND_JOBS; i++) {
-        uint64_t due_ms = due_ms_of(history, i);
-        if (due_ms <= clock_now_ms()) {
-            job_step(history, i);
-            due_ms = HISTORY_JOB_NOW;
-        }
-        first_ms = number_min(first_ms, due_ms);
+        first_ms = number_min(first_ms, job_try(history, i, clock_now_ms()));
     }
     return first_ms;
 }
@@ -104,12 +105,8 @@ static uint64_t background_turn(struct history *history, struct rotation *rotati
     uint64_t first_ms = HISTORY_JOB_NEVER;
     for (size_t k = 0; k < n && first_ms != HISTORY_JOB_NOW; k++) {
         rotation->last = (rotation->last + 1) % n;
-        uint64_t due_ms = due_ms_of(history, HISTORY_FOREGROUND_JOBS + rotation->last);
-        if (due_ms <= now_ms) {
-            job_step(history, HISTORY_FOREGROUND_JOBS + rotation->last);
-            due_ms = HISTORY_JOB_NOW;
-        }
-        first_ms = number_min(first_ms, due_ms);
+        first_ms = number_min(first_ms,
+                              job_try(history, HISTORY_FOREGROUND_JOBS + rotation->last, now_ms));
     }
     rotation->ended_ms = clock_now_ms();
     return first_ms;

@@ -347,7 +347,6 @@ void cold_record_peek(const unsigned char *bytes, struct cold_item *ret_item)
     struct header header = {0};
     int status = header_read(bytes, &header);
     assert(status == 0);
-    (void)status;
     item_describe(&header, bytes, ret_item);
     ret_item->value = NULL;
 }

@@ -42,15 +42,10 @@ static struct file_path mark_path(const char *directory)
 /* Returns the number in the directory's mark, or 0 if the mark is missing or damaged. */
 static uint64_t mark_read(const char *directory)
 {
-    char text[MARK_BYTES] = "";
+    char text[MARK_BYTES];
     uint64_t number, again;
-    const int fd = file_open(AT_FDCWD, mark_path(directory).text, O_RDONLY, 0);
-    if (fd < 0) {
-        return 0;
-    }
-    const bool read = file_read(fd, text, sizeof(text) - 1, 0) > 0 &&
+    const bool read = file_load(AT_FDCWD, mark_path(directory).text, text, sizeof(text)) > 0 &&
                       sscanf(text, MARK_MAGIC " %16" SCNx64 " %16" SCNx64, &number, &again) == 2;
-    close(fd);
     return read && number == again ? number : 0;
 }
 
@@ -59,19 +54,8 @@ static bool mark_write(const char *directory, uint64_t number)
     char text[MARK_BYTES];
     const int n =
         snprintf(text, sizeof(text), MARK_MAGIC " %016" PRIx64 " %016" PRIx64 "\n", number, number);
-    const int fd =
-        file_open(AT_FDCWD, mark_path(directory).text, O_WRONLY | O_CREAT | O_TRUNC, 0600);
-    if (fd < 0) {
-        return false;
-    }
-    int result = -1;
-    if (file_write(fd, text, (size_t)n, 0) == 0) {
-        result = file_sync(fd);
-    }
-    if (file_close(fd, result) != 0) {
-        return false;
-    }
-    return file_parent_sync(mark_path(directory).text) == 0;
+    const struct file_path path = mark_path(directory);
+    return file_store(path.text, text, (size_t)n) == 0 && file_parent_sync(path.text) == 0;
 }
 
 bool cold_owner_marks_differ(const char *warm_dir, const char *cold_dir)

@@ -14,6 +14,7 @@
 #include "fetcher/keep_warm.h"
 
 #include "base/key.h"
+#include "base/number.h"
 #include "fetcher/fetched_queue.h"
 #include "fetcher/fetcher.h"
 #include "mover/private.h"
@@ -93,22 +94,18 @@ static int prefixes_compare(const void *a, const void *b)
     return key_compare(x->bytes, x->len, y->bytes, y->len);
 }
 
+/* Orders a key among prefixes. It equals a prefix with which it begins. */
+static int key_prefix_compare(const void *wanted, const void *listed)
+{
+    const struct tiers_key *key = wanted;
+    const struct prefix *prefix = listed;
+    return key_compare(key->bytes, number_min(key->len, prefix->len), prefix->bytes, prefix->len);
+}
+
 static bool prefixes_cover(const struct prefixes *prefixes, const void *key, size_t key_len)
 {
-    for (size_t low = 0, high = prefixes->n; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        const struct prefix *prefix = &prefixes->at[middle];
-        const int order = memcmp(key, prefix->bytes, key_len < prefix->len ? key_len : prefix->len);
-        if (order == 0 && key_len >= prefix->len) {
-            return true;
-        }
-        if (order > 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return false;
+    return prefixes->n > 0 && bsearch(&(struct tiers_key){key, key_len}, prefixes->at, prefixes->n,
+                                      sizeof(*prefixes->at), key_prefix_compare) != NULL;
 }
 
 /* Returns a sorted copy of the prefixes, without those that another prefix covers. Returns NULL if

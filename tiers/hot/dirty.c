@@ -106,7 +106,6 @@ static void bytes_subtract(struct dirty *dirty, uint64_t bytes)
 {
     uint64_t before = atomic_fetch_sub_explicit(&dirty->bytes, bytes, memory_order_relaxed);
     assert(before >= bytes);
-    (void)before;
 }
 
 /* ---- Adding records to the active generation ---- */

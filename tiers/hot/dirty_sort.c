@@ -18,6 +18,7 @@
 #include "base/key.h"
 #include "base/number.h"
 #include "base/prefetch.h"
+#include "base/radix_sort.h"
 #include "record/record.h"
 
 #include <stdlib.h>
@@ -40,7 +41,7 @@ int dirty_compare(const struct tiers_record *record, enum tiers_space space, con
 
 struct place {
     /* The eight key bytes after the common prefix, as a big-endian number. A shorter key is padded
-     * with zeros */
+     * with zeros. It is the first member, for radix_sort */
     uint64_t head;
     const struct tiers_record *record;
 };
@@ -107,38 +108,6 @@ static void heads_read(struct place *places, size_t n)
     }
 }
 
-/* Radix-sorts the places by `head`, least significant byte first. `spare` is scratch space for `n`
- * places. */
-static void heads_sort(struct place *places, struct place *spare, size_t n)
-{
-    struct place *from = places, *to = spare;
-    uint64_t differing = 0;
-    for (size_t i = 0; i < n; i++) {
-        differing |= places[i].head ^ places[0].head;
-    }
-    for (unsigned shift = 0; shift < 64; shift += 8) {
-        if ((uint8_t)(differing >> shift) == 0) {
-            continue;
-        }
-        size_t starts[UINT8_MAX + 2] = {0};
-        for (size_t i = 0; i < n; i++) {
-            starts[(uint8_t)(from[i].head >> shift) + 1]++;
-        }
-        for (size_t byte = 1; byte <= UINT8_MAX; byte++) {
-            starts[byte] += starts[byte - 1];
-        }
-        for (size_t i = 0; i < n; i++) {
-            to[starts[(uint8_t)(from[i].head >> shift)]++] = from[i];
-        }
-        struct place *sorted = to;
-        to = from;
-        from = sorted;
-    }
-    if (from != places) {
-        memcpy(places, from, n * sizeof(*places));
-    }
-}
-
 /* Sorts the group places[first, end) by the next bytes of its keys, which splits it into subgroups.
  * Afterwards each `head` holds the index at which its subgroup begins. Returns true if a subgroup
  * has more than one record, and so needs another pass. */
@@ -150,7 +119,7 @@ static bool group_split(struct place *places, struct place *spare, size_t first,
     if (compares) {
         qsort(places + first, end - first, sizeof(*places), compare_places);
     } else {
-        heads_sort(places + first, spare, end - first);
+        radix_sort(places + first, spare, end - first);
     }
     bool has_groups = false;
     uint64_t before = 0;

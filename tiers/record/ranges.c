@@ -115,22 +115,21 @@ void record_ranges_take(struct record_ranges *set, struct record_ranges *other)
     }
 }
 
+static bool ends_before(const void *range, const void *context)
+{
+    const struct tiers_key *key = context;
+    return !ends_behind(range, key->bytes, key->len);
+}
+
 bool record_ranges_have(const struct record_ranges *set, const void *key, size_t key_len,
                         bool is_prefix)
 {
-    size_t low = 0, high = set->n;
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        if (ends_behind(&set->items[middle], key, key_len)) {
-            high = middle;
-        } else {
-            low = middle + 1;
-        }
-    }
-    if (low == set->n) {
+    const struct tiers_key wanted = {key, key_len};
+    const size_t i = array_count_before(set->items, set->n, ends_before, &wanted);
+    if (i == set->n) {
         return set->is_all;
     }
-    const struct record_bound *from = &set->items[low].from;
+    const struct record_bound *from = &set->items[i].from;
     return key_compare(from->bytes, is_prefix ? number_min(from->len, key_len) : from->len, key,
                        key_len) <= 0;
 }

@@ -144,7 +144,6 @@ static inline void record_retain(const struct tiers_record *record)
     _Atomic uint32_t *references = &((struct tiers_record *)(uintptr_t)record)->references;
     uint32_t before = atomic_fetch_add_explicit(references, 1, memory_order_relaxed);
     assert(before > 0 && before < UINT32_MAX);
-    (void)before;
 }
 
 #endif

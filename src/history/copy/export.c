@@ -110,13 +110,12 @@ static int position_find(struct volume_series *series, size_t i, uint64_t revisi
     if (revision <= volume->tree.revision) {
         return 0;
     }
-    int error = tree_seek(&cursor, "", 0, UINT64_MAX);
-    for (; error == 0; error = tree_next(&cursor)) {
+    while (tree_scan(&cursor)) {
         if (cursor.row.revision <= revision && cursor.row.position > *ret_position) {
             *ret_position = cursor.row.position;
         }
     }
-    return error == -ENOENT ? 0 : error;
+    return cursor.error;
 }
 
 /* Appends the entry that the series' reader has loaded, without erased values. `revision` is the
@@ -369,7 +368,7 @@ static void run_find(struct piece *piece, struct period *period)
 
 /* ---- Sending patches for another member's damaged entries ---- */
 
-static bool is_blank(const struct command_view *, const struct command_op *op)
+static int is_blank(void *, const struct command_view *, const struct command_op *op)
 {
     return command_op_puts(op) && op->expires_ms == COMMAND_ERASED;
 }
@@ -401,7 +400,8 @@ static int patches_send(struct piece *piece, struct period_volume at)
         position = reader->end;
         revision = volume_entry_revision(reader, before);
         if (before >= *after && revision > before &&
-            !(before < at.period->incomplete_upto && volume_entry_has_op(reader, is_blank))) {
+            !(before < at.period->incomplete_upto &&
+              volume_entry_ops_visit(reader->entry, is_blank, NULL) != 0)) {
             *misses |= before > *after;
             *after = revision;
             error = record_put(piece, COPY_RUN, before, 0, NULL);

@@ -4,6 +4,7 @@
 #include "state/command/packed_put.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 void journal_dictionaries_open(struct journal_dictionaries *dictionaries)
 {
@@ -28,9 +29,8 @@ void journal_dictionaries_set(struct journal_dictionaries *dictionaries,
     pthread_mutex_lock(&dictionaries->mutex);
     if (known[0] != NULL) {
         tiers_dictionary_release(known[JOURNAL_DICTIONARIES_MAX - 1]);
-        for (size_t i = JOURNAL_DICTIONARIES_MAX - 1; i > 0; i--) {
-            known[i] = known[i - 1];
-        }
+        memmove(known + 1, known,
+                (JOURNAL_DICTIONARIES_MAX - 1) * sizeof(struct tiers_dictionary *));
     }
     known[0] = dictionary;
     pthread_mutex_unlock(&dictionaries->mutex);

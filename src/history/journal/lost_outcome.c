@@ -12,6 +12,7 @@
 
 #include "base/damage_site.h"
 #include "document/flat/format_flags.h"
+#include "history/journal/search_many.h"
 #include "state/command/compression.h"
 
 #include <assert.h>
@@ -28,8 +29,9 @@ struct known {
 /* The entry's puts, in order. */
 struct entry_puts {
     struct rows keys;
-    uint64_t *revisions; /* For each, the journal's last change of its key; 0: there is none */
-    bool has_failed;     /* The journal's indexes could not be read */
+    /* For each, the journal's last change of its key; revision 0: there is none. */
+    struct search_many_key *last;
+    bool has_failed; /* The journal's indexes could not be read */
     /* For each, the key's metadata: first as the journal has it, and then after the put. */
     struct known *known;
 };
@@ -47,24 +49,16 @@ static int newest_seen(void *context, const struct volume_series_change *change)
     return 1;
 }
 
-static int keys_list(struct command_entry_view view, struct rows *ret_keys)
+static int key_add(void *keys, const struct command_view *, const struct command_op *op)
 {
-    int error = 0;
-    for (size_t i = 0; i < view.count && error == 0; i++) {
-        struct command_view command;
-        command_entry_view_next(&view, &command);
-        for (size_t k = 0; k < command.n_ops && error == 0; k++) {
-            struct command_op op;
-            command_view_next(&command, &op);
-            error = rows_add(ret_keys, &(struct tree_row){.key = op.key, .key_len = op.key_len});
-        }
-    }
-    return error;
+    return rows_add(keys, &(struct tree_row){.key = op->key, .key_len = op->key_len});
 }
 
-static int revisions_compare(const void *a, const void *b, void *revisions)
+static int revisions_compare(const void *a, const void *b, void *last)
 {
-    const uint64_t *all = revisions, x = all[*(const size_t *)a], y = all[*(const size_t *)b];
+    const struct search_many_key *all = last;
+    const uint64_t x = all[*(const size_t *)a].row.revision,
+                   y = all[*(const size_t *)b].row.revision;
     return (x > y) - (x < y);
 }
 
@@ -72,12 +66,12 @@ static struct known journal_ask(struct volume_series *journal, const struct entr
                                 size_t i)
 {
     struct known key = {.known = volume_series_begin(journal) == 0};
-    struct tree_row row;
-    rows_get(&all->keys, i, &row);
+    const struct tree_row *last = &all->last[i].row;
     int error = 0;
-    if (all->has_failed || all->revisions[i] != 0) {
-        const uint64_t before = all->has_failed ? UINT64_MAX : all->revisions[i] + 1;
-        error = volume_series_versions(journal, row.key, row.key_len, before, newest_seen, &key);
+    if (all->has_failed || last->revision != 0) {
+        const uint64_t before = all->has_failed ? UINT64_MAX : last->revision + 1;
+        error =
+            volume_series_versions(journal, last->key, last->key_len, before, newest_seen, &key);
     }
     return error == 0 ? key : (struct known){0};
 }
@@ -89,17 +83,19 @@ static int known_find(struct volume_series *journal, struct entry_puts *all)
 {
     const size_t n = all->keys.n;
     size_t *order = calloc(n + 1, sizeof(*order));
-    all->revisions = calloc(n + 1, sizeof(*all->revisions));
+    all->last = calloc(n + 1, sizeof(*all->last));
     all->known = calloc(n + 1, sizeof(*all->known));
-    if (order == NULL || all->revisions == NULL || all->known == NULL) {
+    if (order == NULL || all->last == NULL || all->known == NULL) {
         free(order);
         return -ENOMEM;
     }
-    all->has_failed = volume_series_last_revisions(journal, &all->keys, all->revisions) != 0;
     for (size_t i = 0; i < n; i++) {
+        rows_get(&all->keys, i, &all->last[i].row);
+        all->last[i].before = UINT64_MAX;
         order[i] = i;
     }
-    qsort_r(order, n, sizeof(*order), revisions_compare, all->revisions);
+    all->has_failed = search_many_run(journal, all->last, n) != 0;
+    qsort_r(order, n, sizeof(*order), revisions_compare, all->last);
     for (size_t i = 0; i < n; i++) {
         all->known[order[i]] = journal_ask(journal, all, order[i]);
     }
@@ -161,7 +157,7 @@ static int outcome_derive(struct volume_series *journal, const struct log_entry 
         return -ENODATA;
     }
     struct entry_puts all = {0};
-    error = keys_list(view, &all.keys);
+    error = volume_entry_ops_visit(view, key_add, &all.keys);
     if (error == 0) {
         error = known_find(journal, &all);
     }
@@ -169,7 +165,7 @@ static int outcome_derive(struct volume_series *journal, const struct log_entry 
         error = outcome_make(journal, view, &all, ret_outcome);
     }
     rows_free(&all.keys);
-    free(all.revisions);
+    free(all.last);
     free(all.known);
     return error;
 }

@@ -25,11 +25,7 @@ void outcome_queue_init(struct outcome_queue *queue)
 
 void outcome_queue_clear(struct outcome_queue *queue)
 {
-    for (struct outcome_queue_item *at = queue->first, *next; at != NULL; at = next) {
-        next = at->next;
-        free(at);
-    }
-    outcome_queue_init(queue);
+    free(outcome_queue_take(queue, UINT64_MAX));
 }
 
 bool outcome_queue_add(struct outcome_queue *queue, struct outcome_queue_item *queued, bool needed)

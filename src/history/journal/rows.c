@@ -9,6 +9,7 @@
 #include "base/array.h"
 #include "base/bytes.h"
 #include "base/key.h"
+#include "base/radix_sort.h"
 #include "history/journal/filter.h"
 
 #include <assert.h>
@@ -157,7 +158,9 @@ size_t rows_find_before(struct rows *rows, const void *key, size_t key_len, uint
 #define INSERTION_MAX 48
 
 struct sorted {
-    uint64_t part; /* PART_BYTES of the key, padded with zeros; then their count, or PART_GOES_ON */
+    /* PART_BYTES of the key, padded with zeros; then their count, or PART_GOES_ON. It is the first
+ * member, for radix_sort. */
+    uint64_t part;
     uint32_t row;
     bool is_first; /* This is the first row of its key in the sorted order */
 };
@@ -183,47 +186,17 @@ static void parts_insert(struct sorted *sorted, size_t n)
     }
 }
 
-/* Sorts by `part`, with one counting pass for each byte. Skips bytes without a bit in `differing`,
- * which are equal in all parts. */
-static void parts_distribute(struct sorted *sorted, struct sorted *spare, size_t n,
-                             uint64_t differing)
-{
-    struct sorted *from = sorted;
-    for (unsigned shift = 0; shift < 64; shift += 8) {
-        if ((uint8_t)(differing >> shift) == 0) {
-            continue;
-        }
-        struct sorted *to = from == sorted ? spare : sorted;
-        uint32_t places[UINT8_MAX + 2] = {0};
-        for (size_t i = 0; i < n; i++) {
-            places[(uint8_t)(from[i].part >> shift) + 1]++;
-        }
-        for (size_t byte = 0; byte < UINT8_MAX; byte++) {
-            places[byte + 1] += places[byte];
-        }
-        for (size_t i = 0; i < n; i++) {
-            to[places[(uint8_t)(from[i].part >> shift)]++] = from[i];
-        }
-        from = to;
-    }
-    if (from != sorted) {
-        memcpy(sorted, from, n * sizeof(*sorted));
-    }
-}
-
 /* Sorts rows whose keys share the first `at` bytes. The length of keys bounds the recursion. */
 static void keys_sort(const struct rows *rows, struct sorted *sorted, struct sorted *spare,
                       size_t n, size_t at)
 {
-    uint64_t differing = 0;
     for (size_t i = 0; i < n; i++) {
         sorted[i].part = part_of(rows, &rows->rows[sorted[i].row], at);
-        differing |= sorted[i].part ^ sorted[0].part;
     }
     if (n <= INSERTION_MAX) {
         parts_insert(sorted, n);
     } else {
-        parts_distribute(sorted, spare, n, differing);
+        radix_sort(sorted, spare, n);
     }
     for (size_t first = 0, end = 0; first < n; first = end) {
         while (end < n && sorted[end].part == sorted[first].part) {

@@ -266,15 +266,17 @@ static int tree_visit(struct walk *walk, size_t rows_max)
 static bool starts_find(struct volume *volume)
 {
     struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
-    int error = tree_seek(&cursor, "", 0, UINT64_MAX);
-    for (; error == 0 && cursor.row.position < volume->entries_end; error = tree_next(&cursor)) {
+    while (tree_scan(&cursor)) {
+        if (cursor.row.position >= volume->entries_end) {
+            return false;
+        }
         struct volume_start *start =
             &volume->starts[cursor.row.position * VOLUME_STARTS / volume->entries_end];
         if (start->position == 0 || cursor.row.revision <= start->before) {
             *start = (struct volume_start){cursor.row.position, cursor.row.revision - 1};
         }
     }
-    return volume->has_starts = error == -ENOENT;
+    return volume->has_starts = cursor.error == 0;
 }
 
 static struct volume_start start_after(const struct volume *volume, uint64_t after)

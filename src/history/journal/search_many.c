@@ -159,29 +159,14 @@ void search_many_close(struct search_many *search)
     *search = (struct search_many){0};
 }
 
-int volume_series_last_revisions(struct volume_series *series, const struct rows *keys,
-                                 uint64_t *ret_revisions)
+int search_many_run(struct volume_series *series, struct search_many_key *keys, size_t n)
 {
-    struct search_many_key *all = malloc((keys->n + 1) * sizeof(*all));
-    if (all == NULL) {
-        return -ENOMEM;
-    }
-    for (size_t i = 0; i < keys->n; i++) {
-        struct tree_row row;
-        rows_get(keys, i, &row);
-        all[i] = (struct search_many_key){.row = {.key = row.key, .key_len = row.key_len},
-                                          .before = UINT64_MAX};
-    }
     struct search_many search;
-    int error = search_many_begin(&search, series, all, keys->n);
+    int error = search_many_begin(&search, series, keys, n);
     while (error == 0 && !search_many_is_done(&search)) {
         error = search_many_step(&search);
     }
-    for (size_t i = 0; i < keys->n; i++) {
-        ret_revisions[i] = all[i].row.revision;
-    }
     search_many_close(&search);
-    free(all);
     return error;
 }
 
@@ -190,11 +175,10 @@ int volume_series_last_revisions(struct volume_series *series, const struct rows
 static int keys_add(const struct volume *volume, struct filter *filter)
 {
     struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
-    int error = tree_seek(&cursor, "", 0, UINT64_MAX);
-    for (; error == 0; error = tree_next(&cursor)) {
+    while (tree_scan(&cursor)) {
         filter_add(filter, filter_hash(cursor.row.key, cursor.row.key_len));
     }
-    return error == -ENOENT ? 0 : error;
+    return cursor.error;
 }
 
 int volume_series_newest_keys(struct volume_series *series, uint64_t n_revisions,

@@ -36,5 +36,7 @@ bool search_many_is_done(const struct search_many *search);
  * follow. */
 int search_many_step(struct search_many *search);
 void search_many_close(struct search_many *search);
+/* Does a whole search at once. */
+int search_many_run(struct volume_series *series, struct search_many_key *keys, size_t n);
 
 #endif

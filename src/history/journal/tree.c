@@ -281,3 +281,15 @@ int tree_advance(struct tree_cursor *cursor, const void *key, size_t key_len, ui
     }
     return error;
 }
+
+bool tree_scan(struct tree_cursor *cursor)
+{
+    int error;
+    if (cursor->used == 0) {
+        error = tree_seek(cursor, "", 0, UINT64_MAX);
+    } else {
+        error = tree_next(cursor);
+    }
+    cursor->error = error == -ENOENT ? 0 : error;
+    return error == 0;
+}

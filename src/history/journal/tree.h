@@ -58,6 +58,7 @@ struct tree_cursor {
     unsigned char block[BLOCK_BYTES];
     uint64_t number; /* The number of the loaded block */
     size_t at, used; /* The next row's offset in the block, and the end of the rows */
+    int error;       /* See tree_scan */
 };
 
 /* tree_seek finds the first row at or after this key and revision, and tree_next the next row. The
@@ -69,5 +70,8 @@ int tree_next(struct tree_cursor *cursor);
  * block. A new cursor must be zero except for tree, fd and volume. `key` must not point into the
  * cursor. */
 int tree_advance(struct tree_cursor *cursor, const void *key, size_t key_len, uint64_t revision);
+/* Moves a new cursor to the first row, and any other to the next. Returns false at the end, where
+ * cursor->error is 0, and after a failure, where it is a negative errno number. */
+bool tree_scan(struct tree_cursor *cursor);
 
 #endif

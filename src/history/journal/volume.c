@@ -456,23 +456,22 @@ int volume_entry_load(struct volume_entry_reader *reader, const struct volume *v
     return 0;
 }
 
-bool volume_entry_has_op(const struct volume_entry_reader *reader,
-                         bool (*is_wanted)(const struct command_view *command,
-                                           const struct command_op *op))
+int volume_entry_ops_visit(struct command_entry_view entry,
+                           int (*visit)(void *context, const struct command_view *command,
+                                        const struct command_op *op),
+                           void *context)
 {
-    struct command_entry_view entry = reader->entry;
-    for (size_t i = 0; i < entry.count; i++) {
+    int result = 0;
+    for (size_t i = 0; i < entry.count && result == 0; i++) {
         struct command_view command;
         command_entry_view_next(&entry, &command);
-        for (size_t k = 0; k < command.n_ops; k++) {
+        for (size_t k = 0; k < command.n_ops && result == 0; k++) {
             struct command_op op;
             command_view_next(&command, &op);
-            if (is_wanted(&command, &op)) {
-                return true;
-            }
+            result = visit(context, &command, &op);
         }
     }
-    return false;
+    return result;
 }
 
 int volume_entry_unpack(struct volume_entry_reader *reader)

@@ -229,10 +229,12 @@ int volume_entry_unpack(struct volume_entry_reader *reader);
  * the caller should load the entry instead; otherwise results as for volume_entry_change. */
 int volume_entry_piece_read(struct volume_entry_reader *reader, const struct volume *volume,
                             const struct tree_row *row, struct split_entry_change *ret_change);
-/* Whether `is_wanted` is true for any operation of the loaded entry. */
-bool volume_entry_has_op(const struct volume_entry_reader *reader,
-                         bool (*is_wanted)(const struct command_view *command,
-                                           const struct command_op *op));
+/* Passes each operation of an entry to `visit`, until that returns another result than 0. Returns
+ * that result, or 0. */
+int volume_entry_ops_visit(struct command_entry_view entry,
+                           int (*visit)(void *context, const struct command_view *command,
+                                        const struct command_op *op),
+                           void *context);
 /* Returns the store's revision after the loaded entry, given the revision before it. */
 static inline uint64_t volume_entry_revision(const struct volume_entry_reader *reader,
                                              uint64_t before)

@@ -21,15 +21,14 @@
 static bool change_from(const struct volume *volume, uint64_t position, struct tree_row *ret_row)
 {
     struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
-    int error = tree_seek(&cursor, "", 0, UINT64_MAX);
     *ret_row = (struct tree_row){.revision = UINT64_MAX};
-    for (; error == 0; error = tree_next(&cursor)) {
+    while (tree_scan(&cursor)) {
         if (cursor.row.position >= position && cursor.row.revision < ret_row->revision) {
             ret_row->revision = cursor.row.revision;
             ret_row->position = cursor.row.position;
         }
     }
-    return error == -ENOENT && ret_row->revision != UINT64_MAX;
+    return cursor.error == 0 && ret_row->revision != UINT64_MAX;
 }
 
 /* Estimates the bytes needed for one version of each key in the volume. */
@@ -37,8 +36,7 @@ static uint64_t keys_bytes(const struct volume *volume)
 {
     struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
     uint64_t n_rows = 0, n_keys = 0, last = 0;
-    for (int error = tree_seek(&cursor, "", 0, UINT64_MAX); error == 0;
-         error = tree_next(&cursor)) {
+    while (tree_scan(&cursor)) {
         const uint64_t hash = filter_hash(cursor.row.key, cursor.row.key_len);
         n_rows++;
         n_keys += hash != last;

@@ -179,10 +179,6 @@ int volume_series_versions(struct volume_series *series, const void *key, size_t
  * indexes. */
 uint64_t volume_series_revision_before(struct volume_series *series, const void *key,
                                        size_t key_len, uint64_t before);
-/* Like volume_series_revision_before without a limit, for the key of each row in `keys`. Reads each
- * block of a Bloom filter once for all keys. */
-int volume_series_last_revisions(struct volume_series *series, const struct rows *keys,
-                                 uint64_t *ret_revisions);
 /* Adds the keys of the newest volumes to a filter: at least those of the last `n_revisions`
  * revisions. Reads only indexes. */
 int volume_series_newest_keys(struct volume_series *series, uint64_t n_revisions,

@@ -70,7 +70,7 @@ int history_changes_add(struct history_changes *changes, size_t *capacity,
     return 0;
 }
 
-static void version_drop(struct history_change **version)
+void history_version_drop(struct history_change **version)
 {
     if (*version != NULL) {
         free((void *)(uintptr_t)(*version)->key);
@@ -79,24 +79,14 @@ static void version_drop(struct history_change **version)
     }
 }
 
-void history_previous_drop(struct history_change *change)
-{
-    version_drop(&change->previous);
-}
-
-void history_latest_drop(struct history_change *change)
-{
-    version_drop(&change->latest);
-}
-
 void history_changes_cut(struct history_changes *changes, size_t n)
 {
     assert(n <= changes->n);
     while (changes->n > n) {
         struct history_change *change = &changes->changes[--changes->n];
         free((void *)(uintptr_t)change->key);
-        history_previous_drop(change);
-        history_latest_drop(change);
+        history_version_drop(&change->previous);
+        history_version_drop(&change->latest);
         free(change->digests);
         free(change->overwriter);
     }

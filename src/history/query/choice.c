@@ -33,7 +33,7 @@ static void first_note(const struct volume_series_change *found, struct history_
 {
     struct history_change *before = change->latest;
 
-    history_previous_drop(change);
+    history_version_drop(&change->previous);
     change->revision = found->revision;
     change->deleted = found->entry.op.type == COMMAND_OP_DELETE;
     change->follows_other = before != NULL;
@@ -104,7 +104,7 @@ int choice_take(struct period *present, const struct history_choice *choice,
         error = other_take(&writer, digest_of(latest), change);
     }
     change->is_written |= found->revision == choice->written;
-    history_latest_drop(change);
+    history_version_drop(&change->latest);
     change->latest = latest;
     return error;
 }

@@ -566,7 +566,7 @@ static int version_take(void *context, size_t i, const struct volume_series_chan
     if (period_is_erased(page->present, &version)) {
         /* period_is_erased() must come after the copying above: it may load another entry over the
          * one that `version` points into. */
-        history_previous_drop(&changes->changes[i]);
+        history_version_drop(&changes->changes[i].previous);
     } else if (changes->detail == HISTORY_VALUES) {
         page->value_bytes += previous->value_len;
     } else {

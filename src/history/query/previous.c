@@ -136,7 +136,7 @@ static bool row_read(const struct previous *previous, struct period *period,
     volume_series_file_release(journal, i);
     /* period_is_erased() must come after the copying: it may load another entry. */
     if (is_taken && period_is_erased(period, &found)) {
-        history_previous_drop(wanted->change);
+        history_version_drop(&wanted->change->previous);
         return false;
     }
     return is_taken;
@@ -171,7 +171,7 @@ static int next_read(struct previous *previous, struct period *period,
             sizeof(*change) + change->previous->key_len + change->previous->value_len;
     }
     if (!history_changes_may_hold(changes, previous->held_bytes + previous->bytes)) {
-        history_previous_drop(change);
+        history_version_drop(&change->previous);
     }
     return 0;
 }

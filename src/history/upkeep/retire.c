@@ -162,7 +162,7 @@ static int cut_step(struct retirement *retirement, struct period *period, uint64
 
 /* ---- Step 1: scanning the entries for times, deletes, authors and notes ---- */
 
-static bool is_name(const struct command_view *command, const struct command_op *op)
+static int is_name(void *, const struct command_view *command, const struct command_op *op)
 {
     return command->type == COMMAND_TXN &&
            (op->type == COMMAND_OP_AUTHOR || op->type == COMMAND_OP_NOTE);
@@ -189,7 +189,7 @@ static int entry_survey(struct retirement *retirement, struct period *period)
     if (error != 0 || reader->is_puts) {
         return error;
     }
-    if (volume_entry_has_op(reader, is_name)) {
+    if (volume_entry_ops_visit(reader->entry, is_name, NULL) != 0) {
         error = survivors_name(&retirement->survivors, retirement->n_surveyed, reader->position);
         if (error != 0) {
             return error;
@@ -280,7 +280,7 @@ static int find_step(struct retirement *retirement, struct period *period, uint6
     return result;
 }
 
-static int choose_step(struct retirement *retirement, struct period *period)
+static int choose_step(struct retirement *retirement, struct period *period, uint64_t)
 {
     if (retirement->first_horizon == 0) {
         /* The stores of quiet keys need room for this volume's versions. */
@@ -322,7 +322,7 @@ static int save_step(struct retirement *retirement, struct period *period, uint6
 
 /* ---- Dropping the volumes ---- */
 
-static int sync_step(struct retirement *retirement, struct period *period)
+static int sync_step(struct retirement *retirement, struct period *period, uint64_t)
 {
     int error = 0;
     if (retirement->is_damaged) {
@@ -343,7 +343,7 @@ static int sync_step(struct retirement *retirement, struct period *period)
     return period_sync(period);
 }
 
-static int drop_step(struct retirement *retirement, struct period *period)
+static int drop_step(struct retirement *retirement, struct period *period, uint64_t)
 {
     period->journal.has_lost |= retirement->is_damaged;
     retirement->phase = PHASE_EXPIRE;
@@ -391,40 +391,19 @@ int retire_begin(struct period *period, const struct retire_plan *plan)
     return 0;
 }
 
-static int phase_step(struct retirement *retirement, struct period *period, uint64_t until_ms)
-{
-    switch (retirement->phase) {
-    case PHASE_CUT:
-        return cut_step(retirement, period, until_ms);
-    case PHASE_SURVEY:
-        return survey_step(retirement, period, until_ms);
-    case PHASE_SUMMARY:
-        return summary_step(retirement, period, until_ms);
-    case PHASE_LOAD:
-        return load_step(retirement, period, until_ms);
-    case PHASE_FIND:
-        return find_step(retirement, period, until_ms);
-    case PHASE_CHOOSE:
-        return choose_step(retirement, period);
-    case PHASE_SAVE:
-        return save_step(retirement, period, until_ms);
-    case PHASE_SYNC:
-        return sync_step(retirement, period);
-    case PHASE_DROP:
-        return drop_step(retirement, period);
-    case PHASE_EXPIRE:
-        return expire_step(retirement, period, until_ms);
-    case PHASE_DONE:
-        break;
-    }
-    return 0;
-}
+static int (*const phases[PHASE_DONE])(struct retirement *retirement, struct period *period,
+                                       uint64_t until_ms) = {
+    [PHASE_CUT] = cut_step,      [PHASE_SURVEY] = survey_step, [PHASE_SUMMARY] = summary_step,
+    [PHASE_LOAD] = load_step,    [PHASE_FIND] = find_step,     [PHASE_CHOOSE] = choose_step,
+    [PHASE_SAVE] = save_step,    [PHASE_SYNC] = sync_step,     [PHASE_DROP] = drop_step,
+    [PHASE_EXPIRE] = expire_step};
 
 int retire_step(struct period *period, uint64_t until_ms)
 {
     struct retirement *retirement = period->retirement;
     const bool reads_indexes = retirement->phase == PHASE_LOAD || retirement->phase == PHASE_FIND;
-    const int result = phase_step(retirement, period, until_ms);
+    assert(retirement->phase != PHASE_DONE);
+    const int result = phases[retirement->phase](retirement, period, until_ms);
     if (result == -EBADMSG && reads_indexes) {
         group_give_up(retirement, period);
         return 0;

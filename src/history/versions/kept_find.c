@@ -15,6 +15,7 @@ struct finding {
     enum kept_detail detail;
     size_t first; /* The first version of the read in progress */
     int (*visit)(void *context, size_t i, const struct volume_series_change *version);
+    volume_series_change_visitor visit_one; /* Takes the place of `visit` for a single key */
     void *context;
     int result;
 };
@@ -37,8 +38,11 @@ static void version_take(void *context, size_t i, int status, const struct tiers
             version.entry.op.value = NULL;
             version.entry.op.value_len = (uint32_t)tiers_record_value_bytes(record);
         }
-        finding->result = finding->visit(
-            finding->context, finding->places != NULL ? finding->places[at] : 0, &version);
+        if (finding->places != NULL) {
+            finding->result = finding->visit(finding->context, finding->places[at], &version);
+        } else {
+            finding->result = finding->visit_one(finding->context, &version);
+        }
     } else if (finding->result == 0 && status != TIERS_CORRUPT) {
         finding->result = error_of(status);
     }
@@ -51,17 +55,6 @@ static int versions_read(struct tiers *tiers, struct finding *finding, size_t n)
             tiers, finding->versions + finding->first, n - finding->first, version_take, finding);
     }
     return finding->result < 0 ? finding->result : 0;
-}
-
-struct visitor {
-    volume_series_change_visitor visit;
-    void *context;
-};
-
-static int one_visit(void *context, size_t, const struct volume_series_change *version)
-{
-    const struct visitor *visitor = context;
-    return visitor->visit(visitor->context, version);
 }
 
 int kept_find(struct period *period, const void *key, size_t key_len, uint64_t before,
@@ -82,9 +75,8 @@ int kept_find(struct period *period, const void *key, size_t key_len, uint64_t b
                                                           .entry.op.type = COMMAND_OP_PUT});
         return result < 0 ? result : 0;
     }
-    struct visitor visitor = {visit, context};
     struct finding finding = {
-        .versions = &kept, .detail = detail, .visit = one_visit, .context = &visitor};
+        .versions = &kept, .detail = detail, .visit_one = visit, .context = context};
     return versions_read(period->tiers, &finding, 1);
 }
 
@@ -120,7 +112,11 @@ int kept_find_many(struct period *period, struct kept_wanted *wanted, size_t n, 
             found[n + i] = found[places[i]];
         }
         error = versions_read(period->tiers,
-                              &(struct finding){found + n, places, detail, 0, visit, context, 0},
+                              &(struct finding){.versions = found + n,
+                                                .places = places,
+                                                .detail = detail,
+                                                .visit = visit,
+                                                .context = context},
                               n_found);
     }
     free(found);

@@ -18,6 +18,7 @@
 #include "base/array.h"
 #include "base/damage_site.h"
 #include "history/journal/volume_series.h"
+#include "log/format.h"
 #include "state/command/codec.h"
 
 #include <assert.h>
@@ -35,11 +36,6 @@
 #define VALUE_HEAD_BYTES 13
 /* A volume repeats a dictionary after this many bytes. */
 #define CARRIER_DISTANCE_BYTES (1u << 20)
-
-static size_t padded(size_t bytes)
-{
-    return (bytes + 7) / 8 * 8;
-}
 
 /* ---- Writing ---- */
 
@@ -119,7 +115,7 @@ static void listing_put(struct bytes_writer *out, const struct tiers_dictionary 
     bytes_put(out, places->positions[1], 8);
     bytes_put(out, n_bytes, 8);
     bytes_put_string(out, dictionary->bytes, n_bytes);
-    bytes_put_string(out, zeros, padded(n_bytes) - n_bytes);
+    bytes_put_string(out, zeros, log_round_up(n_bytes, 8) - n_bytes);
 }
 
 static void dictionaries_release(struct packed_entry_packer *packing)
@@ -136,7 +132,7 @@ static int head_prepend(struct packed_entry_packer *packing, uint32_t magic,
 {
     size_t room = HEAD_BYTES + entry->bytes;
     for (size_t i = 0; i < packing->n_dictionaries; i++) {
-        room += LISTING_BYTES + padded(packing->dictionaries[i]->n_bytes);
+        room += LISTING_BYTES + log_round_up(packing->dictionaries[i]->n_bytes, 8);
     }
     if (!array_reserve(&packing->bytes, &packing->capacity, room)) {
         return -ENOMEM;
@@ -213,7 +209,7 @@ static bool head_decode(const struct log_entry *entry, struct head *ret_head)
         const size_t n_bytes = bytes_get(&in, 8);
         ret_head->carried[i].n_bytes = n_bytes;
         ret_head->carried[i].bytes = bytes_take(&in, n_bytes);
-        (void)bytes_take(&in, padded(n_bytes) - n_bytes);
+        (void)bytes_take(&in, log_round_up(n_bytes, 8) - n_bytes);
     }
     ret_head->inner = *entry;
     ret_head->inner.payload = in.at;
@@ -261,9 +257,7 @@ static size_t known_find(const struct packed_entry_unpacker *unpacking, uint64_t
 static void known_put_first(struct packed_entry_unpacker *unpacking,
                             const struct tiers_dictionary *dictionary, size_t i)
 {
-    for (; i > 0; i--) {
-        unpacking->known[i] = unpacking->known[i - 1];
-    }
+    memmove(unpacking->known + 1, unpacking->known, i * sizeof(struct tiers_dictionary *));
     unpacking->known[0] = dictionary;
 }
 
