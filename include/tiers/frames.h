@@ -82,11 +82,11 @@ struct tiers_frame {
     const struct tiers_dictionary *dictionary;
 };
 
-/* Compresses a value into `room`, which has value_len bytes, and proves the frame by decompressing
+/* Compresses a value into `buffer`, which has value_len bytes, and proves the frame by decompressing
  * it. Returns false if the value's length is out of range, if the frame would save less than an
  * eighth, or if memory is short. */
 bool tiers_frame_make(const struct tiers_shared *shared, const void *value, size_t value_len,
-                      void *room, struct tiers_frame *ret_frame);
+                      void *buffer, struct tiers_frame *ret_frame);
 
 /* Decompresses a frame into `ret_value`, which has room for value_len bytes, and checks the value's
  * hash. Returns 0, TIERS_NO_MEMORY or TIERS_CORRUPT. */

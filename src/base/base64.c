@@ -163,7 +163,7 @@ bool base64_decode(const char *text, size_t n, void *out, size_t *ret_n)
     return true;
 }
 
-bool base64_decode_strict(const char *text, size_t n, void *out, size_t room, size_t *ret_n)
+bool base64_decode_strict(const char *text, size_t n, void *out, size_t capacity, size_t *ret_n)
 {
     static const unsigned spare_bits[] = {0, 0, 15, 3};
     size_t length = 0;
@@ -173,7 +173,7 @@ bool base64_decode_strict(const char *text, size_t n, void *out, size_t room, si
     }
     /* base64_decode() skips line breaks and excess padding. The check of `length` detects them,
      * because they make the result shorter. */
-    if (n % 4 == 1 || n * 3 / 4 > room || !base64_decode(text, n, out, &length) ||
+    if (n % 4 == 1 || n * 3 / 4 > capacity || !base64_decode(text, n, out, &length) ||
         length != n * 3 / 4 ||
         (n > 0 && ((unsigned)digit_value(text[n - 1]) & spare_bits[n % 4]) != 0)) {
         return false;

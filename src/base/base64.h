@@ -21,8 +21,8 @@ char *base64_string(const void *bytes, size_t n);
  * false if the text is not Base64. */
 bool base64_decode(const char *text, size_t n, void *out, size_t *ret_n);
 /* Like base64_decode(), but rejects line breaks, a last digit whose unused bits are not 0, and a
- * result longer than `room` bytes. */
-bool base64_decode_strict(const char *text, size_t n, void *out, size_t room, size_t *ret_n);
+ * result longer than `capacity` bytes. */
+bool base64_decode_strict(const char *text, size_t n, void *out, size_t capacity, size_t *ret_n);
 
 static inline bool base64_decode_in_place(char *text, size_t n, size_t *ret_n)
 {

@@ -161,9 +161,9 @@ struct bytes_writer {
     unsigned char *at, *end;
 };
 
-static inline struct bytes_writer bytes_writer_of(void *room, size_t n)
+static inline struct bytes_writer bytes_writer_of(void *buffer, size_t n)
 {
-    return (struct bytes_writer){.at = room, .end = (unsigned char *)room + n};
+    return (struct bytes_writer){.at = buffer, .end = (unsigned char *)buffer + n};
 }
 
 /* Advances the writer by `n` bytes without changing them, and returns their address. */

@@ -263,18 +263,18 @@ static uint64_t bytes_ahead(int fd)
 /* Reads into *bytes, which grows, and has room for one more byte at the end. */
 static int read_growing(int fd, size_t expected, size_t bytes_max, char **bytes, size_t *n)
 {
-    for (size_t room = expected + 1;; room = 2 * room + BUFSIZ) {
-        room = number_min(room, bytes_max + 1);
-        if (!array_resize(bytes, room)) {
+    for (size_t capacity = expected + 1;; capacity = 2 * capacity + BUFSIZ) {
+        capacity = number_min(capacity, bytes_max + 1);
+        if (!array_resize(bytes, capacity)) {
             errno = ENOMEM;
             return -1;
         }
-        const ssize_t got = file_read(fd, *bytes + *n, room - *n, FILE_STREAM);
+        const ssize_t got = file_read(fd, *bytes + *n, capacity - *n, FILE_STREAM);
         if (got < 0) {
             return -1;
         }
         *n += (size_t)got;
-        if (*n < room) {
+        if (*n < capacity) {
             return 0;
         }
         if (*n > bytes_max) {

@@ -64,7 +64,7 @@ static MDB_val item_encode(const struct warm_entry *entry)
     assert(error == 0);
     if (item.frame != NULL) {
         static const struct warm_dictionaries none;
-        struct warm_frame_room room;
+        struct warm_frame_buffer room;
         (void)warm_frame_whole(&none, &item, &room);
     }
     const MDB_val bytes = {warm_item_size(&item), malloc(warm_item_size(&item))};

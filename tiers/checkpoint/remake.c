@@ -152,19 +152,19 @@ static size_t warm_frame_encode(struct cold_item record, const struct cold_dicti
         compressor =
             ZSTD_createCDict(dictionary->bytes, dictionary->n_bytes, WARM_COMPRESSION_LEVEL);
     }
-    const size_t room = record.value_len - 1;
+    const size_t capacity = record.value_len - 1;
     void *frame = malloc(record.value_len);
     size_t n = 0;
     if (context != NULL && frame != NULL) {
         record.frame = (struct cold_frame){.bytes = frame};
         size_t frame_bytes;
         if (compressor != NULL) {
-            frame_bytes = ZSTD_compress_usingCDict(context, frame, room, record.value,
+            frame_bytes = ZSTD_compress_usingCDict(context, frame, capacity, record.value,
                                                    record.value_len, compressor);
             record.frame.dictionary = dictionary->id;
         } else {
-            frame_bytes = ZSTD_compressCCtx(context, frame, room, record.value, record.value_len,
-                                            WARM_COMPRESSION_LEVEL);
+            frame_bytes = ZSTD_compressCCtx(context, frame, capacity, record.value,
+                                            record.value_len, WARM_COMPRESSION_LEVEL);
         }
         if (!ZSTD_isError(frame_bytes)) {
             record.frame.n_bytes = frame_bytes;

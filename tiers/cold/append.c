@@ -16,11 +16,11 @@
 
 /* Returns where to encode up to `n_bytes`: in the filling buffer if they fit, else in the scratch
  * buffer. Returns NULL if out of memory. */
-static unsigned char *room_get(struct cold *cold, size_t n_bytes)
+static unsigned char *buffer_get(struct cold *cold, size_t n_bytes)
 {
-    unsigned char *room = cold_write_room(cold, n_bytes);
-    if (room != NULL) {
-        return room;
+    unsigned char *buffer = cold_write_reserve(cold, n_bytes);
+    if (buffer != NULL) {
+        return buffer;
     }
     if (cold->scratch_size < n_bytes) {
         free(cold->scratch);
@@ -30,16 +30,16 @@ static unsigned char *room_get(struct cold *cold, size_t n_bytes)
     return cold->scratch;
 }
 
-/* Appends the `n_bytes` that were encoded at the address from room_get. */
-static int room_commit(struct cold *cold, const unsigned char *room, size_t n_bytes,
-                       struct cold_location *ret_location)
+/* Appends the `n_bytes` that were encoded at the address from buffer_get. */
+static int buffer_commit(struct cold *cold, const unsigned char *buffer, size_t n_bytes,
+                         struct cold_location *ret_location)
 {
     assert(n_bytes > 0 && n_bytes % COLD_RECORD_ALIGN == 0);
     const struct cold_location location = {
         .segment = cold->active->id, .offset = cold_write_end(cold), .bytes = (uint32_t)n_bytes};
     int status;
-    if (room == cold->scratch) {
-        status = cold_write_put(cold, room, n_bytes);
+    if (buffer == cold->scratch) {
+        status = cold_write_put(cold, buffer, n_bytes);
     } else {
         status = cold_write_take(cold, n_bytes);
     }
@@ -62,16 +62,16 @@ int cold_pack_append(struct cold *cold)
     if (n == 0) {
         return 0;
     }
-    unsigned char *room = room_get(cold, COLD_PACK_BYTES_MAX);
+    unsigned char *buffer = buffer_get(cold, COLD_PACK_BYTES_MAX);
     size_t n_bytes = 0;
-    if (room == NULL ||
-        cold_pack_encode(cold->pack, cold->active_dictionary, room, &n_bytes) != 0) {
+    if (buffer == NULL ||
+        cold_pack_encode(cold->pack, cold->active_dictionary, buffer, &n_bytes) != 0) {
         cold->failure =
             cold_fail(cold, TIERS_NO_MEMORY, "out of memory for a pack of cold records");
         return cold->failure;
     }
     struct cold_location location;
-    const int status = room_commit(cold, room, n_bytes, &location);
+    const int status = buffer_commit(cold, buffer, n_bytes, &location);
     if (status != 0) {
         return status;
     }
@@ -106,12 +106,12 @@ static int single_append(struct cold *cold, const struct cold_item *item,
     if (status != 0) {
         return status;
     }
-    unsigned char *room = room_get(cold, cold_record_bytes_max(item->key_len, item->value_len));
-    if (room == NULL) {
+    unsigned char *buffer = buffer_get(cold, cold_record_bytes_max(item->key_len, item->value_len));
+    if (buffer == NULL) {
         return cold_fail(cold, TIERS_NO_MEMORY, "out of memory for a cold record");
     }
-    const size_t n_bytes = cold_record_encode(cold->codec, item, cold->active_dictionary, room);
-    return room_commit(cold, room, n_bytes, ret_location);
+    const size_t n_bytes = cold_record_encode(cold->codec, item, cold->active_dictionary, buffer);
+    return buffer_commit(cold, buffer, n_bytes, ret_location);
 }
 
 static int member_append(struct cold *cold, const struct cold_item *item,

@@ -336,15 +336,15 @@ static int frame_write(struct cold_pack *pack, const struct cold_dictionary *dic
     if (pack->compressor == NULL) {
         return TIERS_NO_MEMORY;
     }
-    const size_t room = ZSTD_COMPRESSBOUND(n);
+    const size_t capacity = ZSTD_COMPRESSBOUND(n);
     size_t bytes;
     if (dictionary == NULL) {
-        bytes = ZSTD_compressCCtx(pack->compressor, to, room, plain, n, level);
+        bytes = ZSTD_compressCCtx(pack->compressor, to, capacity, plain, n, level);
     } else if (level == COLD_DICTIONARY_PACK_LEVEL) {
-        bytes = ZSTD_compress_usingCDict(pack->compressor, to, room, plain, n,
+        bytes = ZSTD_compress_usingCDict(pack->compressor, to, capacity, plain, n,
                                          dictionary->pack_compressor);
     } else {
-        bytes = ZSTD_compress_usingDict(pack->compressor, to, room, plain, n, dictionary->bytes,
+        bytes = ZSTD_compress_usingDict(pack->compressor, to, capacity, plain, n, dictionary->bytes,
                                         dictionary->n_bytes, level);
     }
     if (ZSTD_isError(bytes)) {
@@ -414,7 +414,7 @@ int cold_pack_encode_for(struct cold_pack *pack, const struct cold_dictionary *d
 /* ---- Decoding ---- */
 
 static int frame_read(struct cold_pack *pack, const struct cold_dictionary *dictionary,
-                      const void *frame, size_t n, void *to, size_t room, size_t *ret_bytes)
+                      const void *frame, size_t n, void *to, size_t capacity, size_t *ret_bytes)
 {
     if (pack->decompressor == NULL) {
         pack->decompressor = ZSTD_createDCtx();
@@ -423,7 +423,7 @@ static int frame_read(struct cold_pack *pack, const struct cold_dictionary *dict
         return TIERS_NO_MEMORY;
     }
     const size_t bytes =
-        ZSTD_decompress_usingDDict(pack->decompressor, to, room, frame, n,
+        ZSTD_decompress_usingDDict(pack->decompressor, to, capacity, frame, n,
                                    dictionary != NULL ? dictionary->decompressor : NULL);
     if (ZSTD_isError(bytes)) {
         return TIERS_CORRUPT;

@@ -332,7 +332,7 @@ int cold_write_flush(struct cold *cold)
     return 0;
 }
 
-unsigned char *cold_write_room(struct cold *cold, size_t n_bytes)
+unsigned char *cold_write_reserve(struct cold *cold, size_t n_bytes)
 {
     struct cold_buffer *buffer = &cold->buffers[cold->filling];
     return n_bytes <= COLD_BUFFER_BYTES - buffer->length ? buffer->bytes + buffer->length : NULL;

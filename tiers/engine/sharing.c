@@ -113,10 +113,10 @@ bool tiers_shared_may_have(const struct tiers_shared *shared, const void *from, 
 }
 
 bool tiers_frame_make(const struct tiers_shared *shared, const void *value, size_t value_len,
-                      void *room, struct tiers_frame *ret_frame)
+                      void *buffer, struct tiers_frame *ret_frame)
 {
     return record_frame_make(shared->dictionary, shared->trained->pack_compressor, value, value_len,
-                             room, ret_frame);
+                             buffer, ret_frame);
 }
 
 /* ---- Training. A struct tiers_samples is a struct cold_samples ---- */

@@ -265,14 +265,14 @@ static int candidate_append(struct demote_batch *batch, struct demote_candidate 
     if (error) {
         return error;
     }
-    struct warm_frame_room room;
+    struct warm_frame_buffer buffer;
     const struct cold_item record = {.space = TIERS_SPACE_USER,
                                      .key = candidate->key,
                                      .key_len = candidate->key_len,
                                      .meta = item->meta,
                                      .value = value,
                                      .value_len = item->value_len,
-                                     .frame = warm_cold_frame(tiers->warm, item, &room)};
+                                     .frame = warm_cold_frame(tiers->warm, item, &buffer)};
     return cold_append_packing(tiers->cold, &record, &candidate->location);
 }
 

@@ -142,7 +142,7 @@ static int low_raise(struct rows *rows, size_t n, struct bound *low)
     }
 }
 
-int last_keys_seek(struct rows *rows, size_t n, unsigned char room[TIERS_LONG_KEY_BYTES_MAX],
+int last_keys_seek(struct rows *rows, size_t n, unsigned char buffer[TIERS_LONG_KEY_BYTES_MAX],
                    const struct row **row)
 {
     const struct tiers_key to = rows->to;
@@ -155,7 +155,7 @@ int last_keys_seek(struct rows *rows, size_t n, unsigned char room[TIERS_LONG_KE
     if (error) {
         return error;
     }
-    error = rows_begin(rows, (struct tiers_key){memcpy(room, low.bytes, low.len), low.len});
+    error = rows_begin(rows, (struct tiers_key){memcpy(buffer, low.bytes, low.len), low.len});
     if (error) {
         return error;
     }

@@ -6,12 +6,12 @@
 
 /* Moves `rows` to the key that is the n-th from the end of its range, or to the first key if the
  * range has fewer. `n` must be at least 1. On entry *row is the range's first row, and on return it
- * is the row that was found. `room` must stay valid while `rows` is used.
+ * is the row that was found. `buffer` must stay valid while `rows` is used.
  *
  * The work grows with `n`, and with the logarithm of the range's size. Returns the errors of
  * rows_next. */
 [[nodiscard]] int last_keys_seek(struct rows *rows, size_t n,
-                                 unsigned char room[TIERS_LONG_KEY_BYTES_MAX],
+                                 unsigned char buffer[TIERS_LONG_KEY_BYTES_MAX],
                                  const struct row **row);
 
 #endif

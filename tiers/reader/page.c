@@ -193,10 +193,10 @@ static size_t folder_len(const struct page_query *query, const struct tiers_row 
     return separator != NULL ? (size_t)(separator - key) + len : 0;
 }
 
-/* Skips all keys that begin with the folder name `name`. `room` receives the new start key, and
+/* Skips all keys that begin with the folder name `name`. `buffer` receives the new start key, and
  * must stay valid while `rows` is used. Returns TIERS_NOT_FOUND if no key can follow. */
 static int folder_leave(struct rows *rows, const unsigned char *name, size_t len,
-                        unsigned char room[TIERS_LONG_KEY_BYTES_MAX])
+                        unsigned char buffer[TIERS_LONG_KEY_BYTES_MAX])
 {
     while (len > 0 && name[len - 1] == UINT8_MAX) {
         len--;
@@ -204,9 +204,9 @@ static int folder_leave(struct rows *rows, const unsigned char *name, size_t len
     if (len == 0) {
         return TIERS_NOT_FOUND;
     }
-    memmove(room, name, len);
-    room[len - 1]++;
-    return rows_begin(rows, (struct tiers_key){room, len});
+    memmove(buffer, name, len);
+    buffer[len - 1]++;
+    return rows_begin(rows, (struct tiers_key){buffer, len});
 }
 
 /* ---- Copying keys and values into the page ---- */
@@ -320,38 +320,38 @@ static bool hot_copy(const struct page_query *query, struct tiers_row *row,
     return row->value != NULL;
 }
 
-/* Copies the row's value into `room` from the queue of values that were read from the cold tier,
+/* Copies the row's value into `buffer` from the queue of values that were read from the cold tier,
  * and wait in memory to be written to the warm tier. Returns false if the value is not in that
  * queue. */
 static bool offer_copy(const struct page_query *query, struct tiers_row *row,
-                       const struct warm_item *item, void *room)
+                       const struct warm_item *item, void *buffer)
 {
     const struct tiers_record *record = NULL;
     if (mover_offered(query->tiers->mover, item, &record)) {
         if (record->value_len == row->value_len) {
-            value_set(query, row, memcpy(room, tiers_record_value(record), row->value_len));
+            value_set(query, row, memcpy(buffer, tiers_record_value(record), row->value_len));
         }
         tiers_record_release(record);
     }
     return row->value != NULL;
 }
 
-/* Copies the value of the page's last row into `room`. If only the cold tier has the value, adds
+/* Copies the value of the page's last row into `buffer`. If only the cold tier has the value, adds
  * its location to page->cold instead, or returns TIERS_PENDING if the query may not read that tier.
  */
 static int value_add(struct page *page, const struct page_query *query, struct warm_read *snapshot,
-                     const struct row *found, unsigned char *room)
+                     const struct row *found, unsigned char *buffer)
 {
     struct tiers_row *row = &page->rows[page->n - 1];
     if (found->record != NULL) {
-        const int error = tiers_record_copy_value(found->record, room);
+        const int error = tiers_record_copy_value(found->record, buffer);
         if (error == 0) {
-            value_set(query, row, room);
+            value_set(query, row, buffer);
         }
         return error;
     }
     struct page_cold cold = {.row = page->n - 1,
-                             .value = room,
+                             .value = buffer,
                              .digest = found->item.digest,
                              .location = found->item.location};
     if (!found->item.cold) {
@@ -367,7 +367,7 @@ static int value_add(struct page *page, const struct page_query *query, struct w
         return inline_put(page, query, &cold, snapshot, &found->item);
     }
     if (hot_copy(query, row, &cold) || query->options.skips_cold ||
-        offer_copy(query, row, &found->item, room)) {
+        offer_copy(query, row, &found->item, buffer)) {
         return 0;
     }
     row->tier = TIERS_TIER_COLD;

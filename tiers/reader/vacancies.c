@@ -46,7 +46,7 @@ void vacancies_pass(const struct vacancies *vacancies, enum tiers_space space,
     if (i < vacancies->n) {
         const struct vacancy_bound *until = &vacancies->all[i].until;
         ret_start->key =
-            (struct tiers_key){memcpy(ret_start->room, until->bytes, until->len), until->len};
+            (struct tiers_key){memcpy(ret_start->buffer, until->bytes, until->len), until->len};
     }
 }
 

@@ -44,10 +44,10 @@ struct vacancies {
 /* Where a list begins after it has skipped a vacancy. */
 struct vacancy_start {
     uint64_t serial;
-    /* The list's own start key, or the end of a vacancy. In the second case it points into `room`.
+    /* The list's own start key, or the end of a vacancy. In the second case it points into `buffer`.
      */
     struct tiers_key key;
-    unsigned char room[TIERS_LONG_KEY_BYTES_MAX];
+    unsigned char buffer[TIERS_LONG_KEY_BYTES_MAX];
 };
 
 /* Finds where a list that starts at `from` can really begin: at the end of the vacancy that

@@ -62,7 +62,7 @@ static int decompress(const struct tiers_dictionary *dictionary, const void *fra
 /* ---- Frames ---- */
 
 bool record_frame_make(const struct tiers_dictionary *dictionary, const ZSTD_CDict *compressor,
-                       const void *value, size_t value_len, void *room,
+                       const void *value, size_t value_len, void *buffer,
                        struct tiers_frame *ret_frame)
 {
     if (!record_digest_may_split(TIERS_SPACE_USER, value_len) ||
@@ -77,17 +77,17 @@ bool record_frame_make(const struct tiers_dictionary *dictionary, const ZSTD_CDi
     }
     const size_t len_max = value_len - value_len / SAVED_SHARE - 1;
     const size_t len =
-        ZSTD_compress_usingCDict(own.compressing, room, len_max, value, value_len, compressor);
+        ZSTD_compress_usingCDict(own.compressing, buffer, len_max, value, value_len, compressor);
     if (ZSTD_isError(len)) {
         return false;
     }
     /* A bad frame would reach all nodes, and none could repair it. */
     unsigned char proof[TIERS_FRAME_VALUE_BYTES_MAX];
-    if (decompress(dictionary, room, len, proof, value_len) != 0 ||
+    if (decompress(dictionary, buffer, len, proof, value_len) != 0 ||
         memcmp(proof, value, value_len) != 0) {
         return false;
     }
-    *ret_frame = (struct tiers_frame){.bytes = room,
+    *ret_frame = (struct tiers_frame){.bytes = buffer,
                                       .len = (uint32_t)len,
                                       .value_len = (uint32_t)value_len,
                                       .value_hash = record_value_hash(value, value_len),

@@ -10,6 +10,6 @@ struct ZSTD_CDict_s;
 /* Does the work of tiers_frame_make. `compressor` is made from `dictionary`. */
 bool record_frame_make(const struct tiers_dictionary *dictionary,
                        const struct ZSTD_CDict_s *compressor, const void *value, size_t value_len,
-                       void *room, struct tiers_frame *ret_frame);
+                       void *buffer, struct tiers_frame *ret_frame);
 
 #endif

@@ -90,9 +90,10 @@ void reindex_previous_name(struct warm_name *name);
  * the parent 0. Returns false at the end. */
 bool reindex_spans_node_next(struct reindex_spans *spans, uint64_t *node, uint64_t *ret_parent);
 /* Replaces `*key`, which is the key of a trie row or the number of a node, by the full name that it
- * stands for. The result points into `room`. Returns false if a link on the path from the root is
+ * stands for. The result points into `buffer`. Returns false if a link on the path from the root is
  * lost. */
-bool reindex_spans_resolve_name(struct reindex_spans *spans, MDB_val *key, struct warm_name *room);
+bool reindex_spans_resolve_name(struct reindex_spans *spans, MDB_val *key,
+                                struct warm_name *buffer);
 /* These two add spans for the trie rows between the LMDB keys `low` and `high`. The first covers
  * one node, and the second all known nodes in that range. */
 [[nodiscard]] int reindex_spans_node_add(struct reindex_spans *spans, uint64_t node,

@@ -103,10 +103,10 @@ static int visit_row(void *context, const MDB_val *key, size_t len, MDB_val *byt
  * a root. */
 static bool node_has_keys(struct copy *copy, uint64_t node)
 {
-    struct warm_name room;
+    struct warm_name buffer;
     unsigned char number[WARM_LONG_NODE_BYTES];
     MDB_val name = warm_segment_key(node, number), key, item;
-    (void)reindex_spans_resolve_name(copy->spans, &name, &room);
+    (void)reindex_spans_resolve_name(copy->spans, &name, &buffer);
     const MDB_val with_space = warm_key_plain(&name), prefix = warm_key_plain(&with_space);
     const struct warm_long_keys keys = warm_table_long_keys(
         &copy->reindex->write->view, (enum warm_tree)warm_key_space(&with_space));

@@ -90,7 +90,7 @@ static int copy_block(struct copy *copy, MDB_val *data)
 static int note_other_row(struct copy *copy, MDB_val key, size_t len, const MDB_val *bytes)
 {
     assert(copy->n_damaged <= REINDEX_PLACES_MAX);
-    struct warm_name room;
+    struct warm_name buffer;
     if (warm_long_is_row(&key)) {
         struct warm_long_leaf leaf;
         const MDB_val row = warm_val(bytes->mv_data, len <= bytes->mv_size ? len : 0);
@@ -103,7 +103,7 @@ static int note_other_row(struct copy *copy, MDB_val key, size_t len, const MDB_
         }
         if (warm_long_decode(&key, &row, &leaf) == 0) {
             key = leaf.key;
-        } else if (!reindex_spans_resolve_name(&copy->spans, &key, &room) ||
+        } else if (!reindex_spans_resolve_name(&copy->spans, &key, &buffer) ||
                    !warm_key_is_long(key.mv_size)) {
             /* The block's name cannot be reconstructed, because a link on its path through the trie
              * of long names is lost. The span that was noted for that link already covers the name.

@@ -79,18 +79,18 @@ bool reindex_spans_node_next(struct reindex_spans *spans, uint64_t *node, uint64
     return true;
 }
 
-/* Follows the links back to the root, and fills `room` from its end with their pieces of the name.
+/* Follows the links back to the root, and fills `buffer` from its end with their pieces of the name.
  */
-bool reindex_spans_resolve_name(struct reindex_spans *spans, MDB_val *key, struct warm_name *room)
+bool reindex_spans_resolve_name(struct reindex_spans *spans, MDB_val *key, struct warm_name *buffer)
 {
     assert(key->mv_size >= WARM_LONG_NODE_BYTES);
-    size_t at = sizeof(room->bytes);
+    size_t at = sizeof(buffer->bytes);
     for (MDB_val row_key = *key; row_key.mv_size - WARM_LONG_NODE_BYTES <= at;) {
         const MDB_val node = warm_val(row_key.mv_data, WARM_LONG_NODE_BYTES);
         const size_t n = row_key.mv_size - node.mv_size;
-        memcpy(room->bytes + (at -= n), (const char *)node.mv_data + node.mv_size, n);
+        memcpy(buffer->bytes + (at -= n), (const char *)node.mv_data + node.mv_size, n);
         if (warm_long_node(&node) == 0) {
-            *key = warm_val(room->bytes + at, sizeof(room->bytes) - at);
+            *key = warm_val(buffer->bytes + at, sizeof(buffer->bytes) - at);
             return true;
         }
         if (warm_table_get(&spans->reindex->write->view, LINKS, &node, &row_key) != 0) {
@@ -129,22 +129,22 @@ static MDB_val piece_in(const MDB_val *bound, uint64_t node)
 int reindex_spans_node_add(struct reindex_spans *spans, uint64_t node, const MDB_val *low,
                            const MDB_val *high)
 {
-    struct warm_name room, ends[2];
+    struct warm_name buffer, ends[2];
     unsigned char number[WARM_LONG_NODE_BYTES];
     MDB_val prefix = warm_segment_key(node, number);
-    if (!reindex_spans_resolve_name(spans, &prefix, &room)) {
+    if (!reindex_spans_resolve_name(spans, &prefix, &buffer)) {
         /* A link to the node is lost, and the span of that link covers the node's names. */
         return 0;
     }
     for (int i = 0; i < 2; i++) {
         const MDB_val piece = piece_in(i == 0 ? low : high, node);
-        const size_t n = number_min(piece.mv_size, sizeof(room.bytes) - prefix.mv_size);
-        memset(ends[i].bytes, UINT8_MAX, sizeof(room.bytes));
+        const size_t n = number_min(piece.mv_size, sizeof(buffer.bytes) - prefix.mv_size);
+        memset(ends[i].bytes, UINT8_MAX, sizeof(buffer.bytes));
         reindex_name_copy(&ends[i], &prefix);
         if (n > 0) {
             memcpy(ends[i].bytes + prefix.mv_size, piece.mv_data, n);
         }
-        ends[i].len = i == 0 ? prefix.mv_size + n : sizeof(room.bytes);
+        ends[i].len = i == 0 ? prefix.mv_size + n : sizeof(buffer.bytes);
     }
     const MDB_val first = reindex_name_whole(&ends[0]), last = reindex_name_whole(&ends[1]);
     return reindex_spans_add(spans, &first, &last);

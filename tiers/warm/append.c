@@ -82,14 +82,14 @@ int warm_append(struct warm_write *write, struct warm_appender *appender,
     return error;
 }
 
-int warm_append_value(struct warm_write *write, struct warm_entry *entry, unsigned char room[8],
+int warm_append_value(struct warm_write *write, struct warm_entry *entry, unsigned char buffer[8],
                       void **ret_item)
 {
     assert(!entry->is_elsewhere);
     assert(entry->item.mv_size > WARM_BLOCK_ITEM_BYTES_MAX);
     const uint64_t id = ++write->view.runs->totals.next_value;
     MDB_val row = {.mv_size = WARM_VALUE_HEAD_BYTES + entry->key.mv_size + entry->item.mv_size};
-    entry->item = warm_segment_key(id, room);
+    entry->item = warm_segment_key(id, buffer);
     entry->is_elsewhere = true;
     entry->is_decoded = false;
     const int rc = warm_table_reserve(&write->view, WARM_TREE_VALUES, &entry->item, &row);

@@ -32,9 +32,9 @@ void warm_appender_begin(struct warm_appender *appender, struct warm_run *run);
 
 /* Reserves a row in the tree "values" for an item that does not go into a block. On entry,
  * `entry->item` has only a size. The caller encodes the item at *ret_item. Afterwards `entry->item`
- * is the key of the new row, which is stored in `room`. */
+ * is the key of the new row, which is stored in `buffer`. */
 [[nodiscard]] int warm_append_value(struct warm_write *write, struct warm_entry *entry,
-                                    unsigned char room[8], void **ret_item);
+                                    unsigned char buffer[8], void **ret_item);
 
 /* Deletes a row, and subtracts `part`, its share, from the sum. Returns TIERS_CORRUPT if the row is
  * missing. */

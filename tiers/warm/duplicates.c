@@ -20,13 +20,13 @@
 
 static_assert(WARM_RUNS_MAX < WARM_DUPLICATE_RUN, "no run has the id of a duplicate");
 
-/* Copies a block's name into `room`, and XORs its run id with `run_flipped`. */
-static MDB_val name_copy(const MDB_val *name, unsigned run_flipped, struct warm_name *room)
+/* Copies a block's name into `buffer`, and XORs its run id with `run_flipped`. */
+static MDB_val name_copy(const MDB_val *name, unsigned run_flipped, struct warm_name *buffer)
 {
-    room->len = number_min(name->mv_size, sizeof(room->bytes));
-    memcpy(room->bytes, name->mv_data, room->len);
-    room->bytes[0] = (unsigned char)(room->bytes[0] ^ run_flipped);
-    return warm_val(room->bytes, room->len);
+    buffer->len = number_min(name->mv_size, sizeof(buffer->bytes));
+    memcpy(buffer->bytes, name->mv_data, buffer->len);
+    buffer->bytes[0] = (unsigned char)(buffer->bytes[0] ^ run_flipped);
+    return warm_val(buffer->bytes, buffer->len);
 }
 
 /* ---- Choosing between a row and its duplicate when reading ---- */
@@ -63,11 +63,11 @@ static bool items_equal(const struct warm_block *a, const struct warm_block *b)
 void warm_duplicate_choose(struct warm_view *view, bool needs_items, MDB_val *name, MDB_val *data)
 {
     struct warm_block block, duplicate;
-    struct warm_name room;
+    struct warm_name buffer;
     if (!needs_items && warm_block_open(name, data, &block) == 0) {
         return;
     }
-    const MDB_val wanted = name_copy(name, WARM_DUPLICATE_RUN, &room);
+    const MDB_val wanted = name_copy(name, WARM_DUPLICATE_RUN, &buffer);
     MDB_val duplicate_name = wanted, duplicate_data;
     if (warm_find_block(view, false, &duplicate_name, &duplicate_data) != 0 ||
         warm_val_compare(&duplicate_name, &wanted) != 0) {
@@ -87,8 +87,8 @@ void warm_duplicate_choose(struct warm_view *view, bool needs_items, MDB_val *na
 
 void warm_duplicate_choose_value(struct warm_view *view, const MDB_val *id, MDB_val *row)
 {
-    unsigned char room[WARM_VALUE_KEY_BYTES];
-    const MDB_val key = warm_segment_key(warm_segment_id(id) | WARM_DUPLICATE_VALUE, room);
+    unsigned char buffer[WARM_VALUE_KEY_BYTES];
+    const MDB_val key = warm_segment_key(warm_segment_id(id) | WARM_DUPLICATE_VALUE, buffer);
     MDB_val duplicate;
     struct warm_entry entry;
     if (warm_table_get(view, WARM_TREE_VALUES, &key, &duplicate) == 0 &&
@@ -101,8 +101,8 @@ void warm_duplicate_choose_value(struct warm_view *view, const MDB_val *id, MDB_
 
 bool warm_duplicate_exists(struct warm_view *view, const MDB_val *name)
 {
-    struct warm_name room;
-    MDB_val other = name_copy(name, WARM_DUPLICATE_RUN, &room), data;
+    struct warm_name buffer;
+    MDB_val other = name_copy(name, WARM_DUPLICATE_RUN, &buffer), data;
     return warm_table_get(view, WARM_TREE_BLOCKS, &other, &data) == 0;
 }
 
@@ -136,8 +136,8 @@ static bool row_is_absent(struct warm_write *write, enum warm_tree tree, const M
 
 static int value_duplicate_add(struct warm_write *write, const MDB_val *id)
 {
-    unsigned char room[WARM_VALUE_KEY_BYTES];
-    const MDB_val key = warm_segment_key(warm_segment_id(id) | WARM_DUPLICATE_VALUE, room);
+    unsigned char buffer[WARM_VALUE_KEY_BYTES];
+    const MDB_val key = warm_segment_key(warm_segment_id(id) | WARM_DUPLICATE_VALUE, buffer);
     MDB_val copy = {0};
     /* Skip this row of the tree "values" if it has a duplicate already. Also skip it if it no
      * longer exists, because its key has been overwritten or deleted. */
@@ -182,7 +182,7 @@ int warm_duplicates_mark_incomplete(struct warm_write *write, bool *ret_were_all
 int warm_duplicates_add(struct warm_write *write, const MDB_val *name)
 {
     struct warm *warm = write->view.warm;
-    struct warm_name room;
+    struct warm_name buffer;
     struct warm_block block = {0};
     struct warm_entry entry;
     MDB_val copy = {0};
@@ -190,7 +190,7 @@ int warm_duplicates_add(struct warm_write *write, const MDB_val *name)
         warm->last_duplicated.bytes[0] = warm->last_duplicated.len = 0;
         return warm_duplicates_mark_incomplete(write, NULL);
     }
-    const MDB_val duplicate_name = name_copy(name, WARM_DUPLICATE_RUN, &room);
+    const MDB_val duplicate_name = name_copy(name, WARM_DUPLICATE_RUN, &buffer);
     if (!duplicate_is_wanted(&write->view, name) ||
         !row_is_absent(write, WARM_TREE_BLOCKS, &duplicate_name)) {
         return 0;
@@ -205,7 +205,7 @@ int warm_duplicates_add(struct warm_write *write, const MDB_val *name)
         error = warm_row_put(write, WARM_TREE_BLOCKS, &duplicate_name, &copy, check);
     }
     while (error == 0 && !warm_block_is_at_end(&block) &&
-           (error = warm_block_next(&block, &room, &entry)) == 0) {
+           (error = warm_block_next(&block, &buffer, &entry)) == 0) {
         if (entry.is_elsewhere && warm_key_space(&entry.key) == TIERS_SPACE_SYSTEM) {
             error = value_duplicate_add(write, &entry.item);
         }
@@ -231,8 +231,8 @@ static int block_delete(struct warm_write *write, const MDB_val *name)
 
 int warm_duplicates_delete(struct warm_write *write, const MDB_val *name)
 {
-    struct warm_name room;
-    const MDB_val duplicate_name = name_copy(name, WARM_DUPLICATE_RUN, &room);
+    struct warm_name buffer;
+    const MDB_val duplicate_name = name_copy(name, WARM_DUPLICATE_RUN, &buffer);
     int error = block_delete(write, name);
     if (error == 0 && !row_is_absent(write, WARM_TREE_BLOCKS, &duplicate_name)) {
         error = block_delete(write, &duplicate_name);
@@ -245,8 +245,8 @@ int warm_duplicates_delete(struct warm_write *write, const MDB_val *name)
 
 static int value_delete(struct warm_write *write, uint64_t id)
 {
-    unsigned char room[WARM_VALUE_KEY_BYTES];
-    const MDB_val key = warm_segment_key(id, room);
+    unsigned char buffer[WARM_VALUE_KEY_BYTES];
+    const MDB_val key = warm_segment_key(id, buffer);
     MDB_val row;
     const int error = warm_error(warm_table_get(&write->view, WARM_TREE_VALUES, &key, &row));
     if (error || !warm_value_row_is_sound(&row)) {

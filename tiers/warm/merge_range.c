@@ -223,7 +223,7 @@ static int row_take(struct merge *merge, struct warm_entry entry)
 {
     assert(entry.is_row);
     const MDB_val key = warm_key_plain(&entry.key), stored = entry.item;
-    unsigned char room[WARM_VALUE_KEY_BYTES];
+    unsigned char buffer[WARM_VALUE_KEY_BYTES];
     struct warm_item item;
     void *place = NULL;
     int error = warm_item_decode(&key, &stored, &item);
@@ -232,7 +232,7 @@ static int row_take(struct merge *merge, struct warm_entry entry)
     }
     if (stored.mv_size > WARM_BLOCK_ITEM_BYTES_MAX) {
         warm_value_prefetch(&item);
-        error = warm_append_value(merge->write, &entry, room, &place);
+        error = warm_append_value(merge->write, &entry, buffer, &place);
         if (error) {
             return error;
         }

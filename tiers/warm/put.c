@@ -366,21 +366,21 @@ static void value_encode(struct warm *warm, const struct tiers_record *record, c
     (void)warm_encode(&warm->encoder, &warm->dictionaries, &key, value, item);
 }
 
-/* Gives the item the frame of a packed record, if the index has its dictionary. `room` takes the
+/* Gives the item the frame of a packed record, if the index has its dictionary. `buffer` takes the
  * plain value, if that must be compressed again or serves as a sample. */
 static int frame_take(struct warm *warm, const struct tiers_record *record,
-                      unsigned char room[TIERS_FRAME_VALUE_BYTES_MAX], struct warm_item *item)
+                      unsigned char buffer[TIERS_FRAME_VALUE_BYTES_MAX], struct warm_item *item)
 {
     const struct record_frame *frame = record_frame(record);
     const unsigned number = warm_dictionaries_find(&warm->dictionaries, frame->dictionary->id);
     if (number == 0 || warm->dictionaries.are_retiring) {
-        const int error = tiers_record_copy_value(record, room);
+        const int error = tiers_record_copy_value(record, buffer);
         if (error == 0) {
-            value_encode(warm, record, room, item);
+            value_encode(warm, record, buffer, item);
         }
         return error;
     }
-    warm_encoder_sample_packed(&warm->encoder, &warm->dictionaries, record, room);
+    warm_encoder_sample_packed(&warm->encoder, &warm->dictionaries, record, buffer);
     item->frame = frame->bytes;
     item->frame_len = frame->len;
     item->dictionary = (uint8_t)number;
@@ -391,7 +391,7 @@ static int record_change(struct warm_write *write, const struct tiers_record *re
                          const struct tiers_record *flushed)
 {
     struct warm *warm = write->view.warm;
-    unsigned char room[TIERS_FRAME_VALUE_BYTES_MAX];
+    unsigned char buffer[TIERS_FRAME_VALUE_BYTES_MAX];
     struct warm_item item = {.meta = *tiers_record_meta(record),
                              .digest = tiers_record_digest(record),
                              .value_len = record->value_len};
@@ -399,7 +399,7 @@ static int record_change(struct warm_write *write, const struct tiers_record *re
         item.claims = *tiers_record_claims(record);
     }
     if (record->is_packed) {
-        const int error = frame_take(warm, record, room, &item);
+        const int error = frame_take(warm, record, buffer, &item);
         if (error) {
             return error;
         }

@@ -307,12 +307,12 @@ int warm_value_checked(struct warm_read *read, enum tiers_space space, const voi
 }
 
 struct cold_frame warm_cold_frame(const struct warm *warm, const struct warm_item *item,
-                                  struct warm_frame_room *room)
+                                  struct warm_frame_buffer *buffer)
 {
     if (item->frame == NULL) {
         return (struct cold_frame){0};
     }
-    const MDB_val frame = warm_frame_whole(&warm->dictionaries, item, room);
+    const MDB_val frame = warm_frame_whole(&warm->dictionaries, item, buffer);
     const uint32_t id = item->dictionary != 0 ? warm->dictionaries.ids[item->dictionary - 1] : 0;
     return (struct cold_frame){.bytes = frame.mv_data, .n_bytes = frame.mv_size, .dictionary = id};
 }

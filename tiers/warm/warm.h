@@ -294,11 +294,11 @@ const struct tiers_packed *warm_packed(struct warm_read *read, const struct warm
 [[nodiscard]] int warm_value_checked(struct warm_read *read, enum tiers_space space,
                                      const void *key, size_t key_len, const struct warm_item *item,
                                      const void **ret_value);
-struct warm_frame_room;
+struct warm_frame_buffer;
 /* Returns the item's whole frame, as a cold record stores it, or none if the value is plain. The frame must have been decoded
- * successfully. The result may point into `room` (warm/block/frame.h). Any thread may call it. */
+ * successfully. The result may point into `buffer` (warm/block/frame.h). Any thread may call it. */
 struct cold_frame warm_cold_frame(const struct warm *warm, const struct warm_item *item,
-                                  struct warm_frame_room *room);
+                                  struct warm_frame_buffer *buffer);
 
 /* Estimates the bytes that an item with a key of this length takes in the file. */
 uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct warm_item *item);

@@ -65,11 +65,11 @@ static int record_put(struct piece *piece, enum copy_record kind, uint64_t first
                       const struct log_entry entry[2])
 {
     struct history_copy *copy = piece->copy;
-    const size_t room = 10 + 2 * BYTES_VARINT_MAX + (entry != NULL ? first + second : 0);
-    if (!array_reserve(&copy->bytes, &piece->capacity, copy->n + room)) {
+    const size_t bytes_max = 10 + 2 * BYTES_VARINT_MAX + (entry != NULL ? first + second : 0);
+    if (!array_reserve(&copy->bytes, &piece->capacity, copy->n + bytes_max)) {
         return -ENOMEM;
     }
-    struct bytes_writer out = bytes_writer_of(copy->bytes + copy->n, room);
+    struct bytes_writer out = bytes_writer_of(copy->bytes + copy->n, bytes_max);
     if (copy->n == 0) {
         bytes_put(&out, COPY_MAGIC, 8);
         bytes_put(&out, COPY_VERSION, 1);

@@ -130,14 +130,14 @@ static int head_prepend(struct packed_entry_packer *packing, uint32_t magic,
                         struct packed_entry_dictionary_carriers *carriers, uint64_t position,
                         struct log_entry *entry)
 {
-    size_t room = HEAD_BYTES + entry->bytes;
+    size_t bytes_max = HEAD_BYTES + entry->bytes;
     for (size_t i = 0; i < packing->n_dictionaries; i++) {
-        room += LISTING_BYTES + log_round_up(packing->dictionaries[i]->n_bytes, 8);
+        bytes_max += LISTING_BYTES + log_round_up(packing->dictionaries[i]->n_bytes, 8);
     }
-    if (!array_reserve(&packing->bytes, &packing->capacity, room)) {
+    if (!array_reserve(&packing->bytes, &packing->capacity, bytes_max)) {
         return -ENOMEM;
     }
-    struct bytes_writer out = bytes_writer_of(packing->bytes, room);
+    struct bytes_writer out = bytes_writer_of(packing->bytes, bytes_max);
     bytes_put(&out, magic, 4);
     bytes_put(&out, packing->n_dictionaries, 4);
     for (size_t i = 0; i < packing->n_dictionaries; i++) {

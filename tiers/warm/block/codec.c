@@ -83,12 +83,12 @@ static void sample_add(struct warm_encoder *encoder, const struct warm_dictionar
 }
 
 void warm_encoder_sample_packed(struct warm_encoder *encoder, const struct warm_dictionaries *set,
-                                const struct tiers_record *record, void *room)
+                                const struct tiers_record *record, void *buffer)
 {
     if (record_frame(record)->len >= SAMPLED_FRAME_MIN &&
         sample_is_wanted(encoder, set, record->value_len) &&
-        tiers_record_copy_value(record, room) == 0) {
-        cold_samples_take(encoder->samples, tiers_record_key(record), record->key_len, room,
+        tiers_record_copy_value(record, buffer) == 0) {
+        cold_samples_take(encoder->samples, tiers_record_key(record), record->key_len, buffer,
                           record->value_len);
     }
 }
@@ -106,7 +106,7 @@ bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *s
         return false;
     }
     const size_t stored_len = item->frame != NULL ? warm_frame_whole_len(set, item) : value_len;
-    const size_t room = number_min(stored_len - stored_len / SAVED_SHARE - 1, value_len);
+    const size_t capacity = number_min(stored_len - stored_len / SAVED_SHARE - 1, value_len);
     if ((encoder->context == NULL && (encoder->context = ZSTD_createCCtx()) == NULL) ||
         !buffer_reserve(&encoder->frame, value_len)) {
         return false;
@@ -117,13 +117,13 @@ bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *s
     size_t n;
     if (dictionary != 0) {
         assert(set->compressor != NULL);
-        n = ZSTD_compress_usingCDict(encoder->context, frame, room, value, value_len,
+        n = ZSTD_compress_usingCDict(encoder->context, frame, capacity, value, value_len,
                                      set->compressor);
     } else {
-        n = ZSTD_compressCCtx(encoder->context, frame, room, value, value_len,
+        n = ZSTD_compressCCtx(encoder->context, frame, capacity, value, value_len,
                               WARM_COMPRESSION_LEVEL);
     }
-    if (is_small && (ZSTD_isError(n) ? room : n) >= SAMPLED_FRAME_MIN) {
+    if (is_small && (ZSTD_isError(n) ? capacity : n) >= SAMPLED_FRAME_MIN) {
         sample_add(encoder, set, key, value, value_len);
     }
     if (ZSTD_isError(n)) {
@@ -174,8 +174,8 @@ int warm_decode_to(struct warm_decoder *decoder, const struct warm_dictionaries 
     if (decoder->context == NULL && (decoder->context = ZSTD_createDCtx()) == NULL) {
         return TIERS_NO_MEMORY;
     }
-    struct warm_frame_room room;
-    const MDB_val frame = warm_frame_whole(set, item, &room);
+    struct warm_frame_buffer buffer;
+    const MDB_val frame = warm_frame_whole(set, item, &buffer);
     size_t n =
         ZSTD_decompress_usingDDict(decoder->context, ret_bytes, item->value_len, frame.mv_data,
                                    frame.mv_size, packed_decompressor(dictionary_of(set, item)));
@@ -209,8 +209,8 @@ const struct tiers_packed *warm_frame_copy(const struct warm_dictionaries *set,
     if (item->dictionary > set->n) {
         return NULL;
     }
-    struct warm_frame_room room;
-    const MDB_val frame = warm_frame_whole(set, item, &room);
+    struct warm_frame_buffer buffer;
+    const MDB_val frame = warm_frame_whole(set, item, &buffer);
     return packed_copy(&(struct tiers_packed){.meta = item->meta,
                                               .claims = item->claims,
                                               .digest = item->digest,

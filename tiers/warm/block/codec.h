@@ -54,9 +54,9 @@ void warm_encoder_free(struct warm_encoder *encoder);
 bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *set,
                  const MDB_val *key, const void *value, struct warm_item *item);
 
-/* Offers the value of a packed record as a sample. `room` has its length. */
+/* Offers the value of a packed record as a sample. `buffer` has its length. */
 void warm_encoder_sample_packed(struct warm_encoder *encoder, const struct warm_dictionaries *set,
-                                const struct tiers_record *record, void *room);
+                                const struct tiers_record *record, void *buffer);
 /* Hands the samples over and begins the pause, or returns NULL if they are too few. */
 struct cold_samples *warm_encoder_samples_take(struct warm_encoder *encoder);
 

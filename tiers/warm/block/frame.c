@@ -96,14 +96,14 @@ size_t warm_frame_whole_len(const struct warm_dictionaries *set, const struct wa
 }
 
 MDB_val warm_frame_whole(const struct warm_dictionaries *set, const struct warm_item *item,
-                         struct warm_frame_room *room)
+                         struct warm_frame_buffer *buffer)
 {
     if (!item->is_headless) {
         return warm_val(item->frame, item->frame_len);
     }
     assert(item->frame_len <= WARM_HEADLESS_BYTES_MAX);
     const size_t n =
-        head_put(room->bytes, dictionary_id(set, item), item->value_len, item->frame_len);
-    memcpy(room->bytes + n, item->frame, item->frame_len);
-    return warm_val(room->bytes, n + item->frame_len);
+        head_put(buffer->bytes, dictionary_id(set, item), item->value_len, item->frame_len);
+    memcpy(buffer->bytes + n, item->frame, item->frame_len);
+    return warm_val(buffer->bytes, n + item->frame_len);
 }

@@ -17,7 +17,7 @@
 /* The longest frame without a head. Its item always fits into a block. */
 #define WARM_HEADLESS_BYTES_MAX 1536
 
-struct warm_frame_room {
+struct warm_frame_buffer {
     unsigned char bytes[WARM_FRAME_HEAD_BYTES_MAX + WARM_HEADLESS_BYTES_MAX];
 };
 
@@ -27,9 +27,9 @@ bool warm_frame_strip(const struct warm_dictionaries *set, struct warm_item *ite
 
 /* The following functions need an item with a frame. */
 
-/* Returns the frame with its head. The result points to the item's frame, or into `room`. */
+/* Returns the frame with its head. The result points to the item's frame, or into `buffer`. */
 MDB_val warm_frame_whole(const struct warm_dictionaries *set, const struct warm_item *item,
-                         struct warm_frame_room *room);
+                         struct warm_frame_buffer *buffer);
 size_t warm_frame_whole_len(const struct warm_dictionaries *set, const struct warm_item *item);
 
 #endif

@@ -73,7 +73,7 @@ static inline void rows_index_item_put(struct rows_index *index, enum tiers_spac
         item->frame = NULL;
         item->dictionary = 0;
     }
-    struct warm_frame_room room;
+    struct warm_frame_buffer room;
     if (item->frame != NULL) {
         const struct cold_frame whole =
             warm_cold_frame(warm_read_view(index->read)->warm, item, &room);

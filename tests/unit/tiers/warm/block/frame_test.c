@@ -33,7 +33,7 @@ TEST(the_head_comes_back_for_each_size_of_its_length)
         assert_in_range(frame_len - item.frame_len, 9, 12);
         assert_false(warm_frame_strip(&no_dictionaries, &item));
 
-        struct warm_frame_room room;
+        struct warm_frame_buffer room;
         const MDB_val whole = warm_frame_whole(&no_dictionaries, &item, &room);
         assert_int_equal(whole.mv_size, frame_len);
         assert_int_equal(warm_frame_whole_len(&no_dictionaries, &item), frame_len);
