@@ -876,7 +876,7 @@ TEST_WITH(a_failed_index_check_names_one_check, story_set_up, story_tear_down)
     long_rows_lose(f);
     assert_int_equal(tiers_index_check(f->folder, &offset, f->text, sizeof(f->text)),
                      TIERS_FOUND_DAMAGED_INDEX);
-    const char *site = strstr(f->text, "(found at warm/");
+    const char *site = strstr(f->text, "(found at lmdb/");
     assert_true(site != NULL && strstr(site + 1, "(found at ") == NULL);
 }
 
