@@ -10,9 +10,7 @@
 
 #include <dlfcn.h>
 #include <errno.h>
-#include <limits.h>
 #include <link.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -76,13 +74,14 @@ void *tiers_library_open(const char *path, char *error_text, size_t error_text_s
         return NULL;
     }
     /* Without a slash, dlopen would search the folders of the system. */
-    char relative[PATH_MAX + 2];
-    snprintf(relative, sizeof(relative), "%s%s", strchr(path, '/') == NULL ? "./" : "", path);
-    void *handle = dlopen(relative, RTLD_NOW | RTLD_LOCAL);
+    const struct file_path relative =
+        file_path_of("%s%s", strchr(path, '/') == NULL ? "./" : "", path);
+    void *handle = dlopen(relative.text, RTLD_NOW | RTLD_LOCAL);
     if (handle == NULL) {
         const char *reason = dlerror();
-        size_t n = strlen(relative);
-        bool repeats_path = strncmp(reason, relative, n) == 0 && strncmp(reason + n, ": ", 2) == 0;
+        size_t n = strlen(relative.text);
+        bool repeats_path =
+            strncmp(reason, relative.text, n) == 0 && strncmp(reason + n, ": ", 2) == 0;
         error_text_print(error_text, error_text_size, "cannot be loaded: %s",
                          repeats_path ? reason + n + 2 : reason);
     }

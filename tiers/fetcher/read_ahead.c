@@ -19,7 +19,6 @@
 #include "cold/read_queue.h"
 #include "fetcher/ahead_budget.h"
 #include "fetcher/ahead_shelf.h"
-#include "fetcher/refetch.h"
 #include "reader/private.h"
 
 #include <stdlib.h>
@@ -185,7 +184,11 @@ static bool is_near(const struct cold_location *a, const struct cold_location *b
 
 static bool is_in_memory(struct read_ahead *ahead, struct tiers_key key, uint64_t digest)
 {
-    if (refetch_is_in_memory(ahead->tiers, key)) {
+    const struct tiers_record *record = NULL;
+    const uint64_t hash = record_key_hash(TIERS_SPACE_USER, key.bytes, key.len);
+    if (hot_peek(ahead->tiers->hot, hash, TIERS_SPACE_USER, key.bytes, key.len, &record) !=
+        HOT_MISS) {
+        tiers_record_release(record);
         return true;
     }
     pthread_mutex_lock(&ahead->mutex);

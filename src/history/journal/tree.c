@@ -290,6 +290,8 @@ bool tree_scan(struct tree_cursor *cursor)
     } else {
         error = tree_next(cursor);
     }
-    cursor->error = error == -ENOENT ? 0 : error;
+    if (error != -ENOENT) {
+        cursor->error = error;
+    }
     return error == 0;
 }

@@ -151,11 +151,6 @@ static int index_puts(struct rows *rows, const struct outline *outline, uint64_t
     return error;
 }
 
-static bool is_out_of_memory(int error)
-{
-    return error == TIERS_NO_MEMORY || error == -ENOMEM;
-}
-
 static int index_outcome(struct rows *rows, struct outcome_reader outcome, uint64_t position)
 {
     struct outcome_change change;
@@ -171,7 +166,7 @@ static int index_outcome(struct rows *rows, struct outcome_reader outcome, uint6
     if (error == TIERS_NOT_FOUND) {
         return 0;
     }
-    return is_out_of_memory(error) ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
+    return error == -ENOMEM || error == TIERS_NO_MEMORY ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
 }
 
 int writer_entry_rows(const struct volume_entry_reader *reader, uint64_t before, struct rows *rows)
@@ -253,7 +248,7 @@ static int index_entry(struct writer *writer, const struct log_entry *entry,
     const size_t first = rows->n;
     error = outcome_open(outcome, outcome_bytes, &changes);
     if (error != 0) {
-        error = is_out_of_memory(error) ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
+        error = volume_error(error);
     } else if ((error = index_outcome(rows, changes, position)) == 0) {
         writer->place.revision = changes.revision;
     }
@@ -331,7 +326,7 @@ static int groups_add(struct writer *writer, uint64_t index, const struct log_en
         error = command_entry_decompress(writer->decompressor, entry->payload, entry->bytes, &plain,
                                          &whole.entry_bytes);
         if (error != 0) {
-            return is_out_of_memory(error) ? -ENOMEM : DAMAGE_FOUND(-EBADMSG);
+            return volume_error(error);
         }
         whole.entry = plain;
         error = split_entry_make(&whole, writer->volume.number, &split, &stored.bytes);
