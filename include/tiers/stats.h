@@ -13,105 +13,101 @@ extern "C" {
 #endif
 
 #define TIERS_STATS(X)                                                                             \
-    X(hot_bytes, gauge, "Bytes of memory that the hot tier uses, overhead included")               \
-    X(hot_keys, gauge, "Records in the hot tier")                                                  \
-    X(dirty_bytes, gauge, "Bytes of applied writes that are not yet flushed")                      \
-    X(warm_used_bytes, gauge, "Bytes of used pages in the LMDB file")                              \
+    X(hot_bytes, gauge, "Memory of the hot tier, including overhead")                              \
+    X(hot_keys, gauge, "Keys in the hot tier")                                                     \
+    X(dirty_bytes, gauge, "Bytes of writes not yet flushed to the warm tier")                      \
+    X(warm_used_bytes, gauge, "Used bytes of the warm tier's file")                                \
     X(warm_free_bytes, gauge,                                                                      \
-      "Bytes of free pages in the LMDB file, which it reuses before it grows")                     \
-    X(warm_keys, gauge, "Keys in the warm index, including keys with a cold value")                \
-    X(warm_value_bytes, gauge, "Bytes of the user values in the warm tier, uncompressed")          \
-    X(warm_stored_bytes, gauge, "Bytes of the user values in the warm tier, as they are stored")   \
-    X(warm_index_bytes, gauge, "Bytes of the warm tier that are not values, and cannot leave it")  \
-    X(warm_garbage_bytes, gauge, "Bytes of the warm tier's old versions that wait for a merge")    \
-    X(warm_runs, gauge, "Sorted runs of the warm tier")                                            \
-    X(warm_unmigrated_keys, gauge, "Keys of the warm tier in an older format")                     \
-    X(warm_budget_bytes, gauge, "The value of warm-bytes that is in force")                        \
+      "Free bytes inside the warm tier's file, which are reused before the file grows")            \
+    X(warm_keys, gauge, "Keys in the index, whether their value is warm or cold")                  \
+    X(warm_value_bytes, gauge, "Size of the warm tier's values, uncompressed")                     \
+    X(warm_stored_bytes, gauge, "Size of the warm tier's values on disk, after compression")       \
+    X(warm_index_bytes, gauge, "Size of the index of keys, which always stays in the warm tier")   \
+    X(warm_garbage_bytes, gauge,                                                                   \
+      "Bytes of outdated entries in the warm tier, which merges will free")                        \
+    X(warm_runs, gauge, "Sorted runs in the warm tier's LSM tree")                                 \
+    X(warm_unmigrated_keys, gauge, "Keys still stored in an older release's format")               \
+    X(warm_budget_bytes, gauge, "The current setting warm-bytes")                                  \
     X(warm_index_over_budget, gauge,                                                               \
       "1 if the index takes more than three quarters of warm-bytes")                               \
-    X(cold_value_bytes, gauge, "Bytes of the values in the cold tier, uncompressed")               \
+    X(cold_value_bytes, gauge, "Size of the cold tier's values, uncompressed")                     \
     X(cold_keys, gauge, "Keys whose value is in the cold tier")                                    \
-    X(cold_bytes, gauge, "Bytes of all cold segments")                                             \
-    X(cold_live_bytes, gauge, "Bytes of cold records that are still in use")                       \
-    X(cold_segments, gauge, "Cold segment files")                                                  \
-    X(io_uring, gauge, "1 if io_uring serves the cold tier, 0 if the system refuses io_uring")     \
+    X(cold_bytes, gauge, "Size of the cold tier's files")                                          \
+    X(cold_live_bytes, gauge, "Bytes in cold files not yet overwritten or deleted")                \
+    X(cold_segments, gauge, "Files of the cold tier")                                              \
+    X(io_uring, gauge, "1 if the cold tier uses io_uring, 0 if that is unavailable")               \
     X(hits_hot, counter, "Reads answered by the hot tier")                                         \
     X(hits_warm, counter, "Reads answered by the warm tier")                                       \
     X(hits_cold, counter, "Reads answered by the cold tier")                                       \
     X(misses, counter, "Reads of absent keys")                                                     \
-    X(evictions, counter, "Clean records evicted from the hot tier")                               \
+    X(evictions, counter, "Values evicted from the hot tier")                                      \
     X(warm_reads_pooled, counter,                                                                  \
-      "Warm look-ups done by a reader thread, because their pages may not be in memory")           \
-    X(flushes, counter, "Flush transactions")                                                      \
+      "Warm reads handed to a reader thread, because they might miss the page cache")              \
+    X(flushes, counter, "Flushes from memory to warm")                                             \
     X(flushed_keys, counter, "Keys written by flushes")                                            \
     X(flushed_bytes, counter, "Bytes of keys and values written by flushes")                       \
     X(demoted_keys, counter, "Values moved from warm to cold")                                     \
     X(demoted_bytes, counter, "Bytes of values moved from warm to cold")                           \
     X(promoted_warm_keys, counter, "Values moved from cold to warm")                               \
-    X(promoted_hot_keys, counter, "Records that reads added to the hot tier")                      \
+    X(promoted_hot_keys, counter, "Values that reads added to the hot tier")                       \
     X(promoted_warm_bytes, counter, "Bytes of values moved from cold to warm")                     \
     X(promotions_refused, counter,                                                                 \
-      "Values kept in the cold tier: the disk time for moves was used up, or the index fills the " \
-      "warm tier")                                                                                 \
+      "Moves from cold to warm that were skipped, because of their I/O limit or because the "      \
+      "index fills the warm tier")                                                                 \
     X(promotion_eased, counter,                                                                    \
-      "Times that the heat needed to move from cold to warm was lowered")                          \
+      "Times that the threshold for moving from cold to warm was lowered")                         \
     X(promotion_tightened, counter,                                                                \
-      "Times that the heat needed to move from cold to warm was raised")                           \
+      "Times that the threshold for moving from cold to warm was raised")                          \
     X(admission_eased, counter,                                                                    \
-      "Times that the heat needed to enter the full hot tier was lowered")                         \
+      "Times that the threshold for entering a full hot tier was lowered")                         \
     X(admission_tightened, counter,                                                                \
-      "Times that the heat needed to enter the full hot tier was raised")                          \
-    X(windows_few_reads, counter, "Windows of one second with too few reads for a decision")       \
-    X(windows_cold_share_high, counter, "Windows in which too many reads reached the cold tier")   \
-    X(windows_cold_share_low, counter, "Windows in which few reads reached the cold tier")         \
-    X(windows_cold_share_held, counter,                                                            \
-      "Windows in which the share of cold reads was near its target")                              \
+      "Times that the threshold for entering a full hot tier was raised")                          \
+    X(windows_few_reads, counter, "Seconds with too few reads to adjust the thresholds")           \
+    X(windows_cold_share_high, counter, "Seconds with cold reads above cold-read-percent-max")     \
+    X(windows_cold_share_low, counter, "Seconds with cold reads well below cold-read-percent-max") \
+    X(windows_cold_share_held, counter, "Seconds with cold reads near cold-read-percent-max")      \
     X(windows_warm_hotter, counter,                                                                \
-      "Windows in which too many reads reached the cold tier, but the warm tier had no colder "    \
-      "values")                                                                                    \
-    X(windows_hot_calm, counter, "Windows in which few records of the hot tier were replaced")     \
-    X(windows_hot_steady, counter,                                                                 \
-      "Windows in which a moderate part of the hot tier was replaced")                             \
-    X(windows_hot_crowded, counter, "Windows in which a large part of the hot tier was replaced")  \
-    X(compacted_segments, counter, "Segments rewritten and deleted")                               \
-    X(compacted_bytes, counter, "Bytes of live records rewritten by compaction")                   \
-    X(cold_written_bytes, counter, "Bytes of records appended to cold segments")                   \
+      "Seconds with too many cold reads, in which no less-used warm value could make room")        \
+    X(windows_hot_calm, counter, "Seconds with a low eviction rate in the hot tier")               \
+    X(windows_hot_steady, counter, "Seconds with a moderate eviction rate in the hot tier")        \
+    X(windows_hot_crowded, counter, "Seconds with a high eviction rate in the hot tier")           \
+    X(compacted_segments, counter, "Cold files freed by compaction")                               \
+    X(compacted_bytes, counter, "Bytes that compaction copied to new cold files")                  \
+    X(cold_written_bytes, counter, "Bytes written to the cold tier")                               \
     X(cold_dictionaries, counter, "Compression dictionaries trained from small values")            \
-    X(scrubbed_segments, counter, "Cold segments that the scrubber found intact")                  \
-    X(scrubbed_bytes, counter, "Bytes of cold segments read by the scrubber")                      \
-    X(scrub_damages, counter, "Cold segments in which the scrubber found damage")                  \
-    X(warm_scrubs, counter, "Times that the scrubber has checked the entire LMDB file")            \
-    X(warm_scrubbed_bytes, counter, "Bytes of the LMDB file read by the scrubber")                 \
-    X(hints_sent, counter, "Keys in use whose heat was sent to other nodes")                       \
-    X(hints_received, counter, "Keys in use whose heat came from another node")                    \
-    X(hints_dropped, counter, "Keys whose shared heat found no room, or was invalid or unusable")  \
-    X(fetched_keys, counter, "Cold values read ahead for shared heat, keep-warm or a restart")     \
+    X(scrubbed_segments, counter, "Cold files checked and found intact")                           \
+    X(scrubbed_bytes, counter, "Bytes of the cold tier checked for damage")                        \
+    X(scrub_damages, counter, "Cold files checked and found damaged")                              \
+    X(warm_scrubs, counter, "Complete checks of the warm tier for damage")                         \
+    X(warm_scrubbed_bytes, counter, "Bytes of the warm tier checked for damage")                   \
+    X(hints_sent, counter, "Hints sent to other nodes")                                            \
+    X(hints_received, counter, "Hints received from other nodes")                                  \
+    X(hints_dropped, counter, "Hints dropped because of a full queue or an error")                 \
+    X(fetched_keys, counter, "Cold values prefetched because of a hint, keep-warm or a restart")   \
     X(keep_warm_keys, gauge, "Keys under the prefixes of keep-warm")                               \
-    X(keep_warm_bytes, gauge, "Bytes that keys under keep-warm take in the warm tier")             \
+    X(keep_warm_bytes, gauge, "Warm space used by keys under keep-warm")                           \
     X(keep_warm_cold_keys, gauge, "Keys under keep-warm whose value is still cold")                \
     X(keep_warm_over_budget, gauge, "1 if the keys under keep-warm alone exceed warm-bytes")       \
     X(policy_switches, counter, "Switches of the hot tier's eviction policy")                      \
-    X(samples, counter, "Sampled accesses that were replayed to predict hit rates")                \
-    X(samples_dropped, counter, "Sampled accesses that were lost because they came too fast")      \
-    X(checksum_errors, counter, "Records that failed their checksum")                              \
-    X(damaged_values, gauge, "Values that are known to be damaged, lost ones included")            \
+    X(samples, counter, "Accesses sampled for the predictions of GET /tiers/curve")                \
+    X(samples_dropped, counter, "Samples for GET /tiers/curve dropped under load")                 \
+    X(checksum_errors, counter, "Stored values that failed their checksum")                        \
+    X(damaged_values, gauge, "Values currently known to be damaged or lost")                       \
     X(lost_values, gauge, "Damaged values of which no good copy was found")                        \
-    X(damaged_segments, gauge, "Damaged cold segments that are not yet removed")                   \
+    X(damaged_segments, gauge, "Damaged cold files that are not yet removed")                      \
     X(damages_found, counter, "Damaged values that were found")                                    \
     X(repaired_values, counter, "Damaged values that were replaced by a good copy")                \
-    X(warm_commits, counter, "Transactions committed to the LMDB file")                            \
-    X(warm_written_bytes, counter,                                                                 \
-      "Bytes of the pages that these transactions wrote, for all causes")                          \
-    X(warm_pages_flush, counter, "Pages with items that flushes wrote to the LMDB file")           \
-    X(warm_pages_promotion, counter, "Pages with items that promotion wrote to the LMDB file")     \
-    X(warm_pages_demotion, counter, "Pages with items that demotion wrote to the LMDB file")       \
-    X(warm_pages_minor_merge, counter, "Pages with items that merges of the newest runs wrote")    \
-    X(warm_pages_major_merge, counter, "Pages with items that merges into the oldest run wrote")   \
-    X(warm_pages_compaction, counter, "Pages with items that compaction wrote to the LMDB file")   \
+    X(warm_commits, counter, "Commits to the warm tier's file")                                    \
+    X(warm_written_bytes, counter, "Bytes written to the warm tier's file")                        \
+    X(warm_pages_flush, counter, "Warm pages written by flushes")                                  \
+    X(warm_pages_promotion, counter, "Warm pages written by moves from cold to warm")              \
+    X(warm_pages_demotion, counter, "Warm pages written by moves from warm to cold")               \
+    X(warm_pages_minor_merge, counter, "Warm pages written by merges of the newest LSM runs")      \
+    X(warm_pages_major_merge, counter, "Warm pages written by merges into the oldest LSM run")     \
+    X(warm_pages_compaction, counter, "Warm pages written by compaction of cold files")            \
     X(warm_pages_other, counter,                                                                   \
-      "Pages with items that other work wrote, such as compression and repair")                    \
-    X(warm_pages_commit, counter,                                                                  \
-      "Pages without items that commits wrote: LMDB's trees, free list and meta page")
+      "Warm pages written by other work, such as compression and repair")                          \
+    X(warm_pages_commit, counter, "Warm pages written for LMDB's own bookkeeping")
 
 struct tiers_stats {
 #define TIERS_MEMBER_(name, kind, help) uint64_t name;

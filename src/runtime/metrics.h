@@ -33,9 +33,9 @@
     X(METRIC_FORM_REFUSED, "tierkv_form_refused_total",                                            \
       "Writes refused because a value breaks a rule")                                              \
     X(METRIC_FORM_TOO_SLOW, "tierkv_form_too_slow_total",                                          \
-      "Writes, dry runs and schemas refused because their check took too much processor time")     \
+      "Requests refused because checking a rule or schema took too much CPU time")                 \
     X(METRIC_RULE_CHANGES_LIMITED, "tierkv_rule_changes_limited_total",                            \
-      "Changes of rules refused because their team had reached its rate limit")                    \
+      "Rule changes by non-administrators that were refused by the rate limit")                    \
     X(METRIC_MEMORY_WAITS, "tierkv_buffers_waits_total",                                           \
       "Bodies, responses and watch events that waited for memory")                                 \
     X(METRIC_GRPC_OK, "tierkv_grpc_calls_total{result=\"ok\"}", "Finished gRPC calls")             \
@@ -66,7 +66,7 @@
     X(METRIC_LOGINS_SLOWED, "tierkv_logins_total{result=\"slowed\"}", "Sign-in attempts")          \
     X(METRIC_AUDIT_LOST, "tierkv_audit_lines_lost_total", "Lines lost from the audit log")         \
     X(METRIC_ACCESS_TRACE_LOST, "tierkv_access_trace_lost_total",                                  \
-      "Sampled requests lost from the access trace")                                               \
+      "Requests that could not be written to the access-trace file")                               \
     X(METRIC_TLS_RELOADS_OK, "tierkv_tls_reloads_total{result=\"ok\"}", METRIC_RELOADS_HELP)       \
     X(METRIC_TLS_RELOADS_FAILED, "tierkv_tls_reloads_total{result=\"failed\"}",                    \
       METRIC_RELOADS_HELP)                                                                         \
@@ -91,9 +91,9 @@
     X(METRIC_CHECKS_OVERRULED, "tierkv_check_overruled_total",                                     \
       "Health checks that failed on this leader, but passed on another voter")                     \
     X(METRIC_CHECKS_WITNESSED, "tierkv_check_confirmation_runs_total",                             \
-      "Health checks that this voter ran at the leader's request")                                 \
+      "Failed health checks that this voter repeated for the leader")                              \
     X(METRIC_CHECKS_WRITES, "tierkv_check_writes_total",                                           \
-      "Changes of health checks that this node has written as the leader")                         \
+      "Changed results of health checks that this leader has stored")                              \
     X(METRIC_DNS_QUERIES_UDP, "tierkv_dns_queries_total{protocol=\"udp\"}",                        \
       "DNS queries received")                                                                      \
     X(METRIC_DNS_QUERIES_TCP, "tierkv_dns_queries_total{protocol=\"tcp\"}", "DNS queries received")
@@ -106,15 +106,15 @@
     X(METRIC_WRITE_LATENCY, "tierkv_write_latency_seconds",                                        \
       "Time from a write request to its answer")                                                   \
     X(METRIC_CONSISTENT_READ_LATENCY, "tierkv_consistent_read_latency_seconds",                    \
-      "Time from a request until the leader has confirmed its read")                               \
+      "Time that a consistent read waits for the quorum's confirmation")                           \
     X(METRIC_FSYNC_LATENCY, "tierkv_raft_fsync_seconds", "Time of a synced write to the Raft log") \
     X(METRIC_GRPC_LATENCY, "tierkv_grpc_latency_seconds", "Latency of unary gRPC calls")           \
     X(METRIC_READ_LATENCY_HOT, "tierkv_read_latency_seconds{tier=\"hot\"}", METRIC_READ_HELP)      \
     X(METRIC_READ_LATENCY_WARM, "tierkv_read_latency_seconds{tier=\"warm\"}", METRIC_READ_HELP)    \
     X(METRIC_READ_LATENCY_COLD, "tierkv_read_latency_seconds{tier=\"cold\"}", METRIC_READ_HELP)
 #define METRIC_READ_HELP                                                                           \
-    "Time to find a value, by its tier. Reads without disk access are sampled: one in 17, "        \
-    "weighted by 17"
+    "Time to find a value. Of the reads that need no disk, every 17th is timed and counted 17 "    \
+    "times"
 
 enum metrics_counter {
 #define X(id, name, help) id,

@@ -69,16 +69,15 @@ static void memory_render(struct text *text)
     metrics_render_one(text, "tierkv_memory_limit_bytes", "gauge",
                        "Memory limit of the node: usually the setting memory_bytes",
                        (double)figures.limit_bytes);
-    metrics_render_one(text, "tierkv_memory_used_bytes", "gauge",
-                       "Memory of the node that the kernel cannot reclaim, with page tables and "
-                       "sockets; 0 if unknown",
-                       (double)figures.used_bytes);
+    metrics_render_one(
+        text, "tierkv_memory_used_bytes", "gauge",
+        "Memory that the kernel cannot reclaim, including page tables and sockets; 0 if unknown",
+        (double)figures.used_bytes);
     metrics_render_one(text, "tierkv_memory_socket_bytes", "gauge",
                        "Memory that the kernel holds for the sockets of clients",
                        (double)figures.socket_bytes);
     metrics_render_one(text, "tierkv_memory_waste_bytes", "gauge",
-                       "Free memory between blocks in use, which the allocator cannot return; 0 "
-                       "without jemalloc",
+                       "Memory lost to fragmentation; 0 without jemalloc",
                        (double)figures.waste_bytes);
     metrics_render_one(
         text, "tierkv_memory_hot_yielded_bytes", "gauge",
@@ -88,8 +87,8 @@ static void memory_render(struct text *text)
                        "Bytes that the hot tier has moved to defragment memory",
                        (double)figures.compacted_bytes);
     metrics_render_one(text, "tierkv_memory_short", "gauge",
-                       "1 if a full hot tier has shrunk by over a third of hot_bytes, or the node "
-                       "uses over 90 % of its memory",
+                       "1 if the node uses over 90 % of its memory, or had to shrink a full hot "
+                       "tier by over a third",
                        figures.is_short);
 }
 
@@ -100,10 +99,10 @@ static void address_space_render(struct text *text)
 
     if (file_load(AT_FDCWD, "/proc/self/statm", line, sizeof(line)) > 0) {
         metrics_render_one(text, "process_virtual_memory_bytes", "gauge",
-                           "Address space of the process, with the map of the warm tier",
+                           "Address space, including the warm tier's mapped file",
                            strtod(line, &rest) * page_bytes);
         metrics_render_one(text, "process_resident_memory_bytes", "gauge",
-                           "Resident memory of the process, with mapped pages of the warm tier",
+                           "Resident memory, including mapped pages of the warm tier",
                            strtod(rest, NULL) * page_bytes);
     }
 }

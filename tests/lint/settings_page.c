@@ -22,9 +22,9 @@ static const char head[] =
     "- `tierkvd --print-config` prints the settings in force, and where each value came from.\n"
     "- Sizes take KiB, MiB, GiB and TiB; a plain number is bytes.\n"
     "- Times other than 0 need a unit: ms, s, m, h or d.\n"
-    "- The file, error messages and the log write `_` in place of `-`.\n"
-    "- An empty variable counts as unset. So does a YAML key without a value, or with an unquoted "
-    "`~` or `null`.\n"
+    "- In the YAML file, error messages and the log, names have `_` in place of `-`.\n"
+    "- An empty environment variable counts as unset. So does a YAML key without a value, or with "
+    "an unquoted `~` or `null`.\n"
     "- Lists are comma-separated. The file also takes YAML lists.\n";
 
 static void reloadable_print(FILE *out)

@@ -124,7 +124,7 @@ void damage_render(struct text *text, const struct tiers *tiers,
                    const struct replica_status *status)
 {
     metrics_render_one(text, "tierkv_index_damaged", "gauge",
-                       "1 if a read or the scrubber has met damage in this node's index",
+                       "1 if damage was found in this node's index of keys",
                        tiers_index_is_damaged(tiers));
     metrics_render_one(text, "tierkv_repair_waiting_values", "gauge",
                        "Damaged values whose repair waits for a member that does not answer",
@@ -152,6 +152,6 @@ void damage_render(struct text *text, const struct tiers *tiers,
                        "Times that damage was found in the history",
                        (double)status->history_damages);
     metrics_render_one(text, "tierkv_history_scrubbed_bytes_total", "counter",
-                       "Bytes of the history read by its scrubber",
+                       "Bytes of the history checked for damage",
                        (double)status->history_scrubbed_bytes);
 }

@@ -68,7 +68,7 @@ static const struct {
      "Bytes of keys, values and index entries under the rule"},
     {"tierkv_quota_used_keys", "", "gauge", "Keys under the rule"},
     {"tierkv_quota_used_ratio", "", "gauge",
-     "The larger of the used fractions of the rule's bytes and keys"},
+     "Used fraction of the rule's byte quota or key quota, whichever is higher"},
     {"tierkv_quota_limit_bytes", "", "gauge", "The rule's limit of bytes"},
     {"tierkv_quota_limit_keys", "", "gauge", "The rule's limit of keys"},
     {"tierkv_quota_limit_write_bytes_per_second", "", "gauge",

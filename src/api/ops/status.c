@@ -222,7 +222,7 @@ static void render_tiers(struct text *text, struct tiers *tiers)
     struct tiers_kept_status kept;
     tiers_kept_count(tiers, &kept);
     metrics_render_one(text, "tierkv_history_kept_versions", "gauge",
-                       "Replaced versions that have yet to move from the tiers to the history",
+                       "Overwritten versions that wait to be written to the history",
                        (double)kept.n);
 }
 
@@ -241,13 +241,13 @@ static void render_agreement(struct text *text, const struct replica_status *sta
 {
     metrics_render_one(
         text, "tierkv_clock_skew_seconds", "gauge",
-        "Lower bound of this node's clock skew against most members; negative if it is behind",
+        "This node's clock is at least this far ahead of most members; negative if behind",
         (double)status->clock_skew_ms / 1000);
     metrics_render_one(text, "tierkv_state_differs", "gauge",
-                       "1 if this node's state hash differs from that of most members",
+                       "1 if the hash of this node's data differs from the majority's",
                        status->state_differs);
     metrics_render_one(text, "tierkv_two_clusters", "gauge",
-                       "1 if this cluster has split, and the other cluster is running too",
+                       "1 if this cluster has split into two running clusters",
                        status->rival.cluster_id != 0);
 }
 
@@ -271,9 +271,11 @@ static void render_raft(struct text *text, const struct replica_status *status)
                        "Writes, consistent reads and member changes in progress",
                        (double)status->proposals_waiting);
     metrics_render_one(text, "tierkv_raft_commands_total", "counter",
-                       "Commands proposed here as the leader", (double)status->entries_appended);
+                       "Writes that this node proposed as the leader",
+                       (double)status->entries_appended);
     metrics_render_one(text, "tierkv_raft_entries_total", "counter",
-                       "Log entries proposed here as the leader", (double)status->batches_appended);
+                       "Log entries that this node proposed as the leader",
+                       (double)status->batches_appended);
     metrics_render_one(text, "tierkv_raft_proposed_bytes_total", "counter",
                        "Bytes of proposed log entries before compression",
                        (double)status->proposed_bytes);
@@ -281,9 +283,10 @@ static void render_raft(struct text *text, const struct replica_status *status)
                        "Bytes of proposed log entries after compression",
                        (double)status->proposed_log_bytes);
     metrics_render_one(text, "tierkv_raft_read_rounds_total", "counter",
-                       "Quorum rounds that confirm the leader", (double)status->read_rounds);
-    metrics_render_one(text, "tierkv_raft_elections_total", "counter", "Elections won here",
-                       (double)status->elections);
+                       "Times that the leader asked a quorum to confirm reads",
+                       (double)status->read_rounds);
+    metrics_render_one(text, "tierkv_raft_elections_total", "counter",
+                       "Elections that this node won", (double)status->elections);
     metrics_render_one(text, "tierkv_peer_checksum_errors_total", "counter",
                        "Connections with peers that ended because damaged bytes arrived",
                        (double)status->damaged_connections);
@@ -302,7 +305,7 @@ static void render_budget(struct text *text, const struct front_server *server)
     metrics_render_one(text, "tierkv_buffers_limit_bytes", "gauge", "The setting buffers_bytes_max",
                        (double)budget_max(budget));
     metrics_render_one(text, "tierkv_buffers_wanted_bytes", "gauge",
-                       "Memory that the first waiting request needs; 0 if none waits",
+                       "Memory that the next request in the queue for buffers needs",
                        (double)budget_wanted(budget));
 }
 
@@ -324,7 +327,7 @@ static void render_history(struct text *text, const struct replica_status *statu
                        "1 if the history cannot be written; the log says why",
                        status->history_failing);
     metrics_render_one(text, "tierkv_erasures_pending", "gauge",
-                       "Erasures whose bytes may still be in this node's files",
+                       "Runs of tierkv erase whose data may still be on this node's disks",
                        (double)status->erasures_pending);
 }
 
@@ -391,7 +394,7 @@ static void render_hosts(struct text *text, struct watcher_registry *registry)
 
     for (size_t i = 0; is_known && i < HOST_COUNTS_STATES; i++) {
         metrics_render_one(text, names[i], "gauge",
-                           "Processes of sync, render and exec that follow keys on this node",
+                           "Processes of tierkv sync, render and exec that watch this node",
                            (double)counts[i]);
     }
 }
@@ -430,7 +433,7 @@ static void render_all(struct text *text, struct front_server *server)
     render_budget(text, server);
     metrics_system_render(text);
     metrics_render_one(text, "tierkv_log_lines_dropped_total", "counter",
-                       "Log lines dropped because their reader was too slow",
+                       "Log lines dropped because the log's output was blocked",
                        (double)log_dropped());
 }
 

@@ -14,13 +14,12 @@
 /* The exit codes: X(name, code, meaning). The numbers are part of the public interface. */
 #define CLI_EXITS(X)                                                                               \
     X(CLI_OK, 0, "done")                                                                           \
-    X(CLI_NO, 1,                                                                                   \
-      "no: there is no such key, member or user, a condition does not hold, or something differs") \
+    X(CLI_NO, 1, "no such key, member or user; a condition does not hold; diff found differences") \
     X(CLI_USAGE, 2, "the command line is wrong")                                                   \
     X(CLI_UNAVAILABLE, 3, "no server answered, or the cluster cannot serve now")                   \
     X(CLI_REFUSED, 4, "the server refused the request")                                            \
     X(CLI_OUTCOME_UNKNOWN, 5, "the write may or may not have happened")                            \
-    X(CLI_FAILED, 6, "another failure: input, output, memory, TLS, an answer not understood")
+    X(CLI_FAILED, 6, "another failure, such as an I/O error, a TLS error or a malformed response")
 
 enum cli_exit {
 #define X(name, code, meaning) name = code,

@@ -36,7 +36,7 @@ static void print_usage(FILE *out)
           out);
     cli_options_print(out, NULL);
     fputs("\n"
-          "A command refuses any other option that it would not use.\n"
+          "Parentheses show an option's default, or its environment variable.\n"
           "Put -- before a key or value that begins with a hyphen.\n"
           "\n"
           "Exit codes:\n",

@@ -10,73 +10,73 @@ static const char members_details[] =
     "                         Add the node at these addresses, or store the new addresses\n"
     "                         of a member.\n"
     "  members remove NAME    Remove a member.\n"
-    "  members replace NAME   Readmit a node that has lost its data. Start it first,\n"
-    "                         with --join, its old addresses, and empty data-dir and cold-dir.\n"
+    "  members replace NAME   Readmit a node that has lost its data. First start it with\n"
+    "                         --join, its old addresses, and empty data-dir and cold-dir.\n"
     "  members replace OLD NAME HTTP RAFT [INCARNATION]\n"
-    "                         Add the new node, then remove the old one. The names may be\n"
-    "                         equal. INCARNATION identifies the node's data directory.\n"
-    "                         Without it, the node is asked.\n"
+    "                         Add the node NAME, then remove OLD. The names may be equal.\n"
     "  members transfer [NAME]\n"
     "                         Make another member the leader.\n"
     "  members promote NAME   Give an observer a vote.\n"
     "  members demote NAME    Make a member an observer, which has no vote.\n"
     "\n"
-    "HTTP and RAFT are the node's HOST:PORT for clients and for other nodes.\n"
-    "replace returns when the node has the data. It times out only if the copy makes no progress.\n"
-    "A member without a vote rejoins by itself. Without --force, replace NAME only waits for it.\n";
+    "HTTP and RAFT are the node's HOST:PORT for clients and for other nodes. INCARNATION is\n"
+    "the id of its data directory; by default tierkv asks the node for it. replace waits until\n"
+    "the node has copied the data, and times out only if the copy stalls. An observer that has\n"
+    "lost its data rejoins by itself; without --force, replace NAME only waits for that.\n";
 
 static const char health_details[] =
-    "Asks all members at once, and gives each half of --timeout. A voter counts as working only\n"
-    "if it answers and has this cluster's data. Needs the right monitor; works without a leader.\n"
+    "A voter counts as working if it answers within half of --timeout, and has this cluster's\n"
+    "data. The command needs the monitor right, and works without a leader.\n"
     "\n"
-    "Each finding comes with advice:\n"
-    "  members                dead, empty, cut off, of another cluster, or over 1000 entries "
-    "behind\n"
+    "It reports these problems, with advice:\n"
+    "  members                dead, without data, cut off, in another cluster, or over 1000 log "
+    "entries behind\n"
     "  disks                  under 10 % free, full, hanging or failing\n"
-    "  damage                 values under repair or lost, with the keys that you may read\n"
+    "  damage                 values that are lost or under repair\n"
     "  memory                 over 90 % used, or the hot tier had to shrink\n"
-    "  tiers                  an index over three quarters of warm-bytes\n"
-    "  certificates           under 14 days left, also for CAs\n"
-    "  versions               not the same on all members\n"
-    "  clocks                 over 1 s away from those of most members\n"
-    "  state hashes           different on members at the same log index\n"
-    "  two clusters           a split, as after a recovery while old members still run\n"
+    "  tiers                  the index of keys takes over 75 % of warm-bytes\n"
+    "  certificates           a certificate or CA expires within 14 days\n"
+    "  versions               members run different versions\n"
+    "  clocks                 a member's clock is over 1 s off the majority's\n"
+    "  state hashes           members have different data at the same log index\n"
+    "  two clusters           old members still run beside a recovered cluster\n"
     "\n"
     "Exit codes, and \"status\" of -o json:\n"
-    "  0  healthy: there is no finding\n"
-    "  1  warning: there are findings, but writes are safe\n"
+    "  0  healthy: no problem\n"
+    "  1  warning: there are problems, but writes are safe\n"
     "  3  critical: no leader, no working quorum, differing state hashes, or two clusters\n"
     "\n"
     "If no endpoint returns the list of members, the status is unknown. The exit code is then 3,\n"
     "or 4 if you lack the right, or 6 if TLS fails.\n"
     "\n"
     "Use --spare 1 before each step of a rolling restart. It waits up to --timeout, and exits\n"
-    "with 1 if stopping N voters would cost the quorum. Other findings do not count.\n"
-    "It blocks a restart only if waiting can help. So it exits with 0 if the quorum is already\n"
-    "lost, or if all voters work and the cluster is too small to spare N.\n";
+    "with 1 if stopping a voter would still cost the quorum. It exits with 0 where waiting\n"
+    "cannot help: if the quorum is already lost, or if all voters work. The exception is a\n"
+    "cluster of two voters, which must first get a third.\n";
 
 static const char tiers_details[] =
     "Prints one node's tiers: hot is memory, warm the SSD, cold the hard disk. Reads and their\n"
-    "mean times cover the last minute. Below the table are the node's cost, and the cheapest\n"
-    "settings with the same read time. The last line says which would speed up reads more: more\n"
-    "memory or a larger SSD. Needs the right monitor.\n"
+    "mean times cover the last minute. It also estimates the node's monthly cost, the cheapest\n"
+    "settings that keep reads as fast, and whether more memory or a larger SSD would help\n"
+    "more. Needs the monitor right.\n"
     "\n"
-    "With PREFIX it counts the matching keys and their uncompressed bytes, each key in its\n"
-    "fastest tier. That needs the right read on PREFIX, and moves no data.\n";
+    "With PREFIX it counts the keys and uncompressed bytes of that prefix in each tier. A key\n"
+    "counts only in the fastest tier that holds it. Counting needs the read right on PREFIX,\n"
+    "and moves no value between tiers.\n";
 
 static const char top_details[] =
     "Prints reads, reads of absent keys and writes per second, estimated from a sample of the\n"
-    "last minute on all nodes. Each table has the ten busiest names at each folder depth;\n"
-    "--json has more. It reports members that do not answer, since their reads are missing.\n"
-    "Needs the right monitor, and shows only names that you may read.\n";
+    "last minute on all nodes. It shows the ten busiest at each folder depth, or more with\n"
+    "--json. Needs the monitor right, and shows only names that you may read.\n";
 
 static const char defragment_details[] =
     "The node rewrites its files on both disks, and keeps serving. It also does this\n"
-    "automatically after large deletes. Needs the right admin; works without a leader.\n"
+    "automatically after large deletes. The command needs the admin right, and works without a\n"
+    "leader.\n"
     "\n"
-    "The command waits for as long as the node responds. If you interrupt it, that node still\n"
-    "finishes. With --cluster, it continues after a member fails, and exits with the code of\n"
-    "the first failure.\n";
+    "The command waits until the node is done. If you interrupt it, the node still finishes.\n"
+    "With --cluster, it continues after a member fails, and exits with the code of the first\n"
+    "failure.\n";
 
 static const char patch_details[] =
     "JSON is a merge patch (RFC 7396): {\"db\":{\"port\":5433,\"old\":null}} sets one field and\n"
@@ -84,32 +84,30 @@ static const char patch_details[] =
     "Without JSON, or with -, it reads stdin.\n";
 
 static const char edit_details[] =
-    "Runs $VISUAL, $EDITOR or vi, prints the diff, and writes unless the key has changed\n"
-    "meanwhile. The editor must block until you finish, as code --wait does. An absent key is\n"
-    "created. JSON must stay valid, and a one-line value gets no trailing newline. The key\n"
-    "keeps its flags, lease and expiry. After a failure, tierkv prints the name of a file with\n"
-    "your text.\n";
+    "Runs $VISUAL, $EDITOR or vi, and stores your text unless another client has changed the\n"
+    "key meanwhile. The editor must block until you finish, as code --wait does. An absent key\n"
+    "is created. A JSON value must remain valid JSON. A one-line value gets no trailing\n"
+    "newline. The key keeps its flags, lease and expiry. If the write fails, tierkv names a\n"
+    "file that holds your text.\n";
 
 #define PREFIX_DETAILS                                                                             \
     "\n"                                                                                           \
-    "A prefix that ends with a letter or a digit needs --force, because shop also matches\n"       \
-    "shopping/. End it with the separator of your keys, as in 'shop/' or 'shop.'.\n"
+    "The prefix shop needs --force, because it also matches shopping/. A prefix that ends with\n"  \
+    "a separator, such as 'shop/' or 'shop.', does not.\n"
 
 static const char del_details[] =
-    "--prefix deletes up to 65,536 keys, or 16 MiB of key names, atomically. It deletes\n"
-    "more in steps, and says so on standard error. Other clients may then see a partial\n"
-    "delete, and keys that they write meanwhile may stay. If the command fails, repeat it.\n"
-    "With -o json the output has \"deleted\" and \"atomic\".\n" PREFIX_DETAILS;
+    "--prefix deletes up to 65,536 keys, or 16 MiB of key names, atomically. A larger delete\n"
+    "takes several steps: other clients may see it half done, and keys that they write\n"
+    "meanwhile may stay. If the command fails, repeat it. With -o json the output has\n"
+    "\"deleted\" and \"atomic\".\n" PREFIX_DETAILS;
 
 static const char erase_details[] =
-    "Erases all replaced and deleted versions on all members. The current value stays: to\n"
-    "remove a leaked secret, first delete or overwrite the key. From then on no API returns the\n"
-    "versions, and the members remove their bytes in the background. Earlier backups keep them.\n"
-    "Needs the right admin, and for --wait also monitor. Exits with 1 if neither the store nor\n"
-    "its history has the key.\n" PREFIX_DETAILS;
+    "The current value stays: to remove a leaked secret, first delete or overwrite the key.\n"
+    "Erased versions become unreadable at once, and all members remove them from disk in the\n"
+    "background. Existing backups keep them. Needs the admin right, and for --wait also the\n"
+    "monitor right. Exits with 1 if the key neither exists nor is in the history.\n" PREFIX_DETAILS;
 
-static const char list_details[] =
-    "Without PREFIX it lists all keys. With -o json it prints the same as export.\n";
+static const char list_details[] = "With -o json, the output is that of tierkv export.\n";
 
 static const char watch_details[] =
     "Each change is a line: revision, put or delete, key and value, separated by tabs. With\n"
@@ -122,43 +120,44 @@ static const char watch_details[] =
     "  tierkv watch app/config --initial --exec '[ $TIERKV_EVENT = put ] || exit 0; "
     "f=/etc/app.conf; cp -p $f $f.new; cat >$f.new && mv $f.new $f && systemctl reload app'\n"
     "\n"
-    "This keeps the file if the key is deleted, and replaces it in one step with the same mode.\n"
-    "Always quote \"$TIERKV_KEY\". A key with a zero byte is in $TIERKV_KEY_BASE64 instead.\n";
+    "This example replaces the file atomically, and ignores deletes. Always quote\n"
+    "\"$TIERKV_KEY\". A key that contains a zero byte is in $TIERKV_KEY_BASE64 instead.\n";
 
 #define DELIVERY_DETAILS                                                                           \
     "\n"                                                                                           \
-    "After an empty prefix, an invalid key or a failed check, the old state stays and the exit\n"  \
-    "code is 1. With --follow, no such error or outage ends it after its first delivery.\n"
+    "If a prefix is empty, a key is invalid or --check fails, tierkv delivers nothing and\n"       \
+    "exits with 1. With --follow, once it has delivered, it keeps running through such errors\n"   \
+    "and through outages.\n"
 
 static const char sync_details[] =
-    "DIR becomes a symbolic link, which tierkv switches to a new directory for each revision. A\n"
-    "reader that enters DIR once sees one revision. With --follow, SIGHUP restores the files.\n"
+    "DIR becomes a symbolic link, which tierkv switches to a new directory for each revision.\n"
+    "A program that resolves DIR once reads all files from the same revision. With --follow,\n"
+    "SIGHUP undoes local edits of the files.\n"
     "\n"
-    "In a container, mount the directory above DIR: a mount of DIR itself misses each switch,\n"
-    "and loses its files. The application must read only DIR, because the directory above also\n"
-    "holds other revisions. File watchers miss a switch, so notify the application with\n"
-    "--reload.\n" DELIVERY_DETAILS;
+    "In a container, mount the directory above DIR: a mount of DIR itself stays on the old\n"
+    "revision, whose files are deleted. The application must still read only DIR. A file\n"
+    "watcher on DIR misses new revisions, so use --reload.\n" DELIVERY_DETAILS;
 
 static const char render_details[] =
-    "Replaces the file of --to atomically if the result differs. In a template, {{key}} is a\n"
-    "name below PREFIX. Later prefixes override earlier ones. The format env names variables as\n"
-    "exec does. With --follow, SIGHUP reads the template again, and restores the file.\n"
-    "In a container, mount the directory: a mount of the file itself misses each "
-    "change.\n" DELIVERY_DETAILS;
+    "Replaces the --to file atomically if its content changes. In a template, write keys\n"
+    "without PREFIX. Later prefixes override earlier ones. In the format env, db/host becomes\n"
+    "DB_HOST. With --follow, SIGHUP rereads the template and rewrites the file. In a\n"
+    "container, mount the file's directory: a mount of the file itself never "
+    "changes.\n" DELIVERY_DETAILS;
 
 static const char exec_details[] =
-    "The key db/host below PREFIX becomes DB_HOST. Later prefixes override earlier ones. tierkv\n"
-    "forwards signals to the command, and exits with its code. --check also gets the new\n"
-    "variables. Under systemd, set KillMode=mixed, or the command gets each stop signal "
-    "twice.\n" DELIVERY_DETAILS;
+    "The key db/host below PREFIX becomes DB_HOST. Later prefixes override earlier ones.\n"
+    "tierkv forwards signals to the command, and exits with its code. The command of --check\n"
+    "runs with the new variables. Under systemd, set KillMode=mixed, or the command gets each\n"
+    "stop signal twice.\n" DELIVERY_DETAILS;
 
 static const char rollout_details[] =
-    "import and put start a rollout with --rollout or --hosts. Hosts take part if their sync, "
-    "render\n"
-    "or exec has --follow --rollout. The real keys change only at the promotion.\n"
+    "import and put start a rollout with --rollout or --hosts. A host takes part by running\n"
+    "sync, render or exec with --follow --rollout. Other clients see the old values until the\n"
+    "change is promoted.\n"
     "\n"
     "  status    Print the step, and the hosts that have the change or have failed with it.\n"
-    "  promote   Write the real keys now, in one revision.\n"
+    "  promote   Write the change for all clients, in one revision.\n"
     "  abort     Withdraw the change from all hosts.\n"
     "\n"
     "The exit code is 1 if PREFIX has no rollout.\n";
@@ -177,14 +176,14 @@ static const char txn_details[] =
 
 static const char lock_details[] =
     "Waits for the lock KEY, runs COMMAND, releases the lock, and exits with COMMAND's code.\n"
-    "Without COMMAND it holds the lock until you end tierkv. Waiters get the lock in their\n"
+    "Without COMMAND, tierkv holds the lock until you stop it. Waiters get the lock in their\n"
     "order of arrival, also across failovers and outages.\n"
     "\n"
-    "If tierkv is killed or cannot renew the lock, or a signal ends COMMAND, all processes of\n"
-    "COMMAND get SIGTERM. They get SIGKILL before another client gets the lock.\n"
-    "$TIERKV_LOCK_TOKEN is a fencing token: it grows with each holder, so that other systems\n"
-    "can refuse older holders. Under systemd, set KillMode=mixed, or the command gets each stop\n"
-    "signal twice.\n"
+    "COMMAND and its child processes get SIGTERM if tierkv is killed or cannot renew the lock.\n"
+    "So do the children if a signal ends COMMAND. Processes that still run get SIGKILL before\n"
+    "another client gets the lock. $TIERKV_LOCK_TOKEN is a fencing token: it grows with each\n"
+    "holder, so that other systems can refuse older holders. Under systemd, set\n"
+    "KillMode=mixed, or the command gets each stop signal twice.\n"
     "\n"
     "Options go before KEY:\n"
     "\n"
@@ -201,109 +200,102 @@ static const char lease_details[] =
 static const char history_details[] =
     "Each line has the revision, the time, who made the change and why, and the value.\n"
     "\n"
-    "With --prefix, each revision lists its changed keys that you may read, without values.\n"
-    "Standard error says how to get older revisions, or where the history ends. The exit code\n"
-    "is 1 if the history has no change of the prefix.\n"
+    "With --prefix, it prints the keys that each revision changed, without values. Keys that\n"
+    "you may not read are omitted. The exit code is 1 if no change is found.\n"
     "\n"
-    "--count sorts the authors by their number of changed keys. A + marks a count as a lower\n"
-    "bound.\n"
+    "In the output of --count, a + after a number means \"at least\".\n"
     "\n"
     "  tierkv history --prefix shop/ --since 2h --count\n";
 
 static const char revert_details[] =
-    "Takes back one REVISION, or the changes of --prefix after --since. It restores only keys\n"
-    "that still have a value from these changes. It lists the other keys, and then exits with\n"
-    "1.\n"
+    "Undoes one REVISION, or all changes under --prefix after --since. If a key has since been\n"
+    "overwritten by another change, revert leaves it, lists it, and exits with 1.\n"
     "\n"
     "  tierkv revert 41\n"
     "  tierkv revert --prefix tenants/ --since 2h --author nightly-job --dry-run\n" PREFIX_DETAILS;
 
 static const char rollback_details[] =
-    "REVISION may also be a time (RFC 3339) or an age (10m). With --prefix, all keys that begin\n"
-    "with KEY return to that state. To keep the changes of others, use tierkv revert. If some\n"
-    "keys cannot be restored, it lists them and exits with 1.\n" PREFIX_DETAILS;
+    "REVISION may also be an RFC 3339 time, or an age such as 10m. With --prefix, all keys\n"
+    "that begin with KEY return to their state at REVISION. To undo only some changes, use\n"
+    "tierkv revert. If some keys cannot be restored, it lists them and exits with "
+    "1.\n" PREFIX_DETAILS;
 
 static const char import_details[] =
-    "FILE is .env, .properties, JSON or YAML; - reads standard input. Nested names are joined\n"
-    "by /. In a directory, each file is one value; a mounted ConfigMap or Secret needs no\n"
-    "option. The import writes all differences in one transaction. Other keys stay, unless you\n"
-    "add --delete.\n"
+    "FILE is .env, .properties, JSON or YAML; - reads standard input. Each field becomes a\n"
+    "key, such as db/port. In a directory, such as a mounted ConfigMap, each file becomes a\n"
+    "key. The import writes all differences in one transaction.\n"
     "\n"
     "  tierkv import config/ --into shop/ --delete --dry-run\n"
     "\n"
     "Without --force, the import stops if:\n"
-    "- --delete covers all keys (--into ''), or its prefix ends within a name, such as shop.\n"
-    "- --delete is given a list from the HTTP API that may be only the last page.\n"
-    "- etcd or Consul shows no key at all, and keys of the cluster would be deleted.\n"
-    "- A rule's schema cannot be checked for the whole file. Each field is still checked.\n"
+    "- --delete covers all keys (--into ''), or a prefix without a final separator, like shop.\n"
+    "- --delete is used with a saved response of GET /key that may lack earlier pages.\n"
+    "- etcd or Consul returns no keys, and the import would delete keys of the cluster.\n"
+    "- The file cannot be checked as a whole against a rule's schema.\n"
     "\n"
     "FILE may also be a dump from tierkv export, consul kv export or etcdctl get -w json. Its\n"
-    "revisions are not restored, and its keys with a lease or lock are skipped and listed. For\n"
-    "a dump from tierkv export, --into replaces the prefix. Without options, all keys of that\n"
-    "dump are written, in steps.\n"
+    "keys get new revisions, and those with a lease or lock are skipped. A dump from tierkv\n"
+    "export needs no --in-steps, and --into replaces the prefix that was exported.\n"
     "\n"
-    "The import deletes no key with a lease, a lock or a TTL, and stops if it would replace\n"
-    "one. Add --skip to leave such keys, or --include-transient to change them.\n"
+    "The import stops if it would replace a key with a lease, a lock or a TTL. Add --skip to\n"
+    "leave such keys unchanged.\n"
     "\n"
-    "From a running etcd or Consul it copies a consistent snapshot, and with --follow each\n"
-    "later change. You can interrupt and repeat it at any time. docs/guides/migrate.md has the\n"
-    "steps.\n"
+    "From a running etcd or Consul, the import copies a consistent snapshot. You can interrupt\n"
+    "and repeat it. See docs/guides/migrate.md.\n"
     "\n"
     "  tierkv import --from-etcd http://10.0.0.1:2379,http://10.0.0.2:2379 --follow\n"
     "  tierkv import --from-consul http://127.0.0.1:8500 --prefix app/\n"
     "\n"
-    "End --follow before clients write to the cluster. The import then copies the remaining\n"
-    "changes, and fails if copied keys still change in etcd. Exit code 0 means that it has\n"
-    "copied everything except the keys that it lists as skipped.\n"
+    "Stop --follow with Ctrl-C before clients write to this cluster, or the import may\n"
+    "overwrite their values. Once stopped, the import copies the remaining changes, and fails\n"
+    "if copied keys still change in etcd. Exit code 0 means that everything is copied, except\n"
+    "the keys listed as skipped.\n"
     "\n"
-    "If a client has overwritten a copied key, the import skips it. It replaces the client's\n"
-    "value if the source changes that key later, if the source is Consul, or with --overwrite.\n"
-    "\n"
-    "If etcd's clients keep running, use --follow --revisions keep. With --revisions raise,\n"
-    "their watches end with a compaction error. Both need the right admin. Leases keep their id\n"
-    "and TTL, and the import renews them while it follows. Afterwards their owners must renew\n"
-    "them in this cluster.\n"
+    "If etcd's clients switch over without a restart, use --follow --revisions keep. Without\n"
+    "--no-raise, the import needs the admin right. Leases keep their id and TTL. The import\n"
+    "renews them until it ends. After that, their owners must renew them.\n"
     "\n"
     "Certificates and tokens come from ETCDCTL_CACERT, ETCDCTL_CERT, ETCDCTL_KEY,\n"
     "CONSUL_CACERT, CONSUL_CLIENT_CERT, CONSUL_CLIENT_KEY, CONSUL_HTTP_TOKEN and\n"
     "CONSUL_HTTP_TOKEN_FILE.\n";
 
 static const char export_details[] =
-    "import and diff read the output. --to-etcd reverses import --from-etcd, and takes the same\n"
-    "credentials. You can interrupt and repeat it at any time.\n"
+    "The output can be given to import and diff. --to-etcd migrates back to etcd, with the\n"
+    "same credentials as import --from-etcd. You can interrupt and repeat it.\n"
     "\n"
     "  tierkv export --to-etcd http://10.0.0.1:2379 --follow\n"
     "\n"
-    "Leases keep their ids, and lock waiters their order. Without --delete, it deletes a key in\n"
-    "etcd only if the cluster's history has that value. Finally it raises etcd's revision above\n"
-    "the cluster's, and compacts etcd, so that watchers get an error instead of missing\n"
-    "changes. The last line says what was not copied, and what you must still do.\n";
+    "Leases keep their ids, and lock waiters keep their order. Without --delete, the export\n"
+    "deletes a key in etcd only if this cluster once held it with the same value. At the end,\n"
+    "the export raises etcd's revision above this cluster's, and compacts etcd. Watchers then\n"
+    "get an error instead of silently missing changes.\n";
 
 static const char diff_details[] =
-    "Compares the keys with any file or directory that import takes. Lines with - are in the\n"
-    "file, and lines with + in the cluster. For a config file without --into, it ignores keys\n"
-    "that the file lacks. With --revision, it compares a prefix with its earlier state. The\n"
+    "Compares the cluster's keys with a file or directory, read as by import. Lines with - are\n"
+    "in the file, and lines with + in the cluster. Without --into, keys that a config file\n"
+    "lacks are not reported. With --revision, it compares a prefix with its earlier state. The\n"
     "exit code is 1 if something differs.\n"
     "\n"
     "With two prefixes, it compares the names and values below them, now or at --revision.\n"
-    "Lines with - belong to the first, and lines with + to the second. You need the right read\n"
-    "on all of both. The exit code is 2 if either is empty.\n"
+    "Lines with - belong to the first, and lines with + to the second. You must be allowed to\n"
+    "read all their keys. The exit code is 2 if a prefix has no keys.\n"
     "\n"
     "  tierkv diff staging/shop/ prod/shop/\n";
 
 static const char backup_details[] =
     "The file has all keys at one revision, with every write that was acknowledged before the\n"
-    "command, and none that began after it. It has their earlier versions too, except with\n"
-    "--revision. A later erase does not remove them from it. Restore it with tierkvd --restore\n"
-    "FILE.\n"
+    "command, and none that began after it. A backup with --revision has no earlier versions.\n"
+    "Restore a backup with tierkvd --restore FILE.\n"
     "\n"
-    "The command writes FILE.partial, and renames it when it is complete; - writes to standard\n"
-    "output. It overwrites only a backup of the same cluster, and never a better one. A backup\n"
-    "is better if it has a later state, or values or a history that the other lacks.\n"
+    "The command writes FILE.partial, and renames it when it is complete. If FILE is -, it\n"
+    "writes to standard output. It overwrites an existing file only if that is a backup of the\n"
+    "same cluster. It refuses if the existing backup has a later revision, or has values or\n"
+    "history that the new one lacks.\n"
     "\n"
     "For scheduled backups, name a folder with a trailing slash. Each run creates a file named\n"
-    "by the time in UTC: tierkv-20260102T030405.678Z.backup. --keep removes only this cluster's\n"
-    "backups with such names. It spares a backup that is better than all the kept ones.\n"
+    "by the time in UTC: tierkv-20260102T030405.678Z.backup. --keep removes only this\n"
+    "cluster's backups with such names. It never removes a backup that has a later revision,\n"
+    "more intact values or more history than each kept one.\n"
     "\n"
     "  tierkv backup /var/backups/tierkv/ --keep 7\n";
 
@@ -314,18 +306,19 @@ static const char certificates_details[] =
     "                         HOST is each DNS name or IP address by which clients and\n"
     "                         other nodes reach it. NAME and loopback are always included.\n"
     "  certificates client NAME\n"
-    "                         Make NAME.pem and NAME.key for the user NAME. The client\n"
-    "                         root has all rights until the cluster has an administrator.\n"
+    "                         Make NAME.pem and NAME.key for the user NAME. A certificate\n"
+    "                         for root has all rights until you add an administrator.\n"
     "  certificates revoke NAME|FILE.pem\n"
     "                         Add all certificates of NAME, or only the one in the file, to\n"
-    "                         the revocation list (CRL) in ca.pem. Once a node has that file,\n"
-    "                         it refuses them and closes their connections.\n"
+    "                         the revocation list (CRL) in ca.pem. Copy ca.pem to each\n"
+    "                         node, which then refuses these certificates, even on open "
+    "connections.\n"
     "\n"
-    "This command needs no server. --renew moves the old certificate to replaced/NAME/, and it\n"
-    "stays valid until it expires. If a key is lost, first revoke NAME, and then use --renew.\n";
+    "This command needs no server. --renew moves the old certificate to replaced/NAME/, but\n"
+    "does not revoke it. If a key has leaked, first revoke NAME, and then use --renew.\n";
 
 static const char user_details[] =
-    "  user add NAME          Add a user. Asks for its password, unless an option says otherwise.\n"
+    "  user add NAME          Add a user. By default, prompts for the password.\n"
     "  user set NAME          Add a user, or change the given options.\n"
     "  user list              Print all users.\n"
     "  user show NAME         Print one user, with the ids of its tokens.\n"
@@ -341,7 +334,7 @@ static const char user_details[] =
     "\n"
     "  tierkv user add ann --role root\n"
     "\n"
-    "Every client has the roles of the user anonymous.\n";
+    "Roles that you give to the user anonymous apply to every client.\n";
 
 static const char role_details[] =
     "  role add NAME [RIGHTS] Add a role.\n"
@@ -353,15 +346,16 @@ static const char role_details[] =
     "                         Remove cluster rights, or all rights on a range of keys.\n"
     "  role trust NAME --issuer ISSUER --claim NAME=VALUE...\n"
     "                         Give the role to each ID token that has all these claims. One claim\n"
-    "                         must identify you, as sub does. If tierkv does not know that\n"
-    "                         claim, confirm it with --force.\n"
+    "                         must be unique to your organization, such as sub. If such a\n"
+    "                         claim is refused as unknown, add --force.\n"
     "  role distrust NAME --issuer ISSUER [--claim NAME=VALUE]...\n"
-    "                         Remove that trust, or all trusts in the issuer. This signs out\n"
+    "                         Undo role trust; without --claim, for all claims. This signs out\n"
     "                         the issuer's users who have the role.\n"
     "\n"
-    "RIGHTS are comma-separated. read, write, watch and lock apply to the ranges that the options\n"
-    "name. monitor, join and admin are cluster rights. The role root has all rights.\n"
-    "schema, together with read, lets a role set the formats and schemas of a --prefix.\n"
+    "RIGHTS are comma-separated. read, write, watch and lock apply to the keys or services\n"
+    "that the options select. monitor, join and admin are cluster rights. The role root has\n"
+    "all rights. The rights schema and read together allow setting formats and schemas under a\n"
+    "prefix.\n"
     "\n"
     "  tierkv role grant app read,write,watch --prefix app/\n"
     "  tierkv role revoke app --prefix app/\n"
@@ -370,10 +364,10 @@ static const char role_details[] =
 static const char issuer_details[] =
     "  issuer set NAME        Add an issuer, or change the given options.\n"
     "  issuer list            Print all issuers, with the roles that trust them.\n"
-    "  issuer remove NAME     Remove an issuer and its trusts.\n"
+    "  issuer remove NAME     Remove an issuer. No role trusts it any more.\n"
     "\n"
-    "An issuer needs --url, and --audience or --client-id. set and remove sign out its users.\n"
-    "An ID token gets its roles from tierkv role trust:\n"
+    "An issuer needs --url, and --audience or --client-id. Changing or removing an issuer\n"
+    "signs out its users. An ID token gets its roles from tierkv role trust:\n"
     "\n"
     "  tierkv issuer set ci --url https://ci.example --audience tierkv\n"
     "  tierkv role trust shop-ci --issuer ci --claim sub=repo:acme/shop:ref:refs/heads/main\n"
@@ -385,15 +379,15 @@ static const char rule_details[] =
     "  rule get NAME          Print one rule, with its schema.\n"
     "  rule remove NAME       Remove a rule.\n"
     "\n"
-    "A write must pass every rule that matches its key. Changing a rule needs the right admin.\n"
-    "A team with the right schema on a prefix may set formats and schemas there, in rules whose\n"
-    "names begin with that prefix.\n"
-    "'shop/*.json' is short for shop/ --suffix .json. There are no other wildcards.\n"
-    "get and remove also take a PREFIX, --suffix and --name, as set does.\n"
-    "The word none clears --format, --schema or a limit, and '' clears --suffix.\n"
+    "A write must pass every rule that matches its key. Changing a rule needs the admin right.\n"
+    "The schema right on a prefix is enough to set formats and schemas there, if the rule's\n"
+    "name begins with that prefix.\n"
     "\n"
-    "If stored values break the new format or exceed the quota, set reports them and exits\n"
-    "with 1. It sets such a rule only with --force.\n"
+    "'shop/*.json' is short for shop/ --suffix .json. There are no other wildcards. get and\n"
+    "remove also find a rule by its PREFIX and --suffix. To clear --format, --schema or a\n"
+    "limit, give the value none. To clear --suffix, give ''.\n"
+    "\n"
+    "If stored keys violate the new rule, set reports them, changes nothing, and exits with 1.\n"
     "\n"
     "  tierkv rule set shop/ --bytes 1GiB --keys 100000 --write-bytes-per-second 1MiB\n"
     "  tierkv rule set shop/ --suffix .json --format json --schema shop.schema.json\n"
@@ -401,22 +395,22 @@ static const char rule_details[] =
     "  tierkv rule set shop/ --keys none\n";
 
 static const char check_details[] =
-    "A dry run of put: the server checks rights, limits and rules, and writes nothing. - reads\n"
-    "standard input. The exit code is 4 if the value is refused.\n";
+    "The server checks rights, limits and rules, and writes nothing. If FILE is -, the value\n"
+    "is standard input. The exit code is 4 if the value is refused.\n";
 
 static const char auth_details[] =
-    "Adding the first administrator enables the checks. disable keeps all users and roles.\n";
+    "Adding the first administrator enables RBAC. Disabling it keeps all users and roles.\n";
 
 static const char login_details[] =
-    "The token expires after the servers' login-ttl. Until then commands need no password:\n"
+    "The token replaces the password until it expires (server setting login-ttl):\n"
     "\n"
     "  TIERKV_TOKEN=$(tierkv login ann) && export TIERKV_TOKEN\n"
     "\n"
-    "With --id-token-file in place of NAME, it prints a session token for other clients.\n";
+    "To sign in with an ID token, give --id-token-file instead of NAME.\n";
 
 static const char logout_details[] =
-    "Revokes the token of --token-file or TIERKV_TOKEN, and all tokens that were renewed from\n"
-    "the same sign-in. The user's other sign-ins stay valid.\n";
+    "Revokes the token in --token-file or TIERKV_TOKEN, and all other tokens of the same\n"
+    "sign-in. The user's other sign-ins stay valid.\n";
 
 #define VERB(verb, usage, least, most, function, ...)                                              \
     {                                                                                              \
@@ -438,8 +432,8 @@ const struct cli_verb cli_verbs[] = {
          .details = edit_details),
     VERB("patch", "KEY [JSON]", 1, 2, cli_run_patch, "Change a part of a JSON value.",
          .details = patch_details),
-    VERB("check", "KEY FILE", 2, 2, cli_run_check, "Check a file as the value of a key.",
-         .details = check_details),
+    VERB("check", "KEY FILE", 2, 2, cli_run_check,
+         "Check whether put would accept a file as a value.", .details = check_details),
     VERB("txn", "[FILE]", 0, 1, cli_run_txn, "Read or change several keys if conditions hold.",
          .details = txn_details),
     VERB("lock", "KEY [COMMAND]...", 1, INT_MAX, cli_run_lock,
@@ -449,7 +443,7 @@ const struct cli_verb cli_verbs[] = {
          "Manage leases, whose keys expire together.", .details = lease_details,
          .actions = "grant renew get end"),
 
-    VERB("status", "", 0, 0, cli_run_status, "Print the state of the first node that answers.",
+    VERB("status", "", 0, 0, cli_run_status, "Print the status of the first node that answers.",
          .heading = "Cluster"),
     VERB("health", "", 0, 0, cli_run_health, "Say whether writes are safe, and what to repair.",
          .details = health_details),
@@ -458,7 +452,7 @@ const struct cli_verb cli_verbs[] = {
          .actions = "add remove replace transfer promote demote"),
     VERB("backup", "FILE|FOLDER/", 1, 1, cli_run_backup,
          "Store the whole state of the cluster in a file.", .details = backup_details),
-    VERB("tiers", "[PREFIX]", 0, 1, cli_run_tiers, "Print the data and the reads of each tier.",
+    VERB("tiers", "[PREFIX]", 0, 1, cli_run_tiers, "Print the size and the read rate of each tier.",
          .details = tiers_details),
     VERB("top", "", 0, 0, cli_run_top, "Print the busiest prefixes or keys.",
          .details = top_details),
@@ -485,7 +479,7 @@ const struct cli_verb cli_verbs[] = {
          "Print the changes of a key or prefix, newest first.", .details = history_details,
          .heading = "History and undo"),
     VERB("revert", "[REVISION]", 0, 1, cli_run_revert,
-         "Take back chosen changes, and leave all others.", .details = revert_details),
+         "Undo selected changes, and keep all others.", .details = revert_details),
     VERB("rollback", "KEY REVISION", 2, 2, cli_run_rollback, "Restore an earlier value of a key.",
          .details = rollback_details),
     VERB("erase", "KEY", 1, 1, cli_run_erase, "Permanently erase the earlier versions of a key.",
@@ -502,7 +496,7 @@ const struct cli_verb cli_verbs[] = {
          .actions = "add set list show remove password grant revoke token remove-token"),
     VERB("role", "ACTION", 1, 3, cli_run_role, "Manage roles and their rights.",
          .details = role_details, .actions = "add list show remove grant revoke trust distrust"),
-    VERB("auth", "[enable|disable]", 0, 1, cli_run_auth, "Print or set whether rights are checked.",
+    VERB("auth", "[enable|disable]", 0, 1, cli_run_auth, "Show, enable or disable RBAC.",
          .details = auth_details, .actions = "enable disable"),
     VERB("issuer", "ACTION", 1, 2, cli_run_issuer, "Manage the providers of ID tokens (OIDC).",
          .details = issuer_details, .actions = "set list remove"),
