@@ -245,10 +245,8 @@ void audit_change(struct audit *audit, const struct audit_change *change,
         memcpy(event.source.bytes, signature.address, sizeof(event.source.bytes));
         event.texts[USER] = (struct audit_text){"user", signature.user, signature.user_len};
     }
-    for (size_t i = 0; i < command.n_ops; i++) {
-        struct command_op op;
+    for (struct command_op op; command_view_take(&command, &op);) {
         struct made made = {0};
-        command_view_next(&command, &op);
         event.event = op_tell(command.type, &op, &made, &event);
         if (event.event != NULL) {
             audit_file_put(audit->file, &event);

@@ -1,6 +1,8 @@
 /* Cuts the contents of a backup into parts, compresses each part, and passes it to a callback. */
 #include "state/backup/packer.h"
 
+#include "base/number.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <zstd.h>
@@ -55,8 +57,7 @@ int backup_packer_put(void *context, const void *bytes, size_t n)
     struct backup_packer *packer = context;
     const unsigned char *from = bytes;
     while (n > 0) {
-        size_t room = BACKUP_PART_BYTES - packer->n;
-        size_t piece = n < room ? n : room;
+        const size_t piece = number_min(n, BACKUP_PART_BYTES - packer->n);
         memcpy(packer->plain + packer->n, from, piece);
         packer->n += piece;
         from += piece;

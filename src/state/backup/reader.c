@@ -2,6 +2,7 @@
 #include "state/backup/reader.h"
 
 #include "base/file.h"
+#include "base/number.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -132,8 +133,7 @@ int backup_reader_source(void *context, void *bytes, size_t n)
                 return BACKUP_READER_FAILED;
             }
         }
-        size_t left = reader->n - reader->at;
-        size_t piece = left < n - done ? left : n - done;
+        const size_t piece = number_min(reader->n - reader->at, n - done);
         memcpy((char *)bytes + done, reader->plain + reader->at, piece);
         reader->at += piece;
         done += piece;

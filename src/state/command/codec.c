@@ -574,18 +574,14 @@ void command_entry_view_next(struct command_entry_view *view, struct command_vie
 bool command_entry_puts_keys(const void *entry, size_t bytes)
 {
     struct command_entry_view view;
-    struct command_view command;
-    struct command_op op;
 
     if (command_entry_decode(entry, bytes, &view) != 0) {
         return true;
     }
-    for (size_t i = 0; i < view.count; i++) {
-        command_entry_view_next(&view, &command);
+    for (struct command_view command; command_entry_view_take(&view, &command);) {
         bool user = command.type == COMMAND_WRITE || command.type == COMMAND_TXN ||
                     command.type == COMMAND_IMPORT;
-        for (size_t k = 0; k < command.n_ops && user; k++) {
-            command_view_next(&command, &op);
+        for (struct command_op op; user && command_view_take(&command, &op);) {
             if (command_op_puts(&op)) {
                 return true;
             }

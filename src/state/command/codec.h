@@ -29,6 +29,30 @@ int command_decode(const void *bytes, size_t size, struct command_view *ret_view
 struct command_view command_view_of(const void *bytes, size_t size);
 /* Decodes the next operation into *ret_op. Call it n_ops times at most. */
 void command_view_next(struct command_view *view, struct command_op *ret_op);
+/* Like command_view_next, but counts n_ops down, and returns false if no operation is left. */
+static inline bool command_view_take(struct command_view *view, struct command_op *ret_op)
+{
+    if (view->n_ops == 0) {
+        return false;
+    }
+    view->n_ops--;
+    command_view_next(view, ret_op);
+    return true;
+}
+static inline struct command_op command_first_op(struct command_view view)
+{
+    struct command_op op;
+    command_view_next(&view, &op);
+    return op;
+}
+/* The last operation holds the change; a request id, an author and a note come before it. */
+static inline struct command_op command_last_op(struct command_view view)
+{
+    struct command_op op = {0};
+    while (command_view_take(&view, &op)) {
+    }
+    return op;
+}
 
 /* Encodes a valid operation at `to`, and returns the address behind it. */
 unsigned char *command_op_encode(const struct command_op *op, unsigned char *to);
@@ -64,6 +88,17 @@ struct command_entry_view {
 int command_entry_decode(const void *entry, size_t bytes, struct command_entry_view *ret_view);
 /* Sets *ret_command to a view of the next command. Call it `count` times at most. */
 void command_entry_view_next(struct command_entry_view *view, struct command_view *ret_command);
+/* Like command_entry_view_next, but counts `count` down, and returns false if no command is left. */
+static inline bool command_entry_view_take(struct command_entry_view *view,
+                                           struct command_view *ret_command)
+{
+    if (view->count == 0) {
+        return false;
+    }
+    view->count--;
+    command_entry_view_next(view, ret_command);
+    return true;
+}
 
 /* Whether applying this entry may need more space for user keys. Returns true if the entry puts a
  * user key, is compressed, or is damaged. Reads no value. */

@@ -26,29 +26,6 @@ bool command_member_equal(const struct command_member *a, const struct command_m
 
 /* ---- JSON ---- */
 
-/* Parses a hexadecimal id. Accepts only 16 lower-case digits, so that each id has exactly one
- * spelling. */
-static bool hex_parse(const char *text, size_t length, uint64_t *ret_value)
-{
-    if (length != HEX_DIGITS) {
-        return false;
-    }
-    uint64_t value = 0;
-    for (size_t i = 0; i < length; i++) {
-        unsigned digit;
-        if (text[i] >= '0' && text[i] <= '9') {
-            digit = (unsigned)(text[i] - '0');
-        } else if (text[i] >= 'a' && text[i] <= 'f') {
-            digit = (unsigned)(text[i] - 'a') + 10;
-        } else {
-            return false;
-        }
-        value = value << 4 | digit;
-    }
-    *ret_value = value;
-    return true;
-}
-
 static bool text_valid(const char *text, size_t bytes_max)
 {
     size_t length = strnlen(text, bytes_max + 1);
@@ -118,11 +95,17 @@ static bool text_get(const json_t *object, const char *name, char *ret_text, siz
     return true;
 }
 
+/* Reads a hexadecimal id. Accepts only 16 lower-case digits, so that each id has exactly one
+ * spelling. */
 static bool hex_get(const json_t *object, const char *name, uint64_t *ret_value)
 {
     const json_t *value = json_object_get(object, name);
-    return json_is_string(value) &&
-           hex_parse(json_string_value(value), json_string_length(value), ret_value);
+    if (json_string_length(value) != HEX_DIGITS ||
+        strspn(json_string_value(value), "0123456789abcdef") != HEX_DIGITS) {
+        return false;
+    }
+    *ret_value = strtoull(json_string_value(value), NULL, 16);
+    return true;
 }
 
 int command_member_decode(uint64_t raft_id, const void *text, size_t bytes,
@@ -156,15 +139,8 @@ int command_member_decode(uint64_t raft_id, const void *text, size_t bytes,
 
 char *command_cluster_encode(uint64_t cluster_id)
 {
-    char id[HEX_DIGITS + 1];
-    snprintf(id, sizeof(id), "%016" PRIx64, cluster_id);
-    json_t *object = json_pack("{s:s}", "id", id);
-    if (object == NULL) {
-        return NULL;
-    }
-    char *text = json_dumps(object, JSON_COMPACT);
-    json_decref(object);
-    return text;
+    char *text;
+    return asprintf(&text, "{\"id\":\"%016" PRIx64 "\"}", cluster_id) < 0 ? NULL : text;
 }
 
 int command_cluster_decode(const void *text, size_t bytes, uint64_t *ret_cluster_id)

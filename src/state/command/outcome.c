@@ -12,15 +12,11 @@
 
 bool outcome_is_needed(struct command_entry_view entry)
 {
-    for (size_t i = 0; i < entry.count; i++) {
-        struct command_view command;
-        command_entry_view_next(&entry, &command);
+    for (struct command_view command; command_entry_view_take(&entry, &command);) {
         if (command.type != COMMAND_WRITE) {
             return true;
         }
-        for (size_t k = 0; k < command.n_ops; k++) {
-            struct command_op op;
-            command_view_next(&command, &op);
+        for (struct command_op op; command_view_take(&command, &op);) {
             if (op.type != COMMAND_OP_PUT) {
                 return true;
             }

@@ -70,9 +70,7 @@ struct command_frames *command_frames_make(const struct tiers_shared *shared, co
     }
     *frames = (struct command_frames){.dictionary_id = tiers_shared_dictionary(shared)->id};
     unsigned char *to = frames->bytes;
-    for (size_t i = 0; i < view.n_ops; i++) {
-        struct command_op op;
-        command_view_next(&view, &op);
+    for (struct command_op op; command_view_take(&view, &op);) {
         if (op.type != COMMAND_OP_PUT) {
             continue;
         }
@@ -95,9 +93,7 @@ void *command_entry_add_packed(struct command_entry_writer *writer, const void *
     unsigned char *const packed = command_entry_reserve(writer, bytes - frames->saved_bytes);
     unsigned char *to = mempcpy(packed, command, COMMAND_HEAD_BYTES);
     const unsigned char *next = frames->bytes;
-    for (size_t i = 0; i < view.n_ops; i++) {
-        struct command_op op;
-        command_view_next(&view, &op);
+    for (struct command_op op; command_view_take(&view, &op);) {
         if (op.type == COMMAND_OP_PUT) {
             const uint32_t size = (uint32_t)bytes_little_endian_get(next, SIZE_BYTES);
             if (size > 0) {
@@ -119,9 +115,7 @@ static size_t unpacked_bytes(struct command_view command)
 {
     const unsigned char *first = command.next_op;
     size_t more = 0;
-    for (size_t i = 0; i < command.n_ops; i++) {
-        struct command_op op;
-        command_view_next(&command, &op);
+    for (struct command_op op; command_view_take(&command, &op);) {
         more += op.packed != NULL ? op.value_len - op.packed_len : 0;
     }
     return COMMAND_HEAD_BYTES + (size_t)(command.next_op - first) + more + command.signature_bytes;
@@ -130,9 +124,7 @@ static size_t unpacked_bytes(struct command_view command)
 size_t command_entry_unpacked_bytes(struct command_entry_view entry)
 {
     size_t bytes = command_entry_begin_size();
-    for (size_t i = 0; i < entry.count; i++) {
-        struct command_view command;
-        command_entry_view_next(&entry, &command);
+    for (struct command_view command; command_entry_view_take(&entry, &command);) {
         bytes += command_entry_item_size(unpacked_bytes(command));
     }
     return bytes;
@@ -163,9 +155,7 @@ static int command_unpack(struct command_view command, const struct tiers_dictio
 {
     unsigned char value[TIERS_FRAME_VALUE_BYTES_MAX];
     to = mempcpy(to, command.next_op - COMMAND_HEAD_BYTES, COMMAND_HEAD_BYTES);
-    for (size_t i = 0; i < command.n_ops; i++) {
-        struct command_op op;
-        command_view_next(&command, &op);
+    for (struct command_op op; command_view_take(&command, &op);) {
         const int error = command_op_unpack(&op, dictionary, value);
         if (error != 0) {
             return error;
@@ -181,9 +171,7 @@ int command_entry_unpack(struct command_entry_view entry, const struct tiers_dic
 {
     struct command_entry_writer writer;
     command_entry_begin(&writer, ret_entry);
-    for (size_t i = 0; i < entry.count; i++) {
-        struct command_view command;
-        command_entry_view_next(&entry, &command);
+    for (struct command_view command; command_entry_view_take(&entry, &command);) {
         unsigned char *to = command_entry_reserve(&writer, unpacked_bytes(command));
         const int error = command_unpack(command, dictionary, to);
         if (error != 0) {

@@ -14,9 +14,7 @@ bool hidden_keys_are_needed(struct tiers *tiers, const void *command, size_t byt
         return false;
     }
     struct command_view view = command_view_of(command, bytes);
-    for (size_t i = 0; i < view.n_ops && view.type == COMMAND_TXN; i++) {
-        struct command_op op;
-        command_view_next(&view, &op);
+    for (struct command_op op; view.type == COMMAND_TXN && command_view_take(&view, &op);) {
         if ((op.type == COMMAND_OP_GUARD || op.type == COMMAND_OP_LOCK ||
              op.type == COMMAND_OP_UNLOCK || ranges_has(&op)) &&
             tiers_index_hides(tiers, op.key, op.key_len, op.value, op.value_len,

@@ -90,10 +90,9 @@ const char *salvage_range_kinds(const struct tiers_loss *range,
     return text;
 }
 
-size_t salvage_stand_in(const void *key, size_t key_len, uint64_t revision,
+size_t salvage_stand_in(const void *, size_t, uint64_t revision,
                         unsigned char ret_value[TIERS_STAND_IN_BYTES_MAX])
 {
-    (void)key, (void)key_len;
     return erasure_row_of_all(revision, ret_value);
 }
 

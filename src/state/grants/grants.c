@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/key.h"
+#include "base/utf8.h"
 #include "state/grants/comparison.h"
 #include "state/grants/rows.h"
 #include "state/grants/token_table.h"
@@ -57,13 +58,7 @@ bool grants_name_valid(const char *name, size_t n)
             return false;
         }
     }
-    if (n == 0 || n > GRANTS_NAME_BYTES_MAX) {
-        return false;
-    }
-    json_t *text = json_stringn(name, n);
-    const bool is_utf8 = text != NULL;
-    json_decref(text);
-    return is_utf8;
+    return n > 0 && n <= GRANTS_NAME_BYTES_MAX && utf8_prefix(name, n) == n;
 }
 
 /* Returns the index of `name` in the sorted items, or the index at which it would be inserted. */

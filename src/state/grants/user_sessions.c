@@ -149,30 +149,17 @@ static int room_make(const struct edit *edit)
 
 /* ---- Signing in ---- */
 
-/* Whether the role set has exactly the roles of the change, which lists them in order. */
-static bool has_same_roles(const struct edit *edit, const struct grants_user *set)
-{
-    if (json_array_size(edit->roles) != set->n_roles) {
-        return false;
-    }
-    for (size_t i = 0; i < set->n_roles; i++) {
-        const char *role = json_string_value(json_array_get(edit->roles, i));
-        if (role == NULL || strcmp(role, set->roles[i]) != 0) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* Returns the user's role set with the roles of the change, or NULL. `user` may be NULL. */
+/* Returns the user's role set with the roles of the change, which lists them in order, or NULL. `user` may be NULL. */
 static const struct grants_user *set_find(const struct edit *edit, const struct grants_user *user)
 {
-    for (size_t i = 0; user != NULL && i <= user->n_others; i++) {
-        if (has_same_roles(edit, grants_user_set_at(user, i))) {
-            return grants_user_set_at(user, i);
+    struct issuer_roles roles = {.n = json_array_size(edit->roles)};
+    for (size_t i = 0; i < roles.n; i++) {
+        if (i == GRANTS_USER_ROLES_MAX || !json_is_string(json_array_get(edit->roles, i))) {
+            return NULL;
         }
+        roles.names[i] = json_string_value(json_array_get(edit->roles, i));
     }
-    return NULL;
+    return issuer_roles_set(&roles, user);
 }
 
 static int sign_in_note(const struct edit *edit, json_t *row)

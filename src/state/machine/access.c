@@ -34,14 +34,12 @@ static int row_load(void *context, const struct tiers_row *row)
 
 int access_open(struct access *access, struct store *store)
 {
-    static const char from[] = {STORE_ROW_ACCESS}, to[] = {STORE_ROW_ACCESS + 1};
     *access = (struct access){
         .store = store, .grants = grants_draft(grants_empty()), .registry = grants_registry_new()};
     if (access->grants == NULL || access->registry == NULL) {
         return TIERS_NO_MEMORY;
     }
-    int error =
-        tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, from, 1, to, 1, row_load, access->grants);
+    int error = store_rows_scan(store, STORE_ROW_ACCESS, row_load, access->grants);
     if (error != 0) {
         return error;
     }
@@ -143,11 +141,7 @@ static int grants_replace(struct access *access, struct grants *after)
 int access_apply(struct access *access, struct command_view command, uint64_t cluster_version,
                  struct state_result *ret_result)
 {
-    struct command_op op = {0};
-    for (size_t i = 0; i < command.n_ops; i++) {
-        /* Skip to the last operation, which holds the change. */
-        command_view_next(&command, &op);
-    }
+    const struct command_op op = command_last_op(command);
     struct grants *after;
     /* Count this change towards the limit on the work of one log entry. A change copies the list of
      * all users, so its cost grows with their number. */
@@ -158,9 +152,7 @@ int access_apply(struct access *access, struct command_view command, uint64_t cl
         return TIERS_NO_MEMORY;
     }
     if (refusal != GRANTS_ACCEPTED) {
-        ret_result->status = STATE_REFUSED;
-        ret_result->present = (uint64_t)refusal;
-        return 0;
+        return state_refuse(ret_result, (uint64_t)refusal);
     }
     return grants_replace(access, after);
 }

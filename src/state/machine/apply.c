@@ -55,15 +55,11 @@ static void prefetch_commands(const struct state *state, struct command_entry_vi
     size_t n = 0;
     for (size_t end = i + TIERS_PREFETCH_MAX; i < entry.count && i < end; i++) {
         struct command_view command;
-        struct command_op op;
         command_entry_view_next(&entry, &command);
         if ((command.type != COMMAND_WRITE && command.type != COMMAND_TXN) || command.n_ops > 4) {
             continue;
         }
-        for (size_t k = 0; k < command.n_ops; k++) {
-            /* Skip to the last operation, which names the changed key. */
-            command_view_next(&command, &op);
-        }
+        const struct command_op op = command_last_op(command);
         keys[n++] = (struct tiers_key){.bytes = op.key, .len = op.key_len};
     }
     tiers_prefetch(state->store.tiers, TIERS_SPACE_USER, keys, n);
@@ -83,7 +79,7 @@ static int apply_write(struct state *state, struct command_view *command)
         command_view_next(command, &op);
         int error;
         if (op.type == COMMAND_OP_PUT) {
-            error = txn_put_plain(store, &op);
+            error = txn_put(store, &op);
         } else {
             bool existed;
             error = store_delete(store, op.key, op.key_len, &existed);
@@ -95,27 +91,12 @@ static int apply_write(struct state *state, struct command_view *command)
     return 0;
 }
 
-/* Reports a changed lease to the callback hooks.lease and to the service catalog. `status` is the
- * result of the change. */
-static int lease_report(struct state *state, const struct state_lease *lease, int status)
-{
-    if ((status == 0 || status == STATE_MORE) && state->hooks.lease != NULL) {
-        state->hooks.lease(state->hooks.context, lease);
-    }
-    if (status != 0) {
-        return 0;
-    }
-    return catalog_rows_lease_changed(&state->names, lease);
-}
-
 /* Applies LEASE_SET, LEASE_LEFT or LEASE_END. */
 static int apply_lease(struct state *state, struct command_view command, int *ret_status)
 {
     struct state_lease lease = {0};
     int error = 0;
-    for (size_t i = 0; i < command.n_ops && error == 0; i++) {
-        struct command_op op;
-        command_view_next(&command, &op);
+    for (struct command_op op; error == 0 && command_view_take(&command, &op);) {
         if (op.type == COMMAND_OP_REQUEST) {
             continue;
         }
@@ -129,7 +110,7 @@ static int apply_lease(struct state *state, struct command_view command, int *re
         if (error != 0) {
             return error;
         }
-        error = lease_report(state, &lease, *ret_status);
+        error = catalog_rows_lease_changed(&state->names, &lease, *ret_status);
     }
     return error;
 }
@@ -182,9 +163,7 @@ static int apply_once(struct state *state, const struct command_view *command,
                       struct state_result *ret_result)
 {
     assert(!state->store.taken);
-    struct command_view rest = *command;
-    struct command_op first;
-    command_view_next(&rest, &first);
+    const struct command_op first = command_first_op(*command);
     const bool has_id = first.type == COMMAND_OP_REQUEST;
     if (has_id) {
         bool is_new = true;
@@ -239,27 +218,19 @@ static int cluster_change(void *context, const char *key, const void *value, siz
     return error;
 }
 
-static uint64_t flags_of(struct command_view command)
-{
-    struct command_op op;
-    command_view_next(&command, &op);
-    return op.flags;
-}
-
 /* Ends the leases of the old cluster, and with them its locks. A command can end only a limited
  * number of keys. Further leases are marked as ending, and the leader finishes them. */
 static int reset_end_leases(struct state *state)
 {
     struct store_keys ids = {0};
     int error = outdated_leases_find(&state->store, &ids);
-    for (size_t at = 0; at < ids.used && error == 0;) {
-        size_t id_len;
+    for (struct tiers_key key = {0}; error == 0 && store_keys_next(&ids, &key);) {
         struct state_lease lease;
         int status;
-        const uint64_t id = command_id_decode(store_keys_next(&ids, &at, &id_len));
+        const uint64_t id = command_id_decode(key.bytes);
         error = lease_end(&state->store, id, &lease, &status);
         if (error == 0) {
-            error = lease_report(state, &lease, status);
+            error = catalog_rows_lease_changed(&state->names, &lease, status);
         }
     }
     store_keys_free(&ids);
@@ -268,10 +239,10 @@ static int reset_end_leases(struct state *state)
 
 /* Applies a command that changes the members or the cluster's id. A reset also ends the leases and
  * the session tokens of the old cluster, which may have ended them in writes that are lost. */
-static int apply_cluster(struct state *state, struct command_view *command, int *ret_status)
+static int apply_cluster(struct state *state, const struct command_view *command, int *ret_status)
 {
     const uint64_t id_before = state->cluster.id;
-    state->skipped_last = flags_of(*command);
+    state->skipped_last = command_first_op(*command).flags;
     state->cluster.members_max = state_members_max(state);
     int error = cluster_apply(&state->cluster, command, cluster_change, state, ret_status);
     if (error == 0) {
@@ -289,10 +260,9 @@ static int apply_cluster(struct state *state, struct command_view *command, int 
     return access_sessions_end(&state->access, state->cluster.id);
 }
 
-static int apply_cluster_version(struct state *state, struct command_view *command)
+static int apply_cluster_version(struct state *state, const struct command_view *command)
 {
-    struct command_op op;
-    command_view_next(command, &op);
+    const struct command_op op = command_first_op(*command);
     uint64_t cluster_version = command_id_decode(op.key);
     if (cluster_version <= state->cluster_version) {
         return 0;
@@ -317,11 +287,9 @@ static int compacted_set(struct state *state, uint64_t revision)
                          sizeof(value));
 }
 
-static int apply_compact(struct state *state, struct command_view *command, int *ret_status)
+static int apply_compact(struct state *state, const struct command_view *command, int *ret_status)
 {
-    struct command_op op;
-    command_view_next(command, &op);
-    uint64_t revision = command_id_decode(op.key);
+    uint64_t revision = command_id_decode(command_first_op(*command).key);
     if (revision <= state->compacted || revision > state->store.revision) {
         *ret_status = STATE_REFUSED;
         return 0;
@@ -388,10 +356,9 @@ static int command_refusal(const struct state *state, enum command_type type)
 /* A correction of the time of day up to this size does not count as a step. */
 #define CLOCK_STEP_MS 1000
 
-static int apply_clock(struct state *state, struct command_view *command)
+static int apply_clock(struct state *state, const struct command_view *command)
 {
-    struct command_op op;
-    command_view_next(command, &op);
+    const struct command_op op = command_first_op(*command);
     const struct state_clock *last = &state->store.clock;
     struct state_clock clock = {.time_ms = op.flags,
                                 .unix_ahead_ms = (int64_t)(command->time_ms - op.flags),
@@ -470,14 +437,11 @@ static int apply_command(struct state *state, struct command_view *command,
 /* Checks the members' JSON texts, which the codec does not read. */
 static int check_members(struct command_entry_view entry)
 {
-    for (size_t i = 0; i < entry.count; i++) {
-        struct command_view command;
-        command_entry_view_next(&entry, &command);
+    for (struct command_view command; command_entry_view_take(&entry, &command);) {
         if (command.type != COMMAND_MEMBER_SET) {
             continue;
         }
-        struct command_op op;
-        command_view_next(&command, &op);
+        const struct command_op op = command_first_op(command);
         struct command_member member;
         int error =
             command_member_decode(command_id_decode(op.key), op.value, op.value_len, &member);
@@ -491,8 +455,8 @@ static int check_members(struct command_entry_view entry)
 static void group_end(struct state *state, uint64_t index)
 {
     tiers_apply_end(state->store.tiers);
-    if (index == state->preloaded && preload_run(&state->preload)) {
-        preload_clear(&state->preload);
+    if (index == state->preloaded && preload_run(&state->preloads[STATE_PRELOAD_ENTRIES])) {
+        preload_clear(&state->preloads[STATE_PRELOAD_ENTRIES]);
     }
 }
 

@@ -74,8 +74,7 @@ static int row_load(void *context, const struct tiers_row *row)
 
 int catalog_rows_load(struct store *store, struct catalog *catalog)
 {
-    static const char from = STORE_ROW_CATALOG, to = STORE_ROW_CATALOG + 1;
-    return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, row_load, catalog);
+    return store_rows_scan(store, STORE_ROW_CATALOG, row_load, catalog);
 }
 
 int catalog_rows_open(struct catalog_rows *rows, struct store *store,
@@ -314,8 +313,13 @@ int catalog_rows_apply(struct catalog_rows *rows, struct command_view command,
     return error;
 }
 
-int catalog_rows_lease_changed(struct catalog_rows *rows, const struct state_lease *lease)
+int catalog_rows_lease_changed(struct catalog_rows *rows, const struct state_lease *lease,
+                               int status)
 {
+    report_lease(rows, lease, status);
+    if (status != 0) {
+        return 0;
+    }
     sessions_touch(rows, lease->id);
     if (lease->left_ms != 0 || catalog_find_lease(&rows->stored, lease->id) == NULL) {
         return 0;

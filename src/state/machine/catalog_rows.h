@@ -44,9 +44,10 @@ void catalog_rows_begin(struct catalog_rows *rows, uint64_t index);
 /* Applies a COMMAND_CATALOG. If it is refused, ret_result->present holds an enum catalog_refusal. */
 int catalog_rows_apply(struct catalog_rows *rows, struct command_view command,
                        struct state_result *ret_result);
-/* Updates the catalog after the current command has created a lease, ended it, or stored its
- * remaining time. */
-int catalog_rows_lease_changed(struct catalog_rows *rows, const struct state_lease *lease);
+/* Reports to hooks.lease that the current command has created a lease, ended it, or stored its
+ * remaining time, and updates the catalog. `status` is the result of that change. */
+int catalog_rows_lease_changed(struct catalog_rows *rows, const struct state_lease *lease,
+                               int status);
 int catalog_rows_members_changed(struct catalog_rows *rows, const struct member_table *members);
 /* Publishes the catalog to other threads. Call it at the end of each log entry. */
 int catalog_rows_publish(struct catalog_rows *rows);

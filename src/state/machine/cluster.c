@@ -113,14 +113,13 @@ static int cluster_reset(struct change *change, uint64_t id, uint64_t survivor)
     return error;
 }
 
-int cluster_apply(struct cluster *cluster, struct command_view *command, cluster_changed changed,
-                  void *context, int *ret_status)
+int cluster_apply(struct cluster *cluster, const struct command_view *command,
+                  cluster_changed changed, void *context, int *ret_status)
 {
     assert(cluster->members_max <= STATE_MEMBERS_MAX);
     struct change change = {.cluster = cluster, .changed = changed, .context = context};
-    struct command_op op;
+    const struct command_op op = command_first_op(*command);
     *ret_status = 0;
-    command_view_next(command, &op);
     switch (command->type) {
     case COMMAND_MEMBER_SET:
         return member_set(&change, &op, ret_status);

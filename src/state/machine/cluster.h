@@ -32,7 +32,7 @@ int cluster_load(struct cluster *cluster, const void *key, size_t key_len, const
 /* Applies MEMBER_SET, MEMBER_REMOVE, CLUSTER_INIT or CLUSTER_RESET. Sets *ret_status to 0, or to
  * TIERS_BUSY if the member table is full. Returns 0, the error of `changed`, TIERS_CORRUPT or
  * TIERS_NO_MEMORY. */
-int cluster_apply(struct cluster *cluster, struct command_view *command, cluster_changed changed,
-                  void *context, int *ret_status);
+int cluster_apply(struct cluster *cluster, const struct command_view *command,
+                  cluster_changed changed, void *context, int *ret_status);
 
 #endif

@@ -49,8 +49,7 @@ void deduplication_free(struct deduplication *deduplication)
 
 static struct command_op request_of(struct command_view command)
 {
-    struct command_op op;
-    command_view_next(&command, &op);
+    const struct command_op op = command_first_op(command);
     assert(op.type == COMMAND_OP_REQUEST);
     return op;
 }
@@ -90,9 +89,7 @@ static uint64_t age_kept_ms(const struct deduplication *deduplication)
 static uint32_t leading_count(struct command_view command)
 {
     uint32_t n = 0;
-    for (; n < command.n_ops; n++) {
-        struct command_op op;
-        command_view_next(&command, &op);
+    for (struct command_op op; command_view_take(&command, &op); n++) {
         if (op.type != COMMAND_OP_REQUEST && op.type != COMMAND_OP_AUTHOR &&
             op.type != COMMAND_OP_NOTE) {
             break;
@@ -103,9 +100,7 @@ static uint32_t leading_count(struct command_view command)
 
 static bool has_counts(struct command_view command)
 {
-    for (size_t i = 0; i < command.n_ops && command.type == COMMAND_TXN; i++) {
-        struct command_op op;
-        command_view_next(&command, &op);
+    for (struct command_op op; command.type == COMMAND_TXN && command_view_take(&command, &op);) {
         if (op.type == COMMAND_OP_DELETE || op.type == COMMAND_OP_DELETE_RANGE) {
             return true;
         }

@@ -21,11 +21,10 @@ int dictionary_row_load(struct store *store, const struct tiers_row *row)
     return tiers_shared_load(row->value, row->value_len, &store->dictionary);
 }
 
-int dictionary_row_set(struct store *store, struct command_view *command, int *ret_status)
+int dictionary_row_set(struct store *store, const struct command_view *command, int *ret_status)
 {
-    struct command_op op;
+    const struct command_op op = command_first_op(*command);
     struct tiers_shared *dictionary = NULL;
-    command_view_next(command, &op);
     const int error = tiers_shared_load(op.value, op.value_len, &dictionary);
     if (error == TIERS_CORRUPT) {
         *ret_status = STATE_REFUSED;

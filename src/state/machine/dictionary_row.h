@@ -11,7 +11,7 @@
 /* Loads the row at start-up, into store->dictionary. */
 int dictionary_row_load(struct store *store, const struct tiers_row *row);
 /* Applies a COMMAND_DICTIONARY. One that cannot be loaded gets STATE_REFUSED. */
-int dictionary_row_set(struct store *store, struct command_view *command, int *ret_status);
+int dictionary_row_set(struct store *store, const struct command_view *command, int *ret_status);
 /* Removes the dictionary if one of the erased keys has trained it. */
 int dictionary_row_erase(struct store *store, const struct state_erasure *erasure);
 

@@ -12,18 +12,17 @@
 #include <string.h>
 
 #define HEAD_BYTES 10
-#define KEY_BYTES  (1 + COMMAND_ID_BYTES)
 
 struct visitor {
     state_erasure_visit visit;
     void *context;
 };
 
-static int row_decode(const void *key, const void *value, size_t bytes,
+static int row_decode(uint64_t serial, const void *value, size_t bytes,
                       struct state_erasure *ret_erasure)
 {
     struct bytes_reader in = bytes_reader_of(value, bytes);
-    struct state_erasure erasure = {.serial = command_id_decode((const unsigned char *)key + 1)};
+    struct state_erasure erasure = {.serial = serial};
     erasure.revision = bytes_get(&in, 8);
     erasure.from_len = bytes_get(&in, 2);
     erasure.from = bytes_take(&in, erasure.from_len);
@@ -41,10 +40,11 @@ static int row_visit(void *context, const struct tiers_row *row)
 {
     const struct visitor *visitor = context;
     struct state_erasure erasure;
-    if (row->key_len != KEY_BYTES || row->value == NULL) {
+    if (row->key_len != sizeof(struct store_head) || row->value == NULL) {
         return TIERS_CORRUPT;
     }
-    const int error = row_decode(row->key, row->value, row->value_len, &erasure);
+    const int error = row_decode(command_id_decode((const unsigned char *)row->key + 1), row->value,
+                                 row->value_len, &erasure);
     if (error != 0) {
         return error;
     }
@@ -54,9 +54,8 @@ static int row_visit(void *context, const struct tiers_row *row)
 
 int erasure_rows_each(struct store *store, state_erasure_visit visit, void *context)
 {
-    static const char first = STORE_ROW_ERASURE, end = STORE_ROW_ERASURE + 1;
     struct visitor visitor = {visit, context};
-    return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, &first, 1, &end, 1, row_visit, &visitor);
+    return store_rows_scan(store, STORE_ROW_ERASURE, row_visit, &visitor);
 }
 
 /* Encodes the value of an erasure's row, and returns its size. A single key becomes the range [key,
@@ -84,31 +83,25 @@ size_t erasure_row_of_all(uint64_t revision, unsigned char *ret_value)
 int erasure_rows_add(struct store *store, uint64_t serial, unsigned cluster_version,
                      struct command_view command, const struct state_hooks *hooks)
 {
-    unsigned char key[KEY_BYTES] = {STORE_ROW_ERASURE};
     unsigned char value[HEAD_BYTES + 2 * TIERS_LONG_KEY_BYTES_MAX + 1];
-    struct command_op op;
+    const struct command_op op = command_last_op(command);
     struct state_erasure erasure;
-    do { /* Skip to the last operation, which names the keys */
-        command_view_next(&command, &op);
-    } while (op.type != COMMAND_OP_DELETE && op.type != COMMAND_OP_DELETE_RANGE);
 
     const uint64_t n_kept = cluster_version >= CLUSTER_VERSION_OF_MANY_ERASURES
                                 ? ERASURE_ROWS_MAX
                                 : ERASURE_ROWS_EARLY_MAX;
     if (serial > n_kept) {
-        command_id_encode(serial - n_kept, key + 1);
-        const int error = store_row_delete(store, key, sizeof(key));
+        const int error = store_numbered_delete(store, STORE_ROW_ERASURE, serial - n_kept);
         if (error != 0) {
             return error;
         }
     }
     const size_t bytes = row_encode(&op, store->revision, value);
-    command_id_encode(serial, key + 1);
-    int error = store_row_put(store, key, sizeof(key), value, bytes);
+    int error = store_numbered_put(store, STORE_ROW_ERASURE, serial, value, bytes);
     if (error != 0) {
         return error;
     }
-    error = row_decode(key, value, bytes, &erasure);
+    error = row_decode(serial, value, bytes, &erasure);
     if (error != 0) {
         return error;
     }

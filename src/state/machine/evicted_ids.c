@@ -98,13 +98,11 @@ static int block_add(struct evicted_ids *evicted, uint64_t index, const unsigned
 int evicted_ids_add(struct evicted_ids *evicted, struct store *store, uint64_t index,
                     uint64_t age_ms, const void *ids, size_t n)
 {
-    unsigned char key[1 + COMMAND_ID_BYTES] = {STORE_ROW_FORGOTTEN};
     unsigned char *value = malloc(8 * (1 + n));
     if (value == NULL) {
         return TIERS_NO_MEMORY;
     }
     assert(evicted->newest == NULL || evicted->newest->index < index);
-    command_id_encode(index, key + 1);
     bytes_little_endian_put(value, age_ms, 8);
     for (size_t i = 0; i < n; i++) {
         const void *id = (const char *)ids + i * COMMAND_REQUEST_BYTES;
@@ -112,7 +110,7 @@ int evicted_ids_add(struct evicted_ids *evicted, struct store *store, uint64_t i
     }
     int error = block_add(evicted, index, value, n);
     if (error == 0) {
-        error = store_row_put(store, key, sizeof(key), value, 8 * (1 + n));
+        error = store_numbered_put(store, STORE_ROW_FORGOTTEN, index, value, 8 * (1 + n));
     }
     free(value);
     return error;
@@ -130,8 +128,7 @@ static int row_load(void *context, const struct tiers_row *row)
 
 int evicted_ids_load(struct evicted_ids *evicted, struct store *store)
 {
-    static const char first = STORE_ROW_FORGOTTEN, end = STORE_ROW_FORGOTTEN + 1;
-    return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, &first, 1, &end, 1, row_load, evicted);
+    return store_rows_scan(store, STORE_ROW_FORGOTTEN, row_load, evicted);
 }
 
 /* ---- Removing ---- */
@@ -172,9 +169,7 @@ int evicted_ids_expire(struct evicted_ids *evicted, struct store *store, uint64_
     for (size_t i = 0; i < EXPIRED_MAX && error == 0 && evicted->oldest != NULL &&
                        evicted->oldest->age_ms < age_ms;
          i++) {
-        unsigned char key[1 + COMMAND_ID_BYTES] = {STORE_ROW_FORGOTTEN};
-        command_id_encode(evicted->oldest->index, key + 1);
-        error = store_row_delete(store, key, sizeof(key));
+        error = store_numbered_delete(store, STORE_ROW_FORGOTTEN, evicted->oldest->index);
         oldest_free(evicted);
     }
     return error;

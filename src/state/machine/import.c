@@ -54,13 +54,6 @@ static int row_write(const struct state_import *import, struct store *store)
     return store_row_put(store, IMPORT_KEY, strlen(IMPORT_KEY), value, NUMBERS_BYTES + n);
 }
 
-static int refuse(struct state_result *result, enum command_import_refusal refusal)
-{
-    result->status = STATE_REFUSED;
-    result->present = refusal;
-    return 0;
-}
-
 /* Advances the store's revision for the current command: by one, or to `least` if that is higher.
  */
 static void revision_take(struct store *store, uint64_t least)
@@ -77,9 +70,7 @@ static int keys_check(struct store *store, struct command_view keys, uint64_t *r
 {
     bool exists = true;
     int error = 0;
-    for (size_t i = 0; i < keys.n_ops && error == 0 && exists; i++) {
-        struct command_op op;
-        command_view_next(&keys, &op);
+    for (struct command_op op; error == 0 && exists && command_view_take(&keys, &op);) {
         *ret_newest = op.flags > *ret_newest ? op.flags : *ret_newest;
         if (op.lease != 0) {
             error = store_lease_exists(store, op.lease, &exists);
@@ -114,10 +105,8 @@ static int keys_apply(struct store *store, struct command_view keys, int *ret_st
         return error;
     }
     revision_take(store, newest);
-    for (size_t i = 0; i < keys.n_ops && error == 0; i++) {
-        struct command_op op;
+    for (struct command_op op; error == 0 && command_view_take(&keys, &op);) {
         bool existed;
-        command_view_next(&keys, &op);
         if (op.type == COMMAND_OP_PUT) {
             error = key_put(store, op);
         } else {
@@ -164,13 +153,13 @@ static int begin_apply(struct state_import *import, struct store *store,
     const uint64_t run = bytes_little_endian_get(head->value, 8);
 
     if (import->is_running && !is_same) {
-        return refuse(result, COMMAND_IMPORT_OTHER_SOURCE);
+        return state_refuse(result, COMMAND_IMPORT_OTHER_SOURCE);
     }
     if (is_same && run == import->run) {
         if (import->is_running) {
             return 0;
         }
-        return refuse(result, COMMAND_IMPORT_OVERTAKEN);
+        return state_refuse(result, COMMAND_IMPORT_OVERTAKEN);
     }
     const bool goes_on =
         import->is_running || (is_same && import->is_aborted && import->ended == store->revision);
@@ -181,7 +170,7 @@ static int begin_apply(struct state_import *import, struct store *store,
             return found;
         }
         if (found > 0) {
-            return refuse(result, COMMAND_IMPORT_NOT_EMPTY);
+            return state_refuse(result, COMMAND_IMPORT_NOT_EMPTY);
         }
     }
     *import = (struct state_import){.is_running = true,
@@ -212,7 +201,7 @@ static int abort_apply(struct state_import *import, struct store *store, uint64_
         return 0;
     }
     if (run != 0 && run != import->run) {
-        return refuse(result, COMMAND_IMPORT_OVERTAKEN);
+        return state_refuse(result, COMMAND_IMPORT_OVERTAKEN);
     }
     return end_apply(import, store, 0, true);
 }
@@ -225,13 +214,13 @@ static int numbered_apply(struct state_import *import, struct store *store,
 {
     const uint64_t number = bytes_little_endian_get((const char *)head->value + 8, 8);
     if (bytes_little_endian_get(head->value, 8) != import->run || import->is_aborted) {
-        return refuse(result, COMMAND_IMPORT_OVERTAKEN);
+        return state_refuse(result, COMMAND_IMPORT_OVERTAKEN);
     }
     if (number == import->number && number != 0) {
         return 0;
     }
     if (number != import->number + 1 || !import->is_running) {
-        return refuse(result, COMMAND_IMPORT_OVERTAKEN);
+        return state_refuse(result, COMMAND_IMPORT_OVERTAKEN);
     }
     if (head->expires_ms == COMMAND_IMPORT_END) {
         import->number = number;
@@ -258,9 +247,8 @@ static int note_apply(struct state_copies *copies, struct store *store,
 int import_apply(struct state_import *import, struct state_copies *copies, struct store *store,
                  struct command_view command, struct state_result *ret_result)
 {
-    struct command_op head;
-    command_view_next(&command, &head);
-    command.n_ops--;
+    struct command_op head = {0};
+    (void)command_view_take(&command, &head);
     switch (head.expires_ms) {
     case COMMAND_IMPORT_RAISE:
         return raise_apply(import, store, head.flags, ret_result);

@@ -24,19 +24,6 @@
  * little-endian. */
 #define ROW_BYTES 24
 
-struct row_key {
-    unsigned char bytes[1 + sizeof(uint64_t)];
-};
-
-/* Builds a system key from a row type and a number. The result is the whole key of a lease's row,
- * or the prefix of the rows that list user keys. */
-static struct row_key row_key(enum store_row row, uint64_t number)
-{
-    struct row_key key = {{(unsigned char)row}};
-    bytes_big_endian_put(key.bytes + 1, number, 8);
-    return key;
-}
-
 static uint64_t row_number(const void *key)
 {
     return bytes_big_endian_get((const char *)key + 1, 8);
@@ -47,8 +34,8 @@ static uint64_t row_number(const void *key)
 static int rows_scan(struct store *store, enum store_row row, uint64_t first, uint64_t end,
                      int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
-    struct row_key from = row_key(row, first);
-    struct row_key to = row_key(end != 0 ? row : (enum store_row)(row + 1), end);
+    struct store_head from = store_head_of(row, first);
+    struct store_head to = store_head_of(end != 0 ? row : (enum store_row)(row + 1), end);
     return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, from.bytes, sizeof(from.bytes), to.bytes,
                       end != 0 ? sizeof(to.bytes) : 1, visit, context);
 }
@@ -78,8 +65,8 @@ static int key_rows_scan(struct store *store, enum store_row row, uint64_t first
                          int (*visit)(void *context, const struct tiers_row *row), void *context,
                          bool *ret_has_passed)
 {
-    const struct row_key from = row_key(row, first),
-                         to = row_key(end != 0 ? row : (enum store_row)(row + 1), end);
+    const struct store_head from = store_head_of(row, first),
+                            to = store_head_of(end != 0 ? row : (enum store_row)(row + 1), end);
     const size_t to_len = end != 0 ? sizeof(to.bytes) : 1;
     struct key_rows scan = {.context = context, .from_len = sizeof(from.bytes)};
     memcpy(scan.from, from.bytes, sizeof(from.bytes));
@@ -117,7 +104,7 @@ static uint64_t kind_of(const struct state_lease *lease)
 static int lease_read(const struct tiers_row *row, struct state_lease *ret_lease)
 {
     const unsigned char *value = row->value;
-    if (row->key_len != sizeof(struct row_key) || row->value_len < ROW_BYTES || value == NULL) {
+    if (row->key_len != sizeof(struct store_head) || row->value_len < ROW_BYTES || value == NULL) {
         return TIERS_CORRUPT;
     }
     *ret_lease = (struct state_lease){.id = row_number(row->key),
@@ -132,14 +119,14 @@ static int lease_read(const struct tiers_row *row, struct state_lease *ret_lease
 static int row_write(struct store *store, const struct state_lease *lease)
 {
     unsigned char value[ROW_BYTES + COMMAND_LEASE_TEXT_MAX];
-    struct row_key key = row_key(STORE_ROW_LEASE, lease->id);
     bytes_little_endian_put(value, lease->ttl_ms, 8);
     bytes_little_endian_put(value + 8, lease->left_ms, 8);
     bytes_little_endian_put(value + 16, kind_of(lease), 8);
     if (lease->text_len > 0) {
         memcpy(value + ROW_BYTES, lease->text, lease->text_len);
     }
-    return store_row_put(store, key.bytes, sizeof(key.bytes), value, ROW_BYTES + lease->text_len);
+    return store_numbered_put(store, STORE_ROW_LEASE, lease->id, value,
+                              ROW_BYTES + lease->text_len);
 }
 
 /* The destination to which visit_one copies a lease and the description that its owner gave it. The
@@ -265,7 +252,7 @@ int lease_keys(struct store *store, uint64_t id, state_key_visit visit, void *co
 
 void lease_keys_announce(struct tiers_preload *preload, uint64_t id, uint32_t keys_max)
 {
-    const struct row_key from = row_key(STORE_ROW_LEASE_KEY, id);
+    const struct store_head from = store_head_of(STORE_ROW_LEASE_KEY, id);
     unsigned char to[STORE_ROW_KEY_BYTES + 1];
     memset(to, 0xff, sizeof(to));
     memcpy(to, from.bytes, sizeof(from.bytes));
@@ -339,14 +326,6 @@ static int keys_collect(struct store *store, const struct state_lease *lease,
     return more;
 }
 
-/* Removes a key from the list of the keys of a lease. */
-static int delete_key_row(struct store *store, uint64_t lease, const void *key, size_t key_len)
-{
-    unsigned char row[STORE_ROW_KEY_BYTES];
-    store_row_key(STORE_ROW_LEASE_KEY, lease, key, key_len, row);
-    return store_row_delete(store, row, sizeof(row));
-}
-
 /* Deletes or unlocks one key of a lease that ends. If the lease holds the key's lock and has a lock
  * delay, starts that delay, during which nobody can acquire the lock. */
 static int key_end(struct store *store, const struct state_lease *lease, const void *key,
@@ -362,7 +341,7 @@ static int key_end(struct store *store, const struct state_lease *lease, const v
         error = TIERS_NOT_FOUND;
     }
     if (error == TIERS_NOT_FOUND) {
-        return delete_key_row(store, lease->id, key, key_len);
+        return store_unlist(store, STORE_ROW_LEASE_KEY, lease->id, key, key_len);
     }
     if (error != 0) {
         return error;
@@ -381,12 +360,12 @@ static int key_end(struct store *store, const struct state_lease *lease, const v
      * session, list the key as an "orphan": it still names the session as its holder, so the leader
      * must rewrite it later. */
     if (holds && lease->is_session) {
-        error = session_orphan_add(store, lease->id, key, key_len);
+        error = store_list(store, STORE_ROW_ORPHAN, lease->id, key, key_len);
         if (error != 0) {
             return error;
         }
     }
-    return delete_key_row(store, lease->id, key, key_len);
+    return store_unlist(store, STORE_ROW_LEASE_KEY, lease->id, key, key_len);
 }
 
 int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, int *ret_status)
@@ -412,10 +391,8 @@ int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, i
     }
     const int more = keys_collect(store, &lease, &ending);
     error = more < 0 ? more : 0;
-    for (size_t i = 0, at = 0; i < ending.keys.n && error == 0; i++) {
-        size_t key_len;
-        const void *key = store_keys_next(&ending.keys, &at, &key_len);
-        error = key_end(store, &lease, key, key_len);
+    for (struct tiers_key key = {0}; error == 0 && store_keys_next(&ending.keys, &key);) {
+        error = key_end(store, &lease, key.bytes, key.len);
     }
     store_keys_free(&ending.keys);
     *ret_lease = (struct state_lease){
@@ -428,8 +405,7 @@ int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, i
         lease.left_ms = STATE_LEASE_ENDS;
         return row_write(store, &lease);
     }
-    struct row_key row = row_key(STORE_ROW_LEASE, id);
-    return store_row_delete(store, row.bytes, sizeof(row.bytes));
+    return store_numbered_delete(store, STORE_ROW_LEASE, id);
 }
 
 /* ---- Keys with an expiry time ---- */
@@ -479,17 +455,16 @@ int lease_expiring(struct store *store, uint64_t until_ms, size_t n_max, state_e
     error = 0; /* A positive result only means that visit_expiring stopped the scan */
     assert(expiring.keys.n % 2 == 0);
     store->expires_first_ms = expiring.first_ms;
-    for (size_t i = 0, at = 0; i < expiring.keys.n && error == 0; i += 2) {
-        size_t key_len;
+    for (struct tiers_key key = {0}; error == 0 && store_keys_next(&expiring.keys, &key);) {
         uint64_t expires_ms;
         struct tiers_meta meta;
-        memcpy(&expires_ms, store_keys_next(&expiring.keys, &at, &key_len), sizeof(expires_ms));
-        const void *key = store_keys_next(&expiring.keys, &at, &key_len);
-        error = tiers_lookup_meta(store->tiers, TIERS_SPACE_USER, key, key_len, &meta);
+        memcpy(&expires_ms, key.bytes, sizeof(expires_ms));
+        (void)store_keys_next(&expiring.keys, &key);
+        error = tiers_lookup_meta(store->tiers, TIERS_SPACE_USER, key.bytes, key.len, &meta);
         if (error == 0 && meta.expires_ms == expires_ms) {
-            error = visit(context, key, key_len, meta.mod_revision, expires_ms);
+            error = visit(context, key.bytes, key.len, meta.mod_revision, expires_ms);
         } else if (error == 0 || error == TIERS_NOT_FOUND || store_tolerates(store, error)) {
-            error = visit(context, key, key_len, REVISION_UNKNOWN, expires_ms);
+            error = visit(context, key.bytes, key.len, REVISION_UNKNOWN, expires_ms);
         }
     }
 done:
@@ -500,10 +475,8 @@ done:
 int lease_expire(struct store *store, struct command_view *command)
 {
     int error = 0;
-    for (size_t i = 0; i < command->n_ops && error == 0; i++) {
-        struct command_op op;
+    for (struct command_op op; error == 0 && command_view_take(command, &op);) {
         struct tiers_meta meta = {0};
-        command_view_next(command, &op);
         error = tiers_lookup_meta(store->tiers, TIERS_SPACE_USER, op.key, op.key_len, &meta);
         bool existed;
         const bool is_hidden = store_tolerates(store, error);
@@ -522,9 +495,7 @@ int lease_expire(struct store *store, struct command_view *command)
         }
         if (error == 0 &&
             (is_hidden || (op.flags == REVISION_UNKNOWN && meta.expires_ms != op.expires_ms))) {
-            unsigned char row[STORE_ROW_KEY_BYTES];
-            store_row_key(STORE_ROW_EXPIRES, op.expires_ms, op.key, op.key_len, row);
-            error = store_row_delete(store, row, sizeof(row));
+            error = store_unlist(store, STORE_ROW_EXPIRES, op.expires_ms, op.key, op.key_len);
         }
     }
     return error;

@@ -60,12 +60,10 @@ static int retention_check(struct store *store, uint64_t lease, bool *ret_retain
         error = 0;
     }
     *ret_retains = keys.n > 0;
-    for (size_t at = 0; at < keys.used && error == 0 && *ret_retains;) {
-        size_t key_len;
+    for (struct tiers_key key = {0}; error == 0 && *ret_retains && store_keys_next(&keys, &key);) {
         struct store_key found;
-        const char *key = store_keys_next(&keys, &at, &key_len);
-        error = store_look(store, key, key_len, &found);
-        *ret_retains = found.claims.holder != lease && !is_etcd_lock(key, key_len, lease);
+        error = store_look(store, key.bytes, key.len, &found);
+        *ret_retains = found.claims.holder != lease && !is_etcd_lock(key.bytes, key.len, lease);
     }
     store_keys_free(&keys);
     return error;
@@ -78,13 +76,11 @@ int outdated_leases_find(struct store *store, struct store_keys *ids)
     if (store_tolerates(store, error)) {
         error = 0;
     }
-    for (size_t at = 0; at < long_ones.used && error == 0;) {
-        size_t id_len;
+    for (struct tiers_key id = {0}; error == 0 && store_keys_next(&long_ones, &id);) {
         bool retains;
-        const void *id = store_keys_next(&long_ones, &at, &id_len);
-        error = retention_check(store, command_id_decode(id), &retains);
+        error = retention_check(store, command_id_decode(id.bytes), &retains);
         if (error == 0 && !retains) {
-            error = store_keys_add(ids, id, id_len);
+            error = store_keys_add(ids, id.bytes, id.len);
         }
     }
     store_keys_free(&long_ones);

@@ -104,21 +104,18 @@ static void range_add(struct preload *preload, enum tiers_space space, const voi
 static void rows_add(struct preload *preload, enum store_row row, uint64_t first, uint64_t last,
                      size_t keys_max, bool is_followed)
 {
-    unsigned char from[1 + COMMAND_ID_BYTES] = {(unsigned char)row};
+    const struct store_head from = store_head_of(row, first);
     unsigned char to[STORE_ROW_KEY_BYTES + 1];
     memset(to, 0xff, sizeof(to));
-    to[0] = from[0];
-    command_id_encode(first, from + 1);
-    command_id_encode(last, to + 1);
-    range_add(preload, TIERS_SPACE_SYSTEM, from, sizeof(from), to, sizeof(to), keys_max,
+    memcpy(to, store_head_of(row, last).bytes, sizeof(from));
+    range_add(preload, TIERS_SPACE_SYSTEM, from.bytes, sizeof(from), to, sizeof(to), keys_max,
               is_followed);
 }
 
 static void numbered_add(struct preload *preload, enum store_row row, uint64_t number)
 {
-    unsigned char key[1 + COMMAND_ID_BYTES] = {(unsigned char)row};
-    command_id_encode(number, key + 1);
-    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, key, sizeof(key));
+    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, store_head_of(row, number).bytes,
+                            sizeof(struct store_head));
 }
 
 static void lease_add(struct preload *preload, uint64_t lease)
@@ -302,9 +299,7 @@ static void commands_add(struct preload *preload, const struct catalog_rows *nam
 {
     uint64_t ended_ms = 0; /* Time of the entry's last LEASE_END; 0 if it has none */
     bool has_requests = false, needs_all_access = false;
-    for (size_t i = 0; i < entry.count; i++) {
-        struct command_view command;
-        command_entry_view_next(&entry, &command);
+    for (struct command_view command; command_entry_view_take(&entry, &command);) {
         const enum command_type type = command.type;
         const bool has_keys =
             type == COMMAND_WRITE || type == COMMAND_TXN || type == COMMAND_EXPIRE;
@@ -425,18 +420,19 @@ static int system_row_follow(void *context, const struct tiers_row *row)
 static void scans_follow(struct preload *preload)
 {
     const struct store_keys *scans = &preload->scans;
-    for (size_t i = 0, at = 0; i < scans->n && preload->scan_keys_max > SCAN_KEYS; i += 3) {
-        size_t from_len, to_len;
-        const unsigned char *space = store_keys_next(scans, &at, &from_len);
-        const void *from = store_keys_next(scans, &at, &from_len);
-        const void *to = store_keys_next(scans, &at, &to_len);
+    for (struct tiers_key to = {0};
+         preload->scan_keys_max > SCAN_KEYS && store_keys_next(scans, &to);) {
+        const unsigned char *space = to.bytes;
+        (void)store_keys_next(scans, &to);
+        const struct tiers_key from = to;
+        (void)store_keys_next(scans, &to);
         preload->scan_keys_max -= SCAN_KEYS;
         struct tiers *tiers = preload->store->tiers;
         if (*space == TIERS_SPACE_USER) {
-            (void)tiers_scan_keys(tiers, TIERS_SPACE_USER, from, from_len, to, to_len,
+            (void)tiers_scan_keys(tiers, TIERS_SPACE_USER, from.bytes, from.len, to.bytes, to.len,
                                   user_row_follow, preload);
         } else {
-            (void)tiers_scan(tiers, TIERS_SPACE_SYSTEM, from, from_len, to, to_len,
+            (void)tiers_scan(tiers, TIERS_SPACE_SYSTEM, from.bytes, from.len, to.bytes, to.len,
                              system_row_follow, preload);
         }
     }
@@ -446,14 +442,12 @@ static void scans_follow(struct preload *preload)
 /* Runs round 3: announces the rows for the current version of each queued key. */
 static void keys_follow(struct preload *preload)
 {
-    for (size_t i = 0, at = 0; i < preload->keys.n; i++) {
-        size_t key_len;
+    for (struct tiers_key key = {0}; store_keys_next(&preload->keys, &key);) {
         struct tiers_meta meta;
         struct tiers_claims claims;
-        const void *key = store_keys_next(&preload->keys, &at, &key_len);
-        if (tiers_lookup(preload->store->tiers, TIERS_SPACE_USER, key, key_len, &meta, &claims) ==
-            0) {
-            key_rows_add(preload, key, key_len, meta.expires_ms, &claims);
+        if (tiers_lookup(preload->store->tiers, TIERS_SPACE_USER, key.bytes, key.len, &meta,
+                         &claims) == 0) {
+            key_rows_add(preload, key.bytes, key.len, meta.expires_ms, &claims);
         }
     }
     store_keys_free(&preload->keys);

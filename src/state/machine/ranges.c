@@ -51,9 +51,7 @@ int ranges_open(struct ranges *ranges, struct command_view command)
     if (pieces == NULL) {
         return TIERS_NO_MEMORY;
     }
-    for (size_t i = 0; i < command.n_ops; i++) {
-        struct command_op op;
-        command_view_next(&command, &op);
+    for (struct command_op op; command_view_take(&command, &op);) {
         if (ranges_has(&op)) {
             pieces[n++] = (struct piece){.key = op.key, .key_len = op.key_len};
             pieces[n++] = (struct piece){.key = op.value, .key_len = op.value_len};
@@ -220,11 +218,9 @@ int ranges_delete(struct ranges *ranges, struct store *store, const struct comma
         }
         piece->has_keys = false;
     }
-    for (size_t i = 0, at = 0; i < keys.n && error == 0; i++) {
-        size_t key_len;
+    for (struct tiers_key key = {0}; error == 0 && store_keys_next(&keys, &key);) {
         bool existed;
-        const void *key = store_keys_next(&keys, &at, &key_len);
-        error = store_delete(store, key, key_len, &existed);
+        error = store_delete(store, key.bytes, key.len, &existed);
     }
     *ret_count = (uint32_t)keys.n;
     store_keys_free(&keys);

@@ -143,9 +143,9 @@ static int keys_reconcile(struct store *store)
         more = tiers_scan_keys(store->tiers, TIERS_SPACE_USER, key, key_len, NULL, 0, key_collect,
                                &keys);
         error = more < 0 ? more : 0;
-        for (size_t at = 0; at < keys.used && error == 0;) {
-            const void *next = store_keys_next(&keys, &at, &key_len);
-            error = key_reconcile(store, memcpy(key, next, key_len), key_len);
+        for (struct tiers_key next = {0}; error == 0 && store_keys_next(&keys, &next);) {
+            key_len = next.len;
+            error = key_reconcile(store, memcpy(key, next.bytes, key_len), key_len);
         }
         store_keys_free(&keys);
     }

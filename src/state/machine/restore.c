@@ -180,9 +180,8 @@ int restore_rollback_rollouts(struct tiers *tiers)
         goto done;
     }
     error = restore_rollback_open(tiers, &store);
-    for (size_t i = 0, at = 0; i < keys.n && error == 0; i++) {
-        struct restore_rollback_key absent = {0};
-        absent.key = store_keys_next(&keys, &at, &absent.key_len);
+    for (struct tiers_key key = {0}; error == 0 && store_keys_next(&keys, &key);) {
+        const struct restore_rollback_key absent = {.key = key.bytes, .key_len = key.len};
         error = restore_rollback_put(&store, ++position.index, &absent);
         if (error == 0 && !tiers_apply_ready(tiers)) {
             error = tiers_flush(tiers);

@@ -41,11 +41,10 @@ static int row_load(void *context, const struct tiers_row *row)
 
 int rule_rows_open(struct rule_rows *rows, struct store *store)
 {
-    static const char from = STORE_ROW_RULE, to = STORE_ROW_RULE + 1;
     struct loading loading = {0};
     rows->store = store;
     rules_publish_first(&rows->published);
-    int error = tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, row_load, &loading);
+    int error = store_rows_scan(store, STORE_ROW_RULE, row_load, &loading);
     if (error != 0) {
         goto done;
     }
@@ -100,11 +99,7 @@ done:
 int rule_rows_apply(struct rule_rows *rows, struct command_view command, uint64_t cluster_version,
                     struct state_result *ret_result)
 {
-    struct command_op op = {0};
-    for (size_t i = 0; i < command.n_ops; i++) {
-        /* Skip to the last operation, which holds the change. */
-        command_view_next(&command, &op);
-    }
+    const struct command_op op = command_last_op(command);
     struct rules_change change;
     const struct rules *after = NULL;
     /* Count this change towards the limit on the work of one log entry. A change indexes all rules,
@@ -118,9 +113,7 @@ int rule_rows_apply(struct rule_rows *rows, struct command_view command, uint64_
         return TIERS_NO_MEMORY;
     }
     if (refusal != RULES_ACCEPTED) {
-        ret_result->status = STATE_REFUSED;
-        ret_result->present = (uint64_t)refusal;
-        return 0;
+        return state_refuse(ret_result, (uint64_t)refusal);
     }
     rules_release(rows->rules);
     rows->rules = after;

@@ -24,6 +24,7 @@ struct saved {
     struct saved *next_in_row;
     unsigned char id[COMMAND_REQUEST_BYTES];
     struct state_result result;
+    uint32_t counts[]; /* result.counts points here, if the result has any */
 };
 
 struct saved_row {
@@ -104,18 +105,20 @@ int saved_results_begin(struct saved_results *requests, uint64_t index)
 }
 
 /* Adds a result to the hash table, and to the row that collects the results of the current log
- * entry (requests->open). On success the table owns result->counts. */
-static int result_add(struct saved_results *requests, const void *id,
-                      const struct state_result *result)
+ * entry (requests->open). Returns the copy, whose counts the caller fills in, or NULL if memory runs
+ * out. */
+static struct saved *result_add(struct saved_results *requests, const void *id,
+                                const struct state_result *result)
 {
     struct saved_row *row = requests->open;
-    struct saved *saved = calloc(1, sizeof(*saved));
+    struct saved *saved = calloc(1, sizeof(*saved) + result->n_counts * sizeof(*saved->counts));
     if (saved == NULL || buckets_reserve(requests) != 0) {
         free(saved);
-        return TIERS_NO_MEMORY;
+        return NULL;
     }
     memcpy(saved->id, id, sizeof(saved->id));
     saved->result = *result;
+    saved->result.counts = result->n_counts > 0 ? saved->counts : NULL;
     struct saved **bucket = bucket_of(requests, id);
     saved->next_in_bucket = *bucket;
     *bucket = saved;
@@ -125,26 +128,21 @@ static int result_add(struct saved_results *requests, const void *id,
     row->bytes += result_bytes(saved);
     requests->n++;
     requests->bytes += RESULT_MEMORY_BYTES + result_bytes(saved);
-    return 0;
+    return saved;
 }
 
 int saved_results_add(struct saved_results *requests, const void *id,
                       const struct state_result *result)
 {
-    struct state_result copy = *result;
     assert(requests->open != NULL);
+    struct saved *saved = result_add(requests, id, result);
+    if (saved == NULL) {
+        return TIERS_NO_MEMORY;
+    }
     if (result->counts != NULL) {
-        copy.counts = malloc(result->n_counts * sizeof(*result->counts));
-        if (copy.counts == NULL) {
-            return TIERS_NO_MEMORY;
-        }
-        memcpy(copy.counts, result->counts, result->n_counts * sizeof(*result->counts));
+        memcpy(saved->counts, result->counts, result->n_counts * sizeof(*saved->counts));
     }
-    const int error = result_add(requests, id, &copy);
-    if (error != 0) {
-        free(copy.counts);
-    }
-    return error;
+    return 0;
 }
 
 /* ---- Freeing ---- */
@@ -158,7 +156,6 @@ static void saved_free(struct saved_results *requests, struct saved *saved)
     *at = saved->next_in_bucket;
     requests->n--;
     requests->bytes -= RESULT_MEMORY_BYTES + result_bytes(saved);
-    free(saved->result.counts);
     free(saved);
 }
 
@@ -185,17 +182,6 @@ void saved_results_free(struct saved_results *requests)
 }
 
 /* ---- Writing, deleting and loading the stored rows ---- */
-
-struct row_key {
-    unsigned char bytes[1 + sizeof(uint64_t)];
-};
-
-static struct row_key row_key(const struct saved_results *requests, uint64_t index)
-{
-    struct row_key key = {{(unsigned char)requests->letter}};
-    bytes_big_endian_put(key.bytes + 1, index, 8);
-    return key;
-}
 
 int saved_results_end(struct saved_results *requests, struct store *store, bool with_leading)
 {
@@ -225,8 +211,7 @@ int saved_results_end(struct saved_results *requests, struct store *store, bool 
         }
     }
     assert(at == value + row->bytes);
-    struct row_key key = row_key(requests, row->index);
-    int error = store_row_put(store, key.bytes, sizeof(key.bytes), value, row->bytes);
+    int error = store_numbered_put(store, requests->letter, row->index, value, row->bytes);
     free(value);
     return error;
 }
@@ -252,9 +237,9 @@ int saved_results_remove(struct saved_results *requests, struct store *store, vo
         memcpy(id, at->id, sizeof(at->id));
         id += sizeof(at->id);
     }
-    const struct row_key key = row_key(requests, row->index);
+    const uint64_t index = row->index;
     oldest_free(requests);
-    return store_row_delete(store, key.bytes, sizeof(key.bytes));
+    return store_numbered_delete(store, requests->letter, index);
 }
 
 static int result_load(struct saved_results *requests, struct bytes_reader *in)
@@ -272,27 +257,21 @@ static int result_load(struct saved_results *requests, struct bytes_reader *in)
     if (bytes_left(in) < 4 * result.n_counts) {
         return TIERS_CORRUPT;
     }
-    if (result.n_counts > 0) {
-        result.counts = malloc(result.n_counts * sizeof(*result.counts));
-        if (result.counts == NULL) {
-            return TIERS_NO_MEMORY;
-        }
-        for (size_t i = 0; i < result.n_counts; i++) {
-            result.counts[i] = (uint32_t)bytes_get(in, 4);
-        }
+    struct saved *saved = result_add(requests, at, &result);
+    if (saved == NULL) {
+        return TIERS_NO_MEMORY;
     }
-    int error = result_add(requests, at, &result);
-    if (error != 0) {
-        free(result.counts);
+    for (size_t i = 0; i < result.n_counts; i++) {
+        saved->counts[i] = (uint32_t)bytes_get(in, 4);
     }
-    return error;
+    return 0;
 }
 
 static int row_load(void *context, const struct tiers_row *row)
 {
     struct saved_results *requests = context;
     if (row->value == NULL || row->value_len < ROW_BYTES ||
-        row->key_len != sizeof(struct row_key)) {
+        row->key_len != sizeof(struct store_head)) {
         return TIERS_CORRUPT;
     }
     if (saved_results_begin(requests, bytes_big_endian_get((const char *)row->key + 1, 8)) != 0) {
@@ -311,7 +290,6 @@ static int row_load(void *context, const struct tiers_row *row)
 
 int saved_results_load(struct saved_results *requests, struct store *store, enum store_row letter)
 {
-    const char first = (char)letter, end = (char)(letter + 1);
     requests->letter = letter;
-    return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, &first, 1, &end, 1, row_load, requests);
+    return store_rows_scan(store, letter, row_load, requests);
 }

@@ -7,19 +7,11 @@
 
 #include <string.h>
 
-#define ROW_HEAD_BYTES (1 + COMMAND_ID_BYTES) /* A row key's type letter and number */
 /* A delay that ends further in the future than this is ignored, because it was set by a wrong
  * clock. */
 #define DELAY_AHEAD_MS_MAX (2 * COMMAND_LEASE_DELAY_MS_MAX)
 
 /* ---- Orphans ---- */
-
-int session_orphan_add(struct store *store, uint64_t lease, const void *key, size_t key_len)
-{
-    unsigned char row[STORE_ROW_KEY_BYTES];
-    store_row_key(STORE_ROW_ORPHAN, lease, key, key_len, row);
-    return store_row_put(store, row, sizeof(row), key, key_len);
-}
 
 static const unsigned char orphans_first[STORE_ROW_KEY_BYTES] = {STORE_ROW_ORPHAN};
 static const unsigned char orphans_end[] = {STORE_ROW_ORPHAN + 1};
@@ -49,8 +41,8 @@ int session_has_orphans(const struct store *store, uint64_t lease, bool *ret_has
     memset(behind, 0xff, sizeof(behind));
     behind[0] = STORE_ROW_ORPHAN;
     command_id_encode(lease, behind + 1);
-    int found = tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, behind, ROW_HEAD_BYTES, behind,
-                           sizeof(behind), row_stop, NULL);
+    int found = tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, behind, sizeof(struct store_head),
+                           behind, sizeof(behind), row_stop, NULL);
     *ret_has = found > 0;
     return found < 0 ? found : 0;
 }
@@ -86,19 +78,16 @@ static int delay_find(const struct store *store, const void *key, size_t key_len
 
 static int delay_remove(struct store *store, const void *key, size_t key_len)
 {
-    unsigned char row[STORE_ROW_KEY_BYTES];
     uint64_t end_ms;
     int error = delay_find(store, key, key_len, &end_ms);
     if (error != 0 || end_ms == 0) {
         return error;
     }
-    store_row_key(STORE_ROW_DELAY, 0, key, key_len, row);
-    error = store_row_delete(store, row, sizeof(row));
+    error = store_unlist(store, STORE_ROW_DELAY, 0, key, key_len);
     if (error != 0) {
         return error;
     }
-    store_row_key(STORE_ROW_DELAY, end_ms, key, key_len, row);
-    return store_row_delete(store, row, sizeof(row));
+    return store_unlist(store, STORE_ROW_DELAY, end_ms, key, key_len);
 }
 
 int session_delay_begin(struct store *store, const void *key, size_t key_len, uint64_t delay_ms)
@@ -110,8 +99,7 @@ int session_delay_begin(struct store *store, const void *key, size_t key_len, ui
         return error;
     }
     command_id_encode(end_ms, end);
-    store_row_key(STORE_ROW_DELAY, end_ms, key, key_len, row);
-    error = store_row_put(store, row, sizeof(row), key, key_len);
+    error = store_list(store, STORE_ROW_DELAY, end_ms, key, key_len);
     if (error != 0) {
         return error;
     }
@@ -142,20 +130,17 @@ static int delayed_collect(void *context, const struct tiers_row *row)
 
 int session_delays_sweep(struct store *store)
 {
-    unsigned char from[ROW_HEAD_BYTES] = {STORE_ROW_DELAY}, to[ROW_HEAD_BYTES] = {STORE_ROW_DELAY};
+    const struct store_head from = store_head_of(STORE_ROW_DELAY, 1),
+                            to = store_head_of(STORE_ROW_DELAY, store->time_ms + 1);
     struct store_keys keys = {0};
     if (store->has_limits && store->has_swept) {
         return 0;
     }
     store->has_swept = true;
-    command_id_encode(1, from + 1);
-    command_id_encode(store->time_ms + 1, to + 1);
-    int error = tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, from, sizeof(from), to, sizeof(to),
-                           delayed_collect, &keys);
-    for (size_t i = 0, at = 0; i < keys.n && error >= 0; i++) {
-        size_t key_len;
-        const void *key = store_keys_next(&keys, &at, &key_len);
-        error = delay_remove(store, key, key_len);
+    int error = tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, from.bytes, sizeof(from), to.bytes,
+                           sizeof(to), delayed_collect, &keys);
+    for (struct tiers_key key = {0}; error >= 0 && store_keys_next(&keys, &key);) {
+        error = delay_remove(store, key.bytes, key.len);
     }
     store->entry_work += keys.n;
     store_keys_free(&keys);

@@ -22,7 +22,6 @@
 
 #include "state/machine/store.h"
 
-int session_orphan_add(struct store *store, uint64_t lease, const void *key, size_t key_len);
 int session_has_orphans(const struct store *store, uint64_t lease, bool *ret_has);
 /* Calls `visit` for the rows of orphans, as tiers_scan does. Starts at the row key `from`, or at
  * the first row if `from` is NULL. */

@@ -19,18 +19,13 @@
 
 /* ---- Open and close ---- */
 
-static bool row_has_key(const struct tiers_row *row, const char *key)
-{
-    return row->key_len == strlen(key) && memcmp(row->key, key, row->key_len) == 0;
-}
-
 /* Scan callback at start-up: loads one of the cluster's own rows, whose keys begin with a
  * lower-case letter. */
 static int row_load(void *context, const struct tiers_row *row)
 {
     struct state *state = context;
-    bool is_cluster_version = row_has_key(row, STATE_CLUSTER_VERSION_KEY);
-    if (is_cluster_version || row_has_key(row, STATE_COMPACTED_KEY)) {
+    bool is_cluster_version = store_row_is(row, STATE_CLUSTER_VERSION_KEY);
+    if (is_cluster_version || store_row_is(row, STATE_COMPACTED_KEY)) {
         if (row->value_len != COMMAND_ID_BYTES || row->value == NULL) {
             return TIERS_CORRUPT;
         }
@@ -38,18 +33,18 @@ static int row_load(void *context, const struct tiers_row *row)
         *(is_cluster_version ? &state->cluster_version : &state->compacted) = number;
         return is_cluster_version && number > CLUSTER_VERSION_NOW ? TIERS_VERSION : 0;
     }
-    if (row_has_key(row, RECONCILE_SALVAGED_KEY)) {
+    if (store_row_is(row, RECONCILE_SALVAGED_KEY)) {
         state->salvaged =
             row->value_len == COMMAND_ID_BYTES ? command_id_decode(row->value) : UINT64_MAX;
         return 0;
     }
-    if (row_has_key(row, IMPORT_KEY)) {
+    if (store_row_is(row, IMPORT_KEY)) {
         return import_load(&state->import, row);
     }
-    if (row_has_key(row, FINISHED_COPIES_KEY)) {
+    if (store_row_is(row, FINISHED_COPIES_KEY)) {
         return finished_copies_load(&state->copies, row);
     }
-    if (row_has_key(row, DICTIONARY_ROW_KEY)) {
+    if (store_row_is(row, DICTIONARY_ROW_KEY)) {
         return dictionary_row_load(&state->store, row);
     }
     if (store_load(&state->store, row)) {
@@ -83,29 +78,6 @@ static void erasure_count(void *context, const struct state_erasure *erasure)
     ((struct state *)context)->erasures = erasure->serial;
 }
 
-static int open_preloads(struct state *state)
-{
-    int error = preload_open(&state->preload, &state->store);
-    if (error != 0) {
-        return error;
-    }
-    error = preload_open(&state->leases, &state->store);
-    if (error != 0) {
-        return error;
-    }
-    error = preload_open(&state->expiring, &state->store);
-    if (error != 0) {
-        return error;
-    }
-    for (size_t i = 0; i < STATE_READERS; i++) {
-        error = preload_open(&state->readers[i], &state->store);
-        if (error != 0) {
-            return error;
-        }
-    }
-    return 0;
-}
-
 /* Loads the parts of the state that are kept in memory. If a salvage has dropped unreadable rows,
  * first makes the remaining rows consistent. `index` is the log index of the last applied entry. */
 static int load_state(struct state *state, uint64_t index)
@@ -127,9 +99,11 @@ static int load_state(struct state *state, uint64_t index)
             return error;
         }
     }
-    error = open_preloads(state);
-    if (error != 0) {
-        return error;
+    for (size_t i = 0; i < STATE_PRELOADS; i++) {
+        error = preload_open(&state->preloads[i], &state->store);
+        if (error != 0) {
+            return error;
+        }
     }
     error = deduplication_load(&state->deduplication, &state->store);
     if (error != 0) {
@@ -171,11 +145,8 @@ int state_open(struct tiers *tiers, struct state **ret_state)
 
 void state_close(struct state *state)
 {
-    preload_close(&state->preload);
-    preload_close(&state->leases);
-    preload_close(&state->expiring);
-    for (size_t i = 0; i < STATE_READERS; i++) {
-        preload_close(&state->readers[i]);
+    for (size_t i = 0; i < STATE_PRELOADS; i++) {
+        preload_close(&state->preloads[i]);
     }
     effects_free(&state->effects);
     access_close(&state->access);
@@ -335,7 +306,7 @@ int state_entry_decode(struct state *state, const void *entry, size_t bytes,
 bool state_preload_run(struct state *state)
 {
     assert(!state->is_applying);
-    return preload_run(&state->preload);
+    return preload_run(&state->preloads[STATE_PRELOAD_ENTRIES]);
 }
 
 uint64_t state_preloaded(const struct state *state)
@@ -352,16 +323,15 @@ bool state_preload_entry(struct state *state, uint64_t index, const void *entry,
         return false;
     }
     state->decoded_entry = entry;
-    return preload_entry(&state->preload, &state->names, index, state->decoded);
+    return preload_entry(&state->preloads[STATE_PRELOAD_ENTRIES], &state->names, index,
+                         state->decoded);
 }
 
 uint64_t state_preload_progress(const struct state *state)
 {
-    uint64_t progress = tiers_preload_progress(state->preload.engine) +
-                        tiers_preload_progress(state->leases.engine) +
-                        tiers_preload_progress(state->expiring.engine);
-    for (size_t i = 0; i < STATE_READERS; i++) {
-        progress += tiers_preload_progress(state->readers[i].engine);
+    uint64_t progress = 0;
+    for (size_t i = 0; i < STATE_PRELOADS; i++) {
+        progress += tiers_preload_progress(state->preloads[i].engine);
     }
     return progress;
 }
@@ -375,7 +345,7 @@ bool state_ranges_preload(struct state *state, enum state_reader reader,
                           void (*announce)(void *context, struct tiers_preload *preload),
                           void *context)
 {
-    struct preload *preload = &state->readers[reader];
+    struct preload *preload = &state->preloads[reader];
     /* Call `announce`, which names the key ranges to preload, up to twice. If the engine currently
      * assumes that the index is in memory, the first call preloads nothing, and only tests that
      * assumption. If the test ends the assumption, the second call preloads the ranges. */
@@ -399,14 +369,11 @@ bool state_entry_member(struct state *state, const void *entry, size_t bytes, ui
     if (state_entry_decode(state, entry, bytes, &view) != 0) {
         return false;
     }
-    for (size_t i = 0; i < view.count; i++) {
-        struct command_view command;
-        command_entry_view_next(&view, &command);
+    for (struct command_view command; command_entry_view_take(&view, &command);) {
         if (command.type != COMMAND_MEMBER_SET) {
             continue;
         }
-        struct command_op op;
-        command_view_next(&command, &op);
+        const struct command_op op = command_first_op(command);
         if (command_id_decode(op.key) == raft_id &&
             command_member_decode(raft_id, op.value, op.value_len, ret_member) == 0) {
             found = true;
@@ -448,15 +415,16 @@ uint64_t state_expires_first_ms(const struct state *state)
 
 bool state_leases_preload(struct state *state, uint64_t lease, size_t keys_max)
 {
-    if (preload_run(&state->leases) && (!state->leases.has_ranges || state->leases_id != lease)) {
-        preload_clear(&state->leases);
-        preload_leases(&state->leases, lease, keys_max);
+    struct preload *leases = &state->preloads[STATE_PRELOAD_LEASES];
+    if (preload_run(leases) && (!leases->has_ranges || state->leases_id != lease)) {
+        preload_clear(leases);
+        preload_leases(leases, lease, keys_max);
         state->leases_id = lease;
     }
-    if (state->leases_id != lease || !preload_run(&state->leases)) {
+    if (state->leases_id != lease || !preload_run(leases)) {
         return false;
     }
-    preload_clear(&state->leases);
+    preload_clear(leases);
     return true;
 }
 
@@ -465,10 +433,10 @@ bool state_expiring_preload(struct state *state, uint64_t *until_ms, size_t n_ma
     assert(!state->is_applying);
     if (state->expiring_until_ms == 0) {
         state->expiring_until_ms = *until_ms;
-        preload_expiring(&state->expiring, *until_ms, n_max);
+        preload_expiring(&state->preloads[STATE_PRELOAD_EXPIRING], *until_ms, n_max);
     }
     *until_ms = *until_ms < state->expiring_until_ms ? *until_ms : state->expiring_until_ms;
-    return preload_run(&state->expiring);
+    return preload_run(&state->preloads[STATE_PRELOAD_EXPIRING]);
 }
 
 int state_expiring(struct state *state, uint64_t until_ms, size_t n_max, state_expiring_visit visit,
@@ -476,8 +444,8 @@ int state_expiring(struct state *state, uint64_t until_ms, size_t n_max, state_e
 {
     assert(!state->is_applying);
     int error = lease_expiring(&state->store, until_ms, n_max, visit, context);
-    if (preload_run(&state->expiring)) {
-        preload_clear(&state->expiring);
+    if (preload_run(&state->preloads[STATE_PRELOAD_EXPIRING])) {
+        preload_clear(&state->preloads[STATE_PRELOAD_EXPIRING]);
         state->expiring_until_ms = 0;
     }
     return error;

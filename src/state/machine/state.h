@@ -69,6 +69,14 @@ struct state_result {
     size_t n_counts;
 };
 
+/* Refuses a command; `refusal` is a value of that kind of command's own enum. Returns 0. */
+static inline int state_refuse(struct state_result *result, uint64_t refusal)
+{
+    result->status = STATE_REFUSED;
+    result->present = refusal;
+    return 0;
+}
+
 #define STATE_LEASE_ENDS 1
 
 struct state_lease {

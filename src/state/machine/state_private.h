@@ -30,6 +30,14 @@
 #define STATE_CLUSTER_VERSION_KEY "level"
 #define STATE_COMPACTED_KEY       "compacted"
 
+/* The preloads that follow those of enum state_reader. */
+enum {
+    STATE_PRELOAD_ENTRIES = STATE_READERS, /* The pages for log entries */
+    STATE_PRELOAD_LEASES,                  /* The rows of leases, for state_leases_preload() */
+    STATE_PRELOAD_EXPIRING, /* The rows that list keys by expiry time, for state_expiring() */
+    STATE_PRELOADS
+};
+
 struct state {
     struct store store;
     struct command_decompressor *decompressor;
@@ -62,19 +70,15 @@ struct state {
     struct deduplication deduplication;
     struct effects effects;
     struct state_hooks hooks;
-    struct preload preload; /* Preloads the pages for the log entries up to index `preloaded` */
-    uint64_t preloaded;
+    struct preload preloads[STATE_PRELOADS];
+    uint64_t preloaded; /* Index of the last log entry whose pages are being preloaded */
     /* The raw log entry at index `preloaded`, if `decoded` still holds its decoded form; otherwise
      * NULL. With this cache, most entries are decoded only once for preloading and applying. */
     const void *decoded_entry;
     struct command_entry_view decoded;
-    struct preload leases; /* Preloads the rows of leases, for state_leases_preload() */
-    uint64_t leases_id;    /* The lease that `leases` is preloading, if leases.has_ranges is set */
-    /* Preloads the rows that list keys by expiry time, for state_expiring(). */
-    struct preload expiring;
-    /* The latest expiry time that `expiring` preloads; 0 if it is idle. */
+    uint64_t leases_id; /* The lease that STATE_PRELOAD_LEASES is for, if that has ranges */
+    /* The latest expiry time that STATE_PRELOAD_EXPIRING is for; 0 if that is idle. */
     uint64_t expiring_until_ms;
-    struct preload readers[STATE_READERS];
 };
 
 /* Enables the features that the current cluster version allows. */

@@ -23,15 +23,10 @@
 #define CLOCK_BYTES       40
 #define CLOCK_SHORT_BYTES 32
 
-static bool row_has_key(const struct tiers_row *row, const char *key)
-{
-    return row->key_len == strlen(key) && memcmp(row->key, key, row->key_len) == 0;
-}
-
 bool store_load(struct store *store, const struct tiers_row *row)
 {
     const unsigned char *value = row->value;
-    if (row_has_key(row, CLOCK_KEY) && value != NULL &&
+    if (store_row_is(row, CLOCK_KEY) && value != NULL &&
         (row->value_len == CLOCK_BYTES || row->value_len == CLOCK_SHORT_BYTES)) {
         store->clock = (struct state_clock){
             bytes_little_endian_get(value, 8), (int64_t)bytes_little_endian_get(value + 8, 8),
@@ -39,7 +34,7 @@ bool store_load(struct store *store, const struct tiers_row *row)
             row->value_len == CLOCK_BYTES ? bytes_little_endian_get(value + 32, 8) : 0};
         return true;
     }
-    const bool is_bound = row_has_key(row, BOUND_KEY);
+    const bool is_bound = store_row_is(row, BOUND_KEY);
     store->bound = store->bound || is_bound;
     return is_bound;
 }
@@ -92,6 +87,33 @@ int store_row_delete(struct store *store, const void *key, size_t key_len)
     return tiers_delete(store->tiers, TIERS_SPACE_SYSTEM, key, key_len, store->revision, &existed);
 }
 
+int store_row_exists(struct store *store, const void *key, size_t key_len, bool *ret_exists)
+{
+    struct tiers_meta meta;
+    const int error = tiers_lookup_meta(store->tiers, TIERS_SPACE_SYSTEM, key, key_len, &meta);
+    *ret_exists = error == 0;
+    return error == TIERS_NOT_FOUND ? 0 : error;
+}
+
+int store_rows_scan(struct store *store, enum store_row row,
+                    int (*visit)(void *context, const struct tiers_row *row), void *context)
+{
+    const char from = (char)row, to = (char)(row + 1);
+    return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, visit, context);
+}
+
+int store_numbered_put(struct store *store, enum store_row row, uint64_t number, const void *value,
+                       size_t value_len)
+{
+    return store_row_put(store, store_head_of(row, number).bytes, sizeof(struct store_head), value,
+                         value_len);
+}
+
+int store_numbered_delete(struct store *store, enum store_row row, uint64_t number)
+{
+    return store_row_delete(store, store_head_of(row, number).bytes, sizeof(struct store_head));
+}
+
 int store_bind(struct store *store)
 {
     if (store->bound) {
@@ -113,20 +135,34 @@ void store_row_key(enum store_row row, uint64_t number, const void *key, size_t 
     memcpy(ret_key + 1 + 8, &hash, sizeof(hash));
 }
 
+int store_list(struct store *store, enum store_row row, uint64_t number, const void *key,
+               size_t key_len)
+{
+    unsigned char row_key[STORE_ROW_KEY_BYTES];
+    store_row_key(row, number, key, key_len, row_key);
+    return store_row_put(store, row_key, sizeof(row_key), key, key_len);
+}
+
+int store_unlist(struct store *store, enum store_row row, uint64_t number, const void *key,
+                 size_t key_len)
+{
+    unsigned char row_key[STORE_ROW_KEY_BYTES];
+    store_row_key(row, number, key, key_len, row_key);
+    return store_row_delete(store, row_key, sizeof(row_key));
+}
+
 /* Adds or removes the row that lists a user key under `number`, a lease or an expiry time. Does
  * nothing if `number` is 0. */
 static int row_set(struct store *store, enum store_row row, uint64_t number, const void *key,
                    size_t key_len, bool exists)
 {
-    unsigned char row_key[STORE_ROW_KEY_BYTES];
     if (number == 0) {
         return 0;
     }
-    store_row_key(row, number, key, key_len, row_key);
     if (!exists) {
-        return store_row_delete(store, row_key, sizeof(row_key));
+        return store_unlist(store, row, number, key, key_len);
     }
-    return store_row_put(store, row_key, sizeof(row_key), key, key_len);
+    return store_list(store, row, number, key, key_len);
 }
 
 /* The properties of a user key under which system rows list it. 0 means none. */
@@ -179,12 +215,8 @@ static int rows_change(struct store *store, const void *key, size_t key_len,
 
 int store_lease_exists(struct store *store, uint64_t lease, bool *ret_exists)
 {
-    unsigned char key[1 + sizeof(lease)] = {STORE_ROW_LEASE};
-    struct tiers_meta meta;
-    bytes_big_endian_put(key + 1, lease, 8);
-    int error = tiers_lookup_meta(store->tiers, TIERS_SPACE_SYSTEM, key, sizeof(key), &meta);
-    *ret_exists = error == 0;
-    return error == TIERS_NOT_FOUND ? 0 : error;
+    return store_row_exists(store, store_head_of(STORE_ROW_LEASE, lease).bytes,
+                            sizeof(struct store_head), ret_exists);
 }
 
 /* Whether the key is still listed among the keys of the lease. This is false after the lease has
@@ -193,12 +225,8 @@ static int key_is_claimed(struct store *store, uint64_t lease, const void *key, 
                           bool *ret_claimed)
 {
     unsigned char row_key[STORE_ROW_KEY_BYTES];
-    struct tiers_meta meta;
     store_row_key(STORE_ROW_LEASE_KEY, lease, key, key_len, row_key);
-    int error =
-        tiers_lookup_meta(store->tiers, TIERS_SPACE_SYSTEM, row_key, sizeof(row_key), &meta);
-    *ret_claimed = error == 0;
-    return error == TIERS_NOT_FOUND ? 0 : error;
+    return store_row_exists(store, row_key, sizeof(row_key), ret_claimed);
 }
 
 int store_look(struct store *store, const void *key, size_t key_len, struct store_key *ret_key)
@@ -382,13 +410,17 @@ int store_keys_add(struct store_keys *keys, const void *key, size_t key_len)
     return 0;
 }
 
-const void *store_keys_next(const struct store_keys *keys, size_t *at, size_t *ret_key_len)
+bool store_keys_next(const struct store_keys *keys, struct tiers_key *key)
 {
-    assert(*at < keys->used);
+    const size_t at = key->bytes != NULL
+                          ? (size_t)((const unsigned char *)key->bytes - keys->bytes) + key->len
+                          : 0;
     uint16_t length;
-    memcpy(&length, keys->bytes + *at, sizeof(length));
-    const void *key = keys->bytes + *at + sizeof(length);
-    *at += sizeof(length) + length;
-    *ret_key_len = length;
-    return key;
+    assert(at <= keys->used);
+    if (at == keys->used) {
+        return false;
+    }
+    memcpy(&length, keys->bytes + at, sizeof(length));
+    *key = (struct tiers_key){keys->bytes + at + sizeof(length), length};
+    return true;
 }

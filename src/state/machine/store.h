@@ -17,6 +17,8 @@
 #ifndef TIERKV_STATE_MACHINE_STORE_H
 #define TIERKV_STATE_MACHINE_STORE_H
 
+#include "base/bytes.h"
+#include "state/command/codec.h"
 #include "state/command/command.h"
 #include "state/machine/replay_doubts.h"
 #include "state/machine/state.h"
@@ -169,9 +171,41 @@ int store_row_delete(struct store *store, const void *key, size_t key_len);
  * expiry time. */
 int store_bind(struct store *store);
 
+/* Sets *ret_exists to whether a row with this key exists. */
+int store_row_exists(struct store *store, const void *key, size_t key_len, bool *ret_exists);
+/* Calls `visit` for all rows of one type, as tiers_scan does. */
+int store_rows_scan(struct store *store, enum store_row row,
+                    int (*visit)(void *context, const struct tiers_row *row), void *context);
+
+static inline bool store_row_is(const struct tiers_row *row, const char *key)
+{
+    return row->key_len == strlen(key) && memcmp(row->key, key, row->key_len) == 0;
+}
+
+/* A row's type and a number: the whole key of a lease, an erasure or a log entry's results, or the
+ * prefix of the rows that list user keys. */
+struct store_head {
+    unsigned char bytes[1 + COMMAND_ID_BYTES];
+};
+static inline struct store_head store_head_of(enum store_row row, uint64_t number)
+{
+    struct store_head head = {{(unsigned char)row}};
+    bytes_big_endian_put(head.bytes + 1, number, COMMAND_ID_BYTES);
+    return head;
+}
+/* Write or delete the row whose whole key is store_head_of(row, number). */
+int store_numbered_put(struct store *store, enum store_row row, uint64_t number, const void *value,
+                       size_t value_len);
+int store_numbered_delete(struct store *store, enum store_row row, uint64_t number);
+
 #define STORE_ROW_KEY_BYTES 25 /* Size of a row key made of type, number and a user key's hash */
 void store_row_key(enum store_row row, uint64_t number, const void *key, size_t key_len,
                    unsigned char ret_key[static STORE_ROW_KEY_BYTES]);
+/* Write or delete the row that lists a user key under `number`, such as a lease or a time. */
+int store_list(struct store *store, enum store_row row, uint64_t number, const void *key,
+               size_t key_len);
+int store_unlist(struct store *store, enum store_row row, uint64_t number, const void *key,
+                 size_t key_len);
 
 /* A growing list of copied keys. Initialise it with zeros. */
 struct store_keys {
@@ -181,7 +215,7 @@ struct store_keys {
 void store_keys_free(struct store_keys *keys);
 /* Appends a copy of the key. Returns 0 or TIERS_NO_MEMORY. */
 int store_keys_add(struct store_keys *keys, const void *key, size_t key_len);
-/* Returns the key at the offset *at, and advances *at. Start with *at = 0. */
-const void *store_keys_next(const struct store_keys *keys, size_t *at, size_t *ret_key_len);
+/* Advances *key, which starts as zeros, to the next key. Returns false if there is none. */
+bool store_keys_next(const struct store_keys *keys, struct tiers_key *key);
 
 #endif

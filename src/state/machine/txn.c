@@ -175,18 +175,12 @@ static int check_key(struct store *store, const struct command_op *op, struct st
     return 0;
 }
 
-static bool is_put(const struct command_op *op)
-{
-    return op->type == COMMAND_OP_PUT || op->type == COMMAND_OP_LOCK ||
-           op->type == COMMAND_OP_UNLOCK;
-}
-
 /* Runs the checks of pass 1 for one operation. */
 static int check(struct store *store, struct ranges *ranges, const struct command_op *op,
                  struct state_result *result)
 {
     int error = 0;
-    if (ranges->n > 0 && (ranges_has(op) || is_put(op))) {
+    if (ranges->n > 0 && (ranges_has(op) || command_op_puts(op))) {
         error = ranges_check(ranges, store, op, &result->status);
     }
     switch (op->type) {
@@ -218,7 +212,7 @@ static int check(struct store *store, struct ranges *ranges, const struct comman
 
 /* Applies a put, lock or unlock. Works out the key's new lease, lock, flags and expiry time from
  * the operation and from the key's current version. */
-static int put(struct store *store, const struct command_op *op)
+int txn_put(struct store *store, const struct command_op *op)
 {
     struct store_key old = {0};
     const bool keeps_format =
@@ -259,11 +253,6 @@ static int put(struct store *store, const struct command_op *op)
     return store_put(store, &timed, flags, &claims, &old);
 }
 
-int txn_put_plain(struct store *store, const struct command_op *op)
-{
-    return put(store, op);
-}
-
 /* Applies one operation in pass 2. *ret_count gets the number of keys that it has changed. */
 static int change(struct store *store, struct ranges *ranges, const struct command_op *op,
                   uint32_t *ret_count)
@@ -277,7 +266,7 @@ static int change(struct store *store, struct ranges *ranges, const struct comma
         if (ranges->n > 0) {
             ranges_put(ranges, op);
         }
-        error = put(store, op);
+        error = txn_put(store, op);
         break;
     case COMMAND_OP_DELETE:
         error = store_delete(store, op->key, op->key_len, &existed);

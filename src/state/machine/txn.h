@@ -11,8 +11,8 @@
  * caller frees ret_result->counts. Returns 0 or a TIERS_ code, which is fatal. */
 int txn_apply(struct store *store, struct command_view command, struct state_result *ret_result);
 
-/* Applies a put of a COMMAND_WRITE. A lock on the key stays. The key loses its lease, unless that
- * lease holds the lock. */
-int txn_put_plain(struct store *store, const struct command_op *op);
+/* Applies a put, lock or unlock without any check. After a plain put, a lock on the key stays. The
+ * key loses its lease, unless that lease holds the lock. */
+int txn_put(struct store *store, const struct command_op *op);
 
 #endif

@@ -42,7 +42,7 @@ static void key_write(enum command_op_type type, uint64_t lease)
     const struct command_op op = {
         .type = type, .key = "k", .key_len = 1, .value = "", .lease = lease};
     store_command(&store);
-    assert_int_equal(txn_put_plain(&store, &op), 0);
+    assert_int_equal(txn_put(&store, &op), 0);
 }
 
 static int session_end(uint64_t id)
