@@ -3,6 +3,8 @@
  * cells, some share one. That costs time, but loses no count. */
 #include "runtime/metrics.h"
 
+#include <inttypes.h>
+#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -123,34 +125,28 @@ static bool ends_with_sample(const struct text *text, const char *family, size_t
            (line[name_len] == '{' || line[name_len] == ' ');
 }
 
+/* Appends a formatted line, unless it is too long. */
+__attribute__((format(printf, 2, 3))) static void line_add(struct text *text, const char *format,
+                                                           ...)
+{
+    char line[1024];
+    va_list arguments;
+    va_start(arguments, format);
+    if (vsnprintf(line, sizeof(line), format, arguments) < (int)sizeof(line)) {
+        text_add_string(text, line);
+    }
+    va_end(arguments);
+}
+
 /* Writes the HELP and TYPE lines of a metric family (`name` without its labels), unless the last
  * sample of `text` belongs to that family. A histogram ends with its count. */
 static void family_begin(struct text *text, const char *name, const char *type, const char *help)
 {
-    char line[1024];
     int family_len = (int)strcspn(name, "{");
     const char *last_suffix = strcmp(type, "histogram") == 0 ? "_count" : "";
-    if (ends_with_sample(text, name, (size_t)family_len, last_suffix)) {
-        return;
-    }
-    int n = snprintf(line, sizeof(line), "# TYPE %.*s %s\n", family_len, name, type);
-    if (n >= (int)sizeof(line)) {
-        return;
-    }
-    char help_line[1024];
-    n = snprintf(help_line, sizeof(help_line), "# HELP %.*s %s\n", family_len, name, help);
-    if (n < (int)sizeof(help_line)) {
-        text_add_string(text, help_line);
-    }
-    text_add_string(text, line);
-}
-
-static void sample_add(struct text *text, const char *name, uint64_t value)
-{
-    char line[1024];
-    int n = snprintf(line, sizeof(line), "%s %llu\n", name, (unsigned long long)value);
-    if (n < (int)sizeof(line)) {
-        text_add_string(text, line);
+    if (!ends_with_sample(text, name, (size_t)family_len, last_suffix)) {
+        line_add(text, "# HELP %.*s %s\n", family_len, name, help);
+        line_add(text, "# TYPE %.*s %s\n", family_len, name, type);
     }
 }
 
@@ -162,7 +158,7 @@ static void counter_render(struct text *text, enum metrics_counter counter, cons
         value += counter_read(&cells[i].counters[counter]);
     }
     family_begin(text, name, "counter", help);
-    sample_add(text, name, value);
+    line_add(text, "%s %" PRIu64 "\n", name, value);
 }
 
 /* Builds the name of one line of a histogram: inserts `suffix` before the labels of `name`, and
@@ -188,7 +184,7 @@ static void histogram_render(struct text *text, enum metrics_histogram histogram
 {
     const struct metrics_latencies latencies = metrics_latencies(histogram);
     uint64_t count = 0;
-    char label[32], part[256], line[320];
+    char label[32], part[256];
     family_begin(text, name, "histogram", help);
     for (size_t bucket = 0; bucket < BUCKETS_N; bucket++) {
         count += latencies.buckets[bucket];
@@ -199,13 +195,12 @@ static void histogram_render(struct text *text, enum metrics_histogram histogram
                      (double)(UINT64_C(1) << (bucket + BUCKET_FIRST_LOG2)) / 1e6);
         }
         part_name(part, sizeof(part), name, "_bucket", label);
-        sample_add(text, part, count);
+        line_add(text, "%s %" PRIu64 "\n", part, count);
     }
     part_name(part, sizeof(part), name, "_sum", "");
-    snprintf(line, sizeof(line), "%s %.6f\n", part, (double)latencies.sum_us / 1e6);
-    text_add_string(text, line);
+    line_add(text, "%s %.6f\n", part, (double)latencies.sum_us / 1e6);
     part_name(part, sizeof(part), name, "_count", "");
-    sample_add(text, part, count);
+    line_add(text, "%s %" PRIu64 "\n", part, count);
 }
 
 void metrics_render(struct text *text)

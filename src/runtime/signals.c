@@ -19,20 +19,14 @@
 
 static atomic_bool reopen_wanted;
 
-/* SIGXCPU means that the processor time of `ulimit -t` is used up. The kernel repeats it every
- * second. */
-static const int stop_signals[] = {SIGTERM, SIGINT, SIGXCPU};
-static const int other_signals[] = {SIGHUP,    SIGUSR1, SIGUSR2, SIGALRM,
-                                    SIGVTALRM, SIGPROF, SIGPOLL, SIGPWR};
+static const int taken[] = {SIGTERM, SIGINT,    SIGXCPU, SIGHUP,  SIGUSR1, SIGUSR2,
+                            SIGALRM, SIGVTALRM, SIGPROF, SIGPOLL, SIGPWR};
 
 static void signals_taken(sigset_t *ret_signals)
 {
     sigemptyset(ret_signals);
-    for (size_t i = 0; i < sizeof(stop_signals) / sizeof(stop_signals[0]); i++) {
-        sigaddset(ret_signals, stop_signals[i]);
-    }
-    for (size_t i = 0; i < sizeof(other_signals) / sizeof(other_signals[0]); i++) {
-        sigaddset(ret_signals, other_signals[i]);
+    for (size_t i = 0; i < sizeof(taken) / sizeof(taken[0]); i++) {
+        sigaddset(ret_signals, taken[i]);
     }
     for (int number = SIGRTMIN; number <= SIGRTMAX; number++) {
         sigaddset(ret_signals, number);
@@ -70,11 +64,11 @@ static void stop_begin(int number)
 /* Returns what a signal asks for; SIGNALS_NOTHING if it is ignored. */
 static enum signals_request request_of(const siginfo_t *info)
 {
-    for (size_t i = 0; i < sizeof(stop_signals) / sizeof(stop_signals[0]); i++) {
-        if (info->si_signo == stop_signals[i]) {
-            stop_begin(info->si_signo);
-            return SIGNALS_STOP;
-        }
+    /* SIGXCPU means that the processor time of `ulimit -t` is used up. The kernel repeats it every
+ * second. */
+    if (info->si_signo == SIGTERM || info->si_signo == SIGINT || info->si_signo == SIGXCPU) {
+        stop_begin(info->si_signo);
+        return SIGNALS_STOP;
     }
     if (info->si_signo == SIGHUP) {
         return SIGNALS_RELOAD;

@@ -119,6 +119,14 @@ struct made {
     char *members; /* A JSON object from malloc(), or NULL */
 };
 
+/* Makes the members of a JSON object the subject of the event, and releases the object. */
+static void members_tell(json_t *members, struct made *made, struct audit_event *event)
+{
+    made->members = json_dumps(members, JSON_COMPACT);
+    json_decref(members);
+    event->texts[SUBJECT] = text_of(AUDIT_MEMBERS, made->members != NULL ? made->members : "");
+}
+
 static const char *grant_tell(const struct command_op *op, struct made *made,
                               struct audit_event *event)
 {
@@ -129,10 +137,7 @@ static const char *grant_tell(const struct command_op *op, struct made *made,
     if (change == NULL) {
         return NULL;
     }
-    json_t *members = grant_json_change(change);
-    made->members = json_dumps(members, JSON_COMPACT);
-    json_decref(members);
-    event->texts[SUBJECT] = text_of(AUDIT_MEMBERS, made->members != NULL ? made->members : "");
+    members_tell(grant_json_change(change), made, event);
     const enum grants_verb verb = change->verb;
     free(change);
     return grants_verb_name(verb);
@@ -157,10 +162,8 @@ static const char *rule_tell(const struct command_op *op, struct made *made,
         json_object_set_new(members, "schema_bytes",
                             json_integer((json_int_t)strlen(rule->schema)));
     }
-    made->members = json_dumps(members, JSON_COMPACT);
-    json_decref(members);
+    members_tell(members, made, event);
     rule_release(rule);
-    event->texts[SUBJECT] = text_of(AUDIT_MEMBERS, made->members != NULL ? made->members : "");
     return change.row != NULL ? "rule_set" : "rule_remove";
 }
 

@@ -87,14 +87,13 @@ static bool login_write(const struct grants *grants, const struct grants_user *u
                         struct lifetime lifetime, char ret_login[static TOKEN_TEXT_BYTES])
 {
     unsigned char login[LOGIN_BYTES_MAX];
-    size_t n = TIME_BYTES + strlen(user->item.name);
-    bytes_little_endian_put(login, lifetime.until_ms, TIME_BYTES);
-    memcpy(login + TIME_BYTES, user->item.name, n - TIME_BYTES);
-    login[n++] = '\0';
-    bytes_little_endian_put(login + n, lifetime.last_ms, TIME_BYTES);
-    n += TIME_BYTES;
-    bytes_little_endian_put(login + n, lifetime.session, NUMBER_BYTES);
-    n += NUMBER_BYTES;
+    struct bytes_writer out = bytes_writer_of(login, sizeof(login));
+
+    bytes_put(&out, lifetime.until_ms, TIME_BYTES);
+    bytes_put_string(&out, user->item.name, strlen(user->item.name) + 1);
+    bytes_put(&out, lifetime.last_ms, TIME_BYTES);
+    bytes_put(&out, lifetime.session, NUMBER_BYTES);
+    const size_t n = (size_t)(out.at - login);
     if (!login_sign(grants, user, login, n, login + n)) {
         return false;
     }

@@ -206,9 +206,8 @@ size_t json_blocks_write(char **out, const char *limit, const unsigned char *blo
 
 #else
 
-char *json_ascii_write(char *out, const unsigned char *bytes, size_t n)
+char *json_ascii_write(char *, const unsigned char *, size_t)
 {
-    (void)out, (void)bytes, (void)n;
     return NULL;
 }
 

@@ -506,6 +506,13 @@ static bool fault_tell(const struct reader *reader, size_t members_max,
     }
 }
 
+/* Checks that only white space is left. */
+static bool read_end(struct reader *reader)
+{
+    skip_space(reader);
+    return reader->at == reader->end || reader_fail(reader, BODY_FAULT_REST);
+}
+
 bool body_object_read(const char *bytes, size_t n, size_t members_max,
                       struct body_object *ret_object, struct body_error *ret_error)
 {
@@ -521,22 +528,11 @@ bool body_object_read(const char *bytes, size_t n, size_t members_max,
     object.text = reader.out = malloc(n);
     if (object.text == NULL) {
         reader.fault = BODY_FAULT_MEMORY;
-        goto fail;
+    } else if (read_members(&reader, members_max, &object) && read_end(&reader) &&
+               names_differ(&reader, &object)) {
+        *ret_object = object;
+        return true;
     }
-    if (!read_members(&reader, members_max, &object)) {
-        goto fail;
-    }
-    skip_space(&reader);
-    if (reader.at < reader.end) {
-        reader.fault = BODY_FAULT_REST;
-        goto fail;
-    }
-    if (!names_differ(&reader, &object)) {
-        goto fail;
-    }
-    *ret_object = object;
-    return true;
-fail:
     body_object_free(&object);
     return fault_tell(&reader, members_max, ret_error);
 }
@@ -568,9 +564,8 @@ static bool read_whole(struct reader *reader, struct body_range *ret_value)
         return false;
     }
     value.end = reader->at;
-    skip_space(reader);
-    if (reader->at < reader->end) {
-        return reader_fail(reader, BODY_FAULT_REST);
+    if (!read_end(reader)) {
+        return false;
     }
     *ret_value = value;
     return true;

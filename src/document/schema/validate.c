@@ -1,6 +1,6 @@
 /* Validates a parsed document against a compiled JSON Schema. See schema.h.
  *
- * fits() applies each keyword of a schema to a value, and recurses into subschemas. A value "fits"
+ * schema_fits() applies each keyword of a schema to a value, and recurses into subschemas. A value "fits"
  * if it is valid. The first violation ends the validation, except in a *trial*, such as one branch
  * of anyOf. Validation also fails at the limits for steps and depth in walk.h. Error messages show
  * what the schema demands, but reveal only the type of the value.
@@ -31,8 +31,6 @@
  * ordinary guesses. */
 #define PLACEHOLDER_GUESSES (UINT64_C(1) << 32)
 
-static bool fits(struct walk *walk, const struct schema *schema, const struct walk_spot *spot);
-
 /* Returns whether the walk may go on after the violation that it has just reported. */
 static bool forgives(struct walk *walk)
 {
@@ -40,11 +38,11 @@ static bool forgives(struct walk *walk)
            document_known_accepts(walk->tree->known, walk->tree->fault);
 }
 
-/* Like fits(), but as a trial: a violation is not reported as an error. */
+/* Like schema_fits(), but as a trial: a violation is not reported as an error. */
 static bool tries(struct walk *walk, const struct schema *schema, const struct walk_spot *spot)
 {
     walk->n_trials++;
-    const bool result = fits(walk, schema, spot);
+    const bool result = schema_fits(walk, schema, spot);
     walk->n_trials--;
     return result;
 }
@@ -185,7 +183,7 @@ static bool items_fit(struct walk *walk, const struct schema *schema,
     }
     for (; i < end; i++) {
         const struct walk_spot item = walk_spot_member(array, i);
-        if (!fits(walk, clause->schemas[clause == items && is_tuple ? i : 0], &item)) {
+        if (!schema_fits(walk, clause->schemas[clause == items && is_tuple ? i : 0], &item)) {
             return false;
         }
     }
@@ -296,8 +294,8 @@ dotted_fits(struct walk *walk, const struct schema_clause *clause, const struct 
                                      .name = section->name,
                                      .name_len = section->name_len};
     walk->is_overlay = walk->is_dotted = true;
-    const bool result = fits(walk, clause->schemas[section - clause->value->members],
-                             &(struct walk_spot){&object, member->parent});
+    const bool result = schema_fits(walk, clause->schemas[section - clause->value->members],
+                                    &(struct walk_spot){&object, member->parent});
     walk->is_overlay = is_overlay;
     walk->is_dotted = is_dotted;
     return result;
@@ -311,7 +309,7 @@ static bool properties_fit(struct walk *walk, const struct schema_clause *clause
         const struct tree_node *known =
             member_find(walk, clause->value, member.node->name, member.node->name_len);
         if (known != NULL) {
-            if (!fits(walk, clause->schemas[known - clause->value->members], &member)) {
+            if (!schema_fits(walk, clause->schemas[known - clause->value->members], &member)) {
                 return false;
             }
         } else if (has_dotted_names(walk) && !dotted_fits(walk, clause, &member)) {
@@ -340,7 +338,7 @@ static bool pattern_properties_fit(struct walk *walk, const struct schema_clause
         const struct walk_spot member = walk_spot_member(object, i);
         for (size_t k = pattern_next(walk, clause, 0, member.node); k < clause->n_schemas;
              k = pattern_next(walk, clause, k + 1, member.node)) {
-            if (!fits(walk, clause->schemas[k], &member)) {
+            if (!schema_fits(walk, clause->schemas[k], &member)) {
                 return false;
             }
         }
@@ -367,7 +365,7 @@ static bool other_properties_fit(struct walk *walk, const struct schema *schema,
             (named != NULL &&
              member_find(walk, named->value, member.node->name, member.node->name_len) != NULL) ||
             (matched != NULL && pattern_next(walk, matched, 0, member.node) < matched->n_schemas);
-        if (!is_known && !fits(walk, clause->schemas[0], &member)) {
+        if (!is_known && !schema_fits(walk, clause->schemas[0], &member)) {
             return false;
         }
     }
@@ -383,7 +381,7 @@ static bool dependencies_fit(struct walk *walk, const struct schema_clause *clau
             continue;
         }
         if (clause->schemas[i] != NULL) {
-            if (!fits(walk, clause->schemas[i], object)) {
+            if (!schema_fits(walk, clause->schemas[i], object)) {
                 return false;
             }
         } else if (!has_names(walk, dependency, object)) {
@@ -398,7 +396,7 @@ static bool all_fit(struct walk *walk, const struct schema_clause *clause,
 {
     for (size_t i = 0; i < clause->n_schemas; i++) {
         if (clause->schemas[i] != NULL) {
-            if (!fits(walk, clause->schemas[i], spot)) {
+            if (!schema_fits(walk, clause->schemas[i], spot)) {
                 return false;
             }
         } else if (!keywords_check(walk, spot)) {
@@ -431,7 +429,7 @@ static bool choice_fail(struct walk *walk, const struct schema_clause *clause,
     if (closest == NULL) {
         violation_of_type(walk, miss.types, spot);
     } else if (walk->n_trials == 0) {
-        (void)fits(walk, closest, spot);
+        (void)schema_fits(walk, closest, spot);
     }
     walk->miss = closest != NULL ? miss : walk->miss;
     if (walk->n_trials == 0 && !walk->is_stopped &&
@@ -493,7 +491,7 @@ static bool branch_fits(struct walk *walk, const struct schema *schema,
     const struct schema_clause *branch = schema_clause_find(
         schema, holds_strictly(walk, clause->schemas[0], spot) ? KEYWORD_THEN : KEYWORD_ELSE);
 
-    return branch == NULL || fits(walk, branch->schemas[0], spot);
+    return branch == NULL || schema_fits(walk, branch->schemas[0], spot);
 }
 
 /* Checks the value against one keyword of the schema. The result means nothing if the walk has
@@ -612,7 +610,7 @@ __attribute__((noinline)) static bool check_placeholder(struct walk *walk,
     if (is_item) {
         return value.n == 0 || tries(walk, schema, &copy);
     }
-    *ret_fits = value.n == 0 || fits(walk, schema, &copy);
+    *ret_fits = value.n == 0 || schema_fits(walk, schema, &copy);
     return true;
 }
 
@@ -650,7 +648,7 @@ __attribute__((noinline)) static bool check_as_list(struct walk *walk, const str
 
     if (is_split) {
         walk->guesses++;
-        *ret_fits = fits(walk, schema, &(struct walk_spot){&value, spot->parent});
+        *ret_fits = schema_fits(walk, schema, &(struct walk_spot){&value, spot->parent});
     }
     tree_free(&arena);
     return is_split;
@@ -673,7 +671,7 @@ static bool needs_whole(struct walk *walk, const struct schema_clause *clause,
 /* Returns whether the value at `spot` is valid against the schema. First handles strings that stand
  * for something else: placeholders and lists. Otherwise checks each keyword that applies to the
  * value's kind. */
-static bool fits(struct walk *walk, const struct schema *schema, const struct walk_spot *spot)
+bool schema_fits(struct walk *walk, const struct schema *schema, const struct walk_spot *spot)
 {
     const struct tree_node *source = schema->spot.node;
     bool result = true;
@@ -715,16 +713,11 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct wa
     return result && !walk->is_stopped;
 }
 
-bool schema_fits(struct walk *walk, const struct schema *schema, const struct walk_spot *spot)
-{
-    return fits(walk, schema, spot);
-}
-
 static bool document_fits(struct walk *walk, const struct schema *schema,
                           const struct tree_node *document)
 {
     walk->is_overlay = tree_may_be_of_spring(walk->tree) && shorthand_is_overlay(document);
-    return fits(walk, schema, &(struct walk_spot){document, NULL});
+    return schema_fits(walk, schema, &(struct walk_spot){document, NULL});
 }
 
 bool schema_validate(const struct document_schema *schema, struct tree *tree)

@@ -75,13 +75,8 @@ static const char *advance(struct ruby_code_scan *scan, const yaml_mark_t *mark)
 static bool tag_refuse(const struct ruby_code_scan *scan, struct tag tag, const char *cause,
                        struct settings_format_error *error)
 {
-    size_t line = 1;
-
-    for (const char *at = scan->text; at < tag.begin; at++) {
-        line += *at == '\n';
-    }
-    return syntax_fail(error, line, "%s, or store the file as one value: tierkv put KEY < FILE",
-                       cause);
+    return syntax_fail(error, syntax_line_at(scan->text, (size_t)(tag.begin - scan->text)),
+                       "%s, or store the file as one value: tierkv put KEY < FILE", cause);
 }
 
 /* Checks the comments between two scalars, which an import drops. */

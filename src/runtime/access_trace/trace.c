@@ -44,9 +44,8 @@ struct access_trace {
     uint32_t sample_millionths;
     struct access_lane *_Atomic lanes;
     struct thread thread;
-    struct access_file *file; /* Only the writing thread uses the file */
-    pthread_mutex_t store_lock;
-    struct access_store store;
+    struct access_file *file;  /* Only the writing thread uses the file */
+    struct access_store store; /* Guarded by the thread's lock */
 };
 
 /* ---- Queuing each thread's accesses in its lane ---- */
@@ -219,9 +218,9 @@ static size_t lanes_write(struct access_trace *trace)
 
 void access_trace_describe(struct access_trace *trace, struct access_store store)
 {
-    pthread_mutex_lock(&trace->store_lock);
+    thread_lock(&trace->thread);
     trace->store = store;
-    pthread_mutex_unlock(&trace->store_lock);
+    thread_unlock(&trace->thread);
 }
 
 static void trace_run(void *owner)
@@ -230,9 +229,9 @@ static void trace_run(void *owner)
     bool is_busy = false;
     for (bool goes_on = true; goes_on;) {
         goes_on = thread_pause(&trace->thread, is_busy ? BUSY_PAUSE_MS : PAUSE_MS);
-        pthread_mutex_lock(&trace->store_lock);
+        thread_lock(&trace->thread);
         access_file_describe(trace->file, trace->store);
-        pthread_mutex_unlock(&trace->store_lock);
+        thread_unlock(&trace->thread);
         is_busy = lanes_write(trace) >= BUSY_ACCESSES;
     }
 }
@@ -248,7 +247,6 @@ static void trace_free(void *owner)
         free(lane);
     }
     access_file_close(trace->file);
-    pthread_mutex_destroy(&trace->store_lock);
     free(trace);
 }
 
@@ -300,7 +298,6 @@ int access_trace_open(const struct access_trace_options *options, struct access_
         return -1;
     }
     trace->secret = secret;
-    pthread_mutex_init(&trace->store_lock, NULL);
     trace->sample_millionths = options->sample_millionths;
     const char *cause = trace_start(trace, options);
     if (cause != NULL) {

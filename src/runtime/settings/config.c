@@ -43,7 +43,7 @@ extern char **environ;
 struct loading {
     char *flags[CONFIG_SETTINGS_N]; /* Each flag's value, allocated; NULL if not given */
     const char *config_path;        /* NULL: no file */
-    struct config_file *file;
+    struct config_file file;
     enum config_action action;
     char *error_text;
     size_t error_text_size;
@@ -176,10 +176,6 @@ static const char *environment_text(const char *variable)
  * the like. */
 static int environment_check(const struct loading *loading)
 {
-    const char *names[CONFIG_SETTINGS_N];
-    for (size_t i = 0; i < CONFIG_SETTINGS_N; i++) {
-        names[i] = config_rows[i].name;
-    }
     for (char **variable = environ; *variable != NULL; variable++) {
         const size_t prefix = sizeof(CONFIG_ENVIRONMENT_PREFIX) - 1;
         const size_t length = strcspn(*variable, "=");
@@ -192,7 +188,7 @@ static int environment_check(const struct loading *loading)
             name[i - prefix] = (char)tolower((unsigned char)(*variable)[i]);
         }
         name[length - prefix] = '\0';
-        const char *nearest = nearest_name(name, names, CONFIG_SETTINGS_N);
+        const char *nearest = config_name_nearest(name);
         if (nearest == NULL) {
             continue;
         }
@@ -223,7 +219,7 @@ static void source_describe(const struct loading *loading, const struct config *
         break;
     case CONFIG_FROM_FILE:
         snprintf(ret_text, text_size, "file %s, line %zu", loading->config_path,
-                 config_file_line(loading->file, setting));
+                 loading->file.lines[setting]);
         break;
     case CONFIG_FROM_DEFAULT:
         snprintf(ret_text, text_size, "default");
@@ -253,9 +249,9 @@ static const char *text_find(const struct loading *loading, enum config_setting 
         *ret_source = CONFIG_FROM_ENVIRONMENT;
         text = environment_text(variable);
     }
-    if (text == NULL && loading->file != NULL) {
+    if (text == NULL) {
         *ret_source = CONFIG_FROM_FILE;
-        text = config_file_text(loading->file, setting);
+        text = loading->file.texts[setting];
     }
     if (text == NULL) {
         *ret_source = CONFIG_FROM_DEFAULT;
@@ -355,9 +351,9 @@ int config_load(struct config *config, int argc, char **argv, enum config_action
     struct loading loading = {
         .action = CONFIG_RUN, .error_text = error_text, .error_text_size = error_text_size};
     int result = settings_load(&loading, config, argc, argv);
-    config_file_close(loading.file);
     for (size_t i = 0; i < CONFIG_SETTINGS_N; i++) {
         free(loading.flags[i]);
+        free(loading.file.texts[i]);
     }
     if (result == 0) {
         *ret_action = loading.action;

@@ -286,9 +286,8 @@ static int trace_check(struct config_objection *objection, const struct config *
     return folder_check(objection, CONFIG_SETTING_access_trace, config->access_trace);
 }
 
-int config_check(const struct config *config, struct config_objection *ret_objection)
+int config_check(const struct config *config, struct config_objection *objection)
 {
-    struct config_objection *objection = ret_objection;
     if (folder_check(objection, CONFIG_SETTING_data_dir, config->data_dir) != 0 ||
         folder_check(objection, CONFIG_SETTING_cold_dir, config->cold_dir) != 0 ||
         name_check(objection, config) != 0 || join_check(objection, config) != 0 ||

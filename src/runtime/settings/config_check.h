@@ -9,7 +9,7 @@ struct config_objection {
     char reason[512];            /* The error message, as one line */
 };
 
-/* Checks all settings. Returns 0, or -1 with the first fault in *ret_objection. */
-int config_check(const struct config *config, struct config_objection *ret_objection);
+/* Checks all settings. Returns 0, or -1 with the first fault in *objection. */
+int config_check(const struct config *config, struct config_objection *objection);
 
 #endif

@@ -3,7 +3,6 @@
 #include "runtime/settings/config_file.h"
 
 #include "base/file.h"
-#include "base/nearest.h"
 #include "document/flat/syntax.h"
 #include "runtime/settings/config_name.h"
 #include "runtime/settings/config_prefixes.h"
@@ -18,11 +17,6 @@
 #define FILE_BYTES_MAX (1 << 20)
 #define DEPTH_MAX      32
 #define ANCHORS_MAX    1000
-
-struct config_file {
-    char *texts[CONFIG_SETTINGS_N];
-    size_t lines[CONFIG_SETTINGS_N];
-};
 
 struct reading {
     const char *path;
@@ -141,11 +135,7 @@ static int value_write(struct reading *reading, const struct config_row *row,
 
 static int name_unknown(const struct reading *reading, size_t line, const char *name)
 {
-    const char *names[CONFIG_SETTINGS_N];
-    for (size_t i = 0; i < CONFIG_SETTINGS_N; i++) {
-        names[i] = config_rows[i].name;
-    }
-    const char *nearest = nearest_name(name, names, CONFIG_SETTINGS_N);
+    const char *nearest = config_name_nearest(name);
     if (nearest != NULL) {
         return fail_at(reading, line, "unknown setting %s; did you mean %s?", name, nearest);
     }
@@ -263,11 +253,11 @@ static int effort_check(const struct reading *reading)
     return result;
 }
 
-int config_file_load(const char *path, struct config_file **ret_file, char *error_text,
+int config_file_load(const char *path, struct config_file *file, char *error_text,
                      size_t error_text_size)
 {
     struct reading reading = {
-        .path = path, .error_text = error_text, .error_text_size = error_text_size};
+        .path = path, .file = file, .error_text = error_text, .error_text_size = error_text_size};
     char *bytes;
     if (file_load_whole(path, FILE_BYTES_MAX, &bytes, &reading.size) != 0) {
         snprintf(error_text, error_text_size, "cannot read the configuration file %s: %s", path,
@@ -278,10 +268,9 @@ int config_file_load(const char *path, struct config_file **ret_file, char *erro
     yaml_parser_t parser;
     int result;
     reading.bytes = bytes;
-    reading.file = calloc(1, sizeof(*reading.file));
     if (effort_check(&reading) != 0) {
         result = -1;
-    } else if (reading.file == NULL || !yaml_parser_initialize(&parser)) {
+    } else if (!yaml_parser_initialize(&parser)) {
         result = fail_reading_memory(&reading);
     } else {
         yaml_parser_set_input_string(&parser, (const unsigned char *)bytes, reading.size);
@@ -289,28 +278,5 @@ int config_file_load(const char *path, struct config_file **ret_file, char *erro
         yaml_parser_delete(&parser);
     }
     free(bytes);
-    if (result != 0) {
-        config_file_close(reading.file);
-        return result;
-    }
-    *ret_file = reading.file;
-    return 0;
-}
-
-const char *config_file_text(const struct config_file *file, enum config_setting setting)
-{
-    return file->texts[setting];
-}
-
-size_t config_file_line(const struct config_file *file, enum config_setting setting)
-{
-    return file->lines[setting];
-}
-
-void config_file_close(struct config_file *file)
-{
-    for (size_t i = 0; file != NULL && i < CONFIG_SETTINGS_N; i++) {
-        free(file->texts[i]);
-    }
-    free(file);
+    return result;
 }

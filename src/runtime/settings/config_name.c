@@ -2,6 +2,7 @@
  * variable. */
 #include "runtime/settings/config_name.h"
 
+#include "base/nearest.h"
 #include "runtime/settings/config_value.h"
 
 #include <ctype.h>
@@ -37,6 +38,15 @@ enum config_setting config_setting_find(const char *name)
         setting++;
     }
     return setting;
+}
+
+const char *config_name_nearest(const char *name)
+{
+    const char *names[CONFIG_SETTINGS_N];
+    for (size_t i = 0; i < CONFIG_SETTINGS_N; i++) {
+        names[i] = config_rows[i].name;
+    }
+    return nearest_name(name, names, CONFIG_SETTINGS_N);
 }
 
 void config_name_flag(enum config_setting setting, char ret_name[static CONFIG_NAME_BYTES])

@@ -11,6 +11,8 @@
 /* Returns the setting with this name, or CONFIG_SETTINGS_N if there is none. Letter case, - and _
  * are ignored. */
 enum config_setting config_setting_find(const char *name);
+/* Returns the name in the table that `name` equals or probably misspells, or NULL. */
+const char *config_name_nearest(const char *name);
 
 void config_name_flag(enum config_setting setting, char ret_name[static CONFIG_NAME_BYTES]);
 void config_name_environment(enum config_setting setting, char ret_name[static CONFIG_NAME_BYTES]);

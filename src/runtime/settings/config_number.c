@@ -15,11 +15,6 @@ struct unit {
     const char *others; /* Other spellings of `suffix`, in lower case, each between two blanks */
 };
 
-struct units {
-    const struct unit *list;
-    size_t n;
-};
-
 /* Each table has its largest unit first, so that printing takes the largest that divides the
  * number. The last unit has the factor 1. */
 static const struct unit units_plain[] = {{"", 1, ""}};
@@ -32,15 +27,15 @@ static const struct unit units_bytes[] = {{"TiB", UINT64_C(1) << 40, " t tb ti "
 static const struct unit units_ms[] = {
     {"h", 3600000, ""}, {"m", 60000, ""}, {"s", 1000, ""}, {"ms", 1, ""}};
 
-static struct units units_of(enum config_type type)
+static const struct unit *units_of(enum config_type type)
 {
     switch (type) {
     case CONFIG_TYPE_bytes:
-        return (struct units){units_bytes, sizeof(units_bytes) / sizeof(*units_bytes)};
+        return units_bytes;
     case CONFIG_TYPE_ms:
-        return (struct units){units_ms, sizeof(units_ms) / sizeof(*units_ms)};
+        return units_ms;
     default:
-        return (struct units){units_plain, sizeof(units_plain) / sizeof(*units_plain)};
+        return units_plain;
     }
 }
 
@@ -53,10 +48,7 @@ static bool unit_is(const struct unit *unit, const char *word)
         return true;
     }
     snprintf(others, sizeof(others), " %s ", word);
-    for (char *letter = others; *letter != '\0'; letter++) {
-        *letter = (char)tolower((unsigned char)*letter);
-    }
-    return strstr(unit->others, others) != NULL;
+    return strcasestr(unit->others, others) != NULL;
 }
 
 /* Parses the letters at *at as a unit, and moves *at behind them. Returns NULL for an unknown unit.
@@ -74,13 +66,13 @@ static const struct unit *unit_take(enum config_type type, const char **at)
     memcpy(word, *at, length);
     word[length] = '\0';
     *at += length;
-    const struct units units = units_of(type);
-    for (size_t i = 0; i < units.n; i++) {
-        if (unit_is(&units.list[i], word)) {
-            return units.list + i;
+    const struct unit *unit = units_of(type);
+    for (; !unit_is(unit, word); unit++) {
+        if (unit->factor == 1) {
+            return NULL;
         }
     }
-    return NULL;
+    return unit;
 }
 
 static bool fraction_parse(const char *at, uint64_t *ret_millionths)
@@ -132,9 +124,8 @@ void config_number_format(enum config_type type, uint64_t number,
         fraction_format(number, ret_text);
         return;
     }
-    const struct units units = units_of(type);
-    const struct unit *unit = units.list, *last = &units.list[units.n - 1];
-    while (unit < last && (number == 0 || number % unit->factor != 0)) {
+    const struct unit *unit = units_of(type);
+    while (unit->factor > 1 && (number == 0 || number % unit->factor != 0)) {
         unit++;
     }
     snprintf(ret_text, CONFIG_VALUE_TEXT_BYTES, "%" PRIu64 "%s", number / unit->factor,

@@ -177,6 +177,25 @@ static char *trim(const struct config_row *row, const char *text)
     return strndup(text, length);
 }
 
+static bool trimmed_set(struct config *config, const struct config_row *row, const char *text)
+{
+    switch (row->type) {
+    case CONFIG_TYPE_text:
+        return setting_text_valid(row, text) && text_set(config, row, text, strlen(text));
+    case CONFIG_TYPE_list:
+    case CONFIG_TYPE_prefixes:
+        return list_set(config, row, text);
+    case CONFIG_TYPE_figures:
+        return figures_set(config, row, text);
+    case CONFIG_TYPE_choice:
+        return choice_set(config, row, text);
+    case CONFIG_TYPE_flag:
+        return flag_set(field_of(config, row), text);
+    default:
+        return number_set(field_of(config, row), row, text);
+    }
+}
+
 bool config_value_set(struct config *config, const struct config_row *row, const char *text)
 {
     errno = 0;
@@ -184,31 +203,7 @@ bool config_value_set(struct config *config, const struct config_row *row, const
     if (trimmed == NULL) {
         return false;
     }
-    bool set = false;
-    switch (row->type) {
-    case CONFIG_TYPE_text:
-        set = setting_text_valid(row, trimmed) && text_set(config, row, trimmed, strlen(trimmed));
-        break;
-    case CONFIG_TYPE_list:
-    case CONFIG_TYPE_prefixes:
-        set = list_set(config, row, trimmed);
-        break;
-    case CONFIG_TYPE_figures:
-        set = figures_set(config, row, trimmed);
-        break;
-    case CONFIG_TYPE_choice:
-        set = choice_set(config, row, trimmed);
-        break;
-    case CONFIG_TYPE_u64:
-    case CONFIG_TYPE_bytes:
-    case CONFIG_TYPE_ms:
-    case CONFIG_TYPE_fraction:
-        set = number_set(field_of(config, row), row, trimmed);
-        break;
-    case CONFIG_TYPE_flag:
-        set = flag_set(field_of(config, row), trimmed);
-        break;
-    }
+    const bool set = trimmed_set(config, row, trimmed);
     free(trimmed);
     return set;
 }
@@ -274,12 +269,7 @@ void config_value_print(const struct config *config, const struct config_row *ro
     const char *const *text = value_of(config, row);
     const uint64_t *number = value_of(config, row);
     const bool *flag = value_of(config, row);
-    switch (row->type) {
-    case CONFIG_TYPE_text:
-    case CONFIG_TYPE_list:
-    case CONFIG_TYPE_prefixes:
-    case CONFIG_TYPE_figures:
-    case CONFIG_TYPE_choice:
+    if (is_text(row)) {
         fputc('"', out);
         for (const char *at = *text; *at != '\0'; at++) {
             if (*at == '"' || *at == '\\') {
@@ -288,48 +278,31 @@ void config_value_print(const struct config *config, const struct config_row *ro
             fputc(*at, out);
         }
         fputc('"', out);
-        break;
-    case CONFIG_TYPE_u64:
-    case CONFIG_TYPE_bytes:
-    case CONFIG_TYPE_ms:
-    case CONFIG_TYPE_fraction:
+    } else if (row->type == CONFIG_TYPE_flag) {
+        fputs(*flag ? "true" : "false", out);
+    } else {
         config_number_format(row->type, *number, digits);
         fputs(takes_auto(row) && *number == 0 ? "auto" : digits, out);
-        break;
-    case CONFIG_TYPE_flag:
-        fputs(*flag ? "true" : "false", out);
-        break;
     }
 }
 
 void config_value_range(const struct config_row *row, char *ret_text, size_t text_size)
 {
+    static const char *const words[] = {[CONFIG_TYPE_text] = "text",
+                                        [CONFIG_TYPE_list] = "list",
+                                        [CONFIG_TYPE_prefixes] = "list",
+                                        [CONFIG_TYPE_figures] = "three decimal numbers",
+                                        [CONFIG_TYPE_flag] = "true or false"};
     char least[CONFIG_VALUE_TEXT_BYTES], most[CONFIG_VALUE_TEXT_BYTES];
-    switch (row->type) {
-    case CONFIG_TYPE_text:
-        snprintf(ret_text, text_size, "text");
-        break;
-    case CONFIG_TYPE_list:
-    case CONFIG_TYPE_prefixes:
-        snprintf(ret_text, text_size, "list");
-        break;
-    case CONFIG_TYPE_figures:
-        snprintf(ret_text, text_size, "three decimal numbers");
-        break;
-    case CONFIG_TYPE_choice:
+
+    if (row->type == CONFIG_TYPE_choice) {
         snprintf(ret_text, text_size, "%.*s", (int)strcspn(row->help + 1, "}"), row->help + 1);
-        break;
-    case CONFIG_TYPE_flag:
-        snprintf(ret_text, text_size, "true or false");
-        break;
-    case CONFIG_TYPE_u64:
-    case CONFIG_TYPE_bytes:
-    case CONFIG_TYPE_ms:
-    case CONFIG_TYPE_fraction:
+    } else if (is_text(row) || row->type == CONFIG_TYPE_flag) {
+        snprintf(ret_text, text_size, "%s", words[row->type]);
+    } else {
         config_number_format(row->type, row->least, least);
         config_number_format(row->type, row->most, most);
         snprintf(ret_text, text_size, "%s to %s", least, most);
-        break;
     }
 }
 

@@ -27,7 +27,8 @@ bool outcome_is_needed(struct command_entry_view entry)
 
 static unsigned char *reserve(struct outcome *outcome, size_t bytes)
 {
-    if (!array_reserve(&outcome->bytes, &outcome->capacity, outcome->n + bytes)) {
+    if (outcome->failed ||
+        !array_reserve(&outcome->bytes, &outcome->capacity, outcome->n + bytes)) {
         outcome->failed = true;
         return NULL;
     }
@@ -48,9 +49,6 @@ void outcome_add_put(struct outcome *outcome, const struct tiers_meta *meta,
 {
     static const struct tiers_claims none;
     bool more = meta->flags != 0 || claims != NULL;
-    if (outcome->failed) {
-        return;
-    }
     unsigned char *at = reserve(outcome, PUT_BYTES);
     if (at == NULL) {
         return;
@@ -73,9 +71,6 @@ void outcome_add(struct outcome *outcome, uint32_t command, const struct tiers_r
 {
     const uint64_t expires_ms =
         with_expiry && !record->tombstone ? tiers_record_meta(record)->expires_ms : 0;
-    if (outcome->failed) {
-        return;
-    }
     unsigned char *at = reserve(outcome, CHANGE_BYTES + record->key_len);
     if (at == NULL) {
         return;

@@ -305,9 +305,8 @@ static void commands_add(struct preload *preload, const struct catalog_rows *nam
             type == COMMAND_WRITE || type == COMMAND_TXN || type == COMMAND_EXPIRE;
         const bool has_leases =
             type == COMMAND_LEASE_SET || type == COMMAND_LEASE_END || type == COMMAND_LEASE_LEFT;
-        for (size_t k = 0; k < command.n_ops; k++) {
-            struct command_op op;
-            command_view_next(&command, &op);
+        preload->n_ops += command.n_ops;
+        for (struct command_op op; command_view_take(&command, &op);) {
             if (op.type == COMMAND_OP_REQUEST || op.type == COMMAND_OP_AUTHOR ||
                 op.type == COMMAND_OP_NOTE) {
                 has_requests |= op.type == COMMAND_OP_REQUEST;
@@ -333,7 +332,6 @@ static void commands_add(struct preload *preload, const struct catalog_rows *nam
             rows_add(preload, STORE_ROW_ERASURE, 1, UINT64_MAX, ERASURE_ROWS_EARLY_MAX, false);
             rows_add(preload, STORE_ROW_ERASURE, UINT64_MAX, UINT64_MAX, 1, false);
         }
-        preload->n_ops += command.n_ops;
         ended_ms =
             type == COMMAND_LEASE_END ? store_time(preload->store, command.time_ms) : ended_ms;
     }

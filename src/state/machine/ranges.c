@@ -67,11 +67,6 @@ int ranges_open(struct ranges *ranges, struct command_view command)
     return 0;
 }
 
-void ranges_close(struct ranges *ranges)
-{
-    free(ranges->pieces);
-}
-
 /* The piece that contains the key. */
 static struct piece *piece_find(const struct ranges *ranges, const void *key, size_t key_len)
 {

@@ -21,9 +21,8 @@ struct ranges {
     size_t n_refills;
 };
 
-/* Builds the pieces for all ranges of the command. */
+/* Builds the pieces for all ranges of the command. The caller frees ranges->pieces. */
 int ranges_open(struct ranges *ranges, struct command_view command);
-void ranges_close(struct ranges *ranges);
 
 /* Checks an operation against the state before the transaction. Call it for each range and each
  * put, in their order. On a refusal it sets *ret_status to STATE_REFUSED or STATE_TOO_MANY, and

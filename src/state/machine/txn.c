@@ -353,8 +353,6 @@ int txn_apply(struct store *store, struct command_view command, struct state_res
     const int error = check_and_change(store, &ranges, command, ret_result);
     assert(ret_result->status == 0 || !store->taken ||
            store->is_doubtful); /* A refusal changes nothing */
-    if (ranges.n > 0) {
-        ranges_close(&ranges);
-    }
+    free(ranges.pieces);
     return error;
 }
