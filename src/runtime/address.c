@@ -21,7 +21,7 @@ static bool port_parse(const char *text, uint16_t *ret_port)
     return true;
 }
 
-static bool is_host_name(const char *host)
+bool address_is_host_name(const char *host)
 {
     for (const char *at = host; *at != '\0'; at++) {
         if (!isalnum((unsigned char)*at) && strchr(".-_", *at) == NULL) {
@@ -55,7 +55,7 @@ bool address_parse(const char *text, struct address *ret_address)
         if (inet_pton(AF_INET6, address.host, &ip6) != 1) {
             return false;
         }
-    } else if (!is_host_name(address.host)) {
+    } else if (!address_is_host_name(address.host)) {
         return false;
     }
     if (!port_parse(colon + 1, &address.port)) {

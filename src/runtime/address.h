@@ -16,5 +16,7 @@ bool address_parse(const char *text, struct address *ret_address);
 /* Whether the address means all addresses of the machine: "0.0.0.0" and its IPv6 forms. Other
  * machines cannot connect to such an address. */
 bool address_is_wildcard(const struct address *address);
+/* Whether the text is not empty, and has only letters, digits, dots, hyphens and underscores. */
+bool address_is_host_name(const char *host);
 
 #endif

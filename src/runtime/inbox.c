@@ -34,10 +34,7 @@ struct inbox *inbox_new(void)
     if (inbox == NULL) {
         return NULL;
     }
-    atomic_init(&inbox->newest, NULL);
-    atomic_init(&inbox->producers, 0);
-    atomic_init(&inbox->signals, 0);
-    inbox->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    *inbox = (struct inbox){.fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)};
     if (inbox->fd < 0) {
         int error = errno;
         free(inbox);
@@ -151,4 +148,16 @@ bool inbox_is_empty(const struct inbox *inbox)
 int inbox_fd(const struct inbox *inbox)
 {
     return inbox->fd;
+}
+
+void inbox_list_add(struct inbox_list *list, struct inbox_item *item)
+{
+    item->next = NULL;
+    if (list->n == 0) {
+        list->first = item;
+    } else {
+        list->last->next = item;
+    }
+    list->last = item;
+    list->n++;
 }

@@ -8,6 +8,8 @@
 #ifndef TIERKV_RUNTIME_INBOX_H
 #define TIERKV_RUNTIME_INBOX_H
 
+#include <stddef.h>
+
 struct inbox;
 
 /* The link that each queued object embeds. The inbox owns the link from the put until the take. */
@@ -37,5 +39,12 @@ struct inbox_item *inbox_take(struct inbox *inbox);
 /* Whether no item is waiting. Does not reset the eventfd. Only the consumer may call this. */
 bool inbox_is_empty(const struct inbox *inbox);
 int inbox_fd(const struct inbox *inbox);
+
+/* A first-in, first-out list of items, for one thread or under a lock. Initialize it to zeros. */
+struct inbox_list {
+    struct inbox_item *first, *last;
+    size_t n;
+};
+void inbox_list_add(struct inbox_list *list, struct inbox_item *item);
 
 #endif

@@ -34,11 +34,6 @@ static const struct {
     [OF_PAIR_UNDER_ATTACK] = {1, 60000000},
 };
 
-struct queue {
-    struct inbox_item *first, **end;
-    size_t n;
-};
-
 struct digest {
     unsigned char bytes[SHA256_DIGEST_LENGTH];
 };
@@ -47,7 +42,7 @@ struct logins {
     unsigned char secret[32];
 
     struct thread thread; /* The thread's lock guards the following fields */
-    struct queue familiar, others;
+    struct inbox_list familiar, others;
     struct throttle *throttles[BUCKETS_N];
     /* Digests of the pairs of address and user that have logged in. */
     struct digest pairs[REMEMBERED_N];
@@ -168,14 +163,14 @@ static void login_return(struct login *login, enum login_result result)
     inbox_put_chain(login->reply, &login->item, &login->item);
 }
 
-static struct login *queue_take(struct queue *queue)
+static struct login *queue_take(struct inbox_list *queue)
 {
     struct inbox_item *item = queue->first;
     if (item == NULL) {
         return NULL;
     }
     queue->first = item->next;
-    queue->end = --queue->n == 0 ? &queue->first : queue->end;
+    queue->n--;
     return container_of(item, struct login, item);
 }
 
@@ -230,7 +225,7 @@ static void logins_run(void *argument)
 
 /* ---- Queuing logins, starting and stopping: called by other threads ---- */
 
-static bool has_room(const struct queue *queue, const struct source *network)
+static bool has_room(const struct inbox_list *queue, const struct source *network)
 {
     size_t same = 0;
     for (const struct inbox_item *at = queue->first; at != NULL; at = at->next) {
@@ -244,7 +239,7 @@ void logins_submit(struct logins *logins, struct login *login)
 {
     const struct pair pair = pair_of(login);
     thread_lock(&logins->thread);
-    struct queue *queue =
+    struct inbox_list *queue =
         login->makes_hash || is_familiar(logins, &pair) ? &logins->familiar : &logins->others;
     login->wait_ms = login->makes_hash ? 0 : (wait_us(logins, &pair) + 999) / 1000;
     if (login->wait_ms > 0) {
@@ -252,10 +247,7 @@ void logins_submit(struct logins *logins, struct login *login)
     } else if (!has_room(queue, &pair.network)) {
         login_return(login, LOGIN_BUSY);
     } else {
-        login->item.next = NULL;
-        *queue->end = &login->item;
-        queue->end = &login->item.next;
-        queue->n++;
+        inbox_list_add(queue, &login->item);
         thread_notify(&logins->thread);
     }
     thread_unlock(&logins->thread);
@@ -267,8 +259,6 @@ struct logins *logins_start(void)
     if (logins == NULL) {
         return NULL;
     }
-    logins->familiar.end = &logins->familiar.first;
-    logins->others.end = &logins->others.first;
     bool whole = RAND_bytes(logins->secret, sizeof(logins->secret)) == 1;
     for (size_t i = 0; i < BUCKETS_N && whole; i++) {
         logins->throttles[i] = throttle_new(buckets[i].burst, buckets[i].interval_us);

@@ -27,14 +27,12 @@ refuse(struct config_objection *objection, enum config_setting setting, const ch
 
 static int name_check(struct config_objection *objection, const struct config *config)
 {
-    for (const char *at = config->node_id; *at != '\0'; at++) {
-        if (!isalnum((unsigned char)*at) && strchr(".-_", *at) == NULL) {
-            return refuse(objection, CONFIG_SETTING_node_id,
-                          "\"%s\" must consist of letters, digits, dots, hyphens and underscores",
-                          config->node_id);
-        }
+    if (*config->node_id == '\0' || address_is_host_name(config->node_id)) {
+        return 0;
     }
-    return 0;
+    return refuse(objection, CONFIG_SETTING_node_id,
+                  "\"%s\" must consist of letters, digits, dots, hyphens and underscores",
+                  config->node_id);
 }
 
 /* Checks a listen address and the address that is advertised for it (`told`). Others must be able

@@ -30,17 +30,12 @@
 #define SLOWED_KEYS_MAX   8 /* The most keys of an issuer that are tried for a slowed address */
 #define IDLE_MS           60000
 
-struct queue {
-    struct sign_in *first, *last;
-    size_t n;
-};
-
 struct sign_ins {
     struct thread thread; /* The thread's lock guards `queued` */
-    struct queue queued;
+    struct inbox_list queued;
 
     /* Only the thread uses the remaining fields, except that others may wake providers.multi. */
-    struct queue waiting;
+    struct inbox_list waiting;
     size_t n_redeeming;
     struct throttle *throttle;
     struct providers providers;
@@ -49,18 +44,17 @@ struct sign_ins {
 /* What a step has done with a request. After STEP_ENDS its result is set. */
 enum step { STEP_PASSES, STEP_WAITS, STEP_ENDS };
 
-static enum step end_with(struct sign_in *sign_in, enum sign_in_result result, const char *reason)
+/* Ends a request whose reason is written already, as by a check of id_token.h. */
+static enum step end_as(struct sign_in *sign_in, enum sign_in_result result)
 {
     sign_in->result = result;
-    id_token_refuse(sign_in->reason, "%s", reason);
     return STEP_ENDS;
 }
 
-/* Ends a request for which a check of id_token.h has written the reason. */
-static enum step end_wrong(struct sign_in *sign_in)
+static enum step end_with(struct sign_in *sign_in, enum sign_in_result result, const char *reason)
 {
-    sign_in->result = SIGN_IN_WRONG;
-    return STEP_ENDS;
+    id_token_refuse(sign_in->reason, "%s", reason);
+    return end_as(sign_in, result);
 }
 
 /* ---- The steps ---- */
@@ -126,7 +120,7 @@ static enum step code_send(struct sign_ins *sign_ins, struct sign_in *sign_in)
         return step;
     }
     if (!redeem_check_origin(provider, sign_in, sign_in->reason)) {
-        return end_wrong(sign_in);
+        return end_as(sign_in, SIGN_IN_WRONG);
     }
     if (sign_ins->n_redeeming == REDEEMING_MAX) {
         return end_with(sign_in, SIGN_IN_SLOWED, "too many codes are being redeemed: try again");
@@ -157,15 +151,14 @@ static enum step code_redeem(struct sign_ins *sign_ins, struct sign_in *sign_in,
     if (error != NULL && fetch->status < 429) {
         id_token_refuse(sign_in->reason, "the provider has refused the code: %.60s (%.150s)", error,
                         detail != NULL ? detail : "no description");
-        return end_wrong(sign_in);
+        return end_as(sign_in, SIGN_IN_WRONG);
     }
     const char *text = json_string_value(json_object_get(fetch->json, "id_token"));
     if (fetch->failure[0] != '\0' || text == NULL) {
         id_token_refuse(sign_in->reason, "cannot redeem the code: %s",
                         fetch->failure[0] != '\0' ? fetch->failure
                                                   : "the response has no id_token");
-        sign_in->result = SIGN_IN_UNAVAILABLE;
-        return STEP_ENDS;
+        return end_as(sign_in, SIGN_IN_UNAVAILABLE);
     }
     *ret_text = text;
     return STEP_PASSES;
@@ -175,7 +168,7 @@ static enum step token_open(struct sign_in *sign_in, const char *text)
 {
     struct id_token *token = &sign_in->token;
     if (!id_token_parse(text, strlen(text), token, sign_in->reason)) {
-        return end_wrong(sign_in);
+        return end_as(sign_in, SIGN_IN_WRONG);
     }
     if (sign_in->input.code == NULL) {
         sign_in->n_candidates =
@@ -187,7 +180,7 @@ static enum step token_open(struct sign_in *sign_in, const char *text)
         return end_with(sign_in, SIGN_IN_WRONG, "the provider's token names another issuer (iss)");
     }
     if (sign_in->n_candidates == 0 || !id_token_check_header(token, sign_in->reason)) {
-        return end_wrong(sign_in);
+        return end_as(sign_in, SIGN_IN_WRONG);
     }
     return STEP_PASSES;
 }
@@ -211,7 +204,7 @@ static enum step issuer_try(struct sign_ins *sign_ins, struct sign_in *sign_in)
         return STEP_PASSES;
     }
     if (signature == ID_TOKEN_FORGED || provider == NULL) {
-        return end_wrong(sign_in);
+        return end_as(sign_in, SIGN_IN_WRONG);
     }
     /* A request waits for one refresh only. */
     if (provider->fetch != NULL ||
@@ -220,7 +213,7 @@ static enum step issuer_try(struct sign_ins *sign_ins, struct sign_in *sign_in)
         sign_in->has_waited = true;
         return STEP_WAITS;
     }
-    return end_wrong(sign_in);
+    return end_as(sign_in, SIGN_IN_WRONG);
 }
 
 /* Sets sign_in->issuer to the first candidate whose keys have signed the token. Several Kubernetes
@@ -309,12 +302,10 @@ static enum step user_name(struct sign_in *sign_in)
     char reason[ID_TOKEN_REASON_BYTES];
     if (id_token_user(&sign_in->token, sign_in->issuer, sign_in->user, reason)) {
         sign_in->claims = json_incref(sign_in->token.claims);
-        sign_in->result = SIGN_IN_DONE;
-        return STEP_ENDS;
+        return end_as(sign_in, SIGN_IN_DONE);
     }
     if (sign_in->lacks_user_info && user_info_lacks_name(sign_in->issuer, sign_in->token.claims)) {
-        sign_in->result = SIGN_IN_UNAVAILABLE;
-        return STEP_ENDS;
+        return end_as(sign_in, SIGN_IN_UNAVAILABLE);
     }
     return end_with(sign_in, SIGN_IN_WRONG, reason);
 }
@@ -324,7 +315,7 @@ static enum step claims_check(struct sign_ins *sign_ins, struct sign_in *sign_in
     const struct id_token *token = &sign_in->token;
     if (!id_token_check_claims(token, sign_in->issuer, sign_in->input.nonce, clock_wall_ms(),
                                sign_in->reason)) {
-        return end_wrong(sign_in);
+        return end_as(sign_in, SIGN_IN_WRONG);
     }
     const enum step step = claims_complete(sign_ins, sign_in);
     if (step != STEP_PASSES) {
@@ -358,22 +349,9 @@ static enum step steps_take(struct sign_ins *sign_ins, struct sign_in *sign_in)
 
 /* ---- The queues and the thread ---- */
 
-static struct sign_in *queue_next_of(const struct sign_in *sign_in)
+static struct sign_in *sign_in_of(struct inbox_item *item)
 {
-    struct inbox_item *next = sign_in->item.next;
-    return next != NULL ? container_of(next, struct sign_in, item) : NULL;
-}
-
-static void queue_add(struct queue *queue, struct sign_in *sign_in)
-{
-    sign_in->item.next = NULL;
-    if (queue->n == 0) {
-        queue->first = sign_in;
-    } else {
-        queue->last->item.next = &sign_in->item;
-    }
-    queue->last = sign_in;
-    queue->n++;
+    return item != NULL ? container_of(item, struct sign_in, item) : NULL;
 }
 
 static void hand_back(struct sign_in *sign_in)
@@ -432,8 +410,8 @@ static void finish(struct sign_ins *sign_ins, struct sign_in *sign_in)
 static size_t waiting_count(const struct sign_ins *sign_ins, const struct grants_issuer *issuer)
 {
     size_t n = 0;
-    for (const struct sign_in *other = sign_ins->waiting.first; other != NULL;
-         other = queue_next_of(other)) {
+    for (const struct sign_in *other = sign_in_of(sign_ins->waiting.first); other != NULL;
+         other = sign_in_of(other->item.next)) {
         n += other->issuer == issuer;
     }
     return n;
@@ -461,9 +439,9 @@ static enum step serve(struct sign_ins *sign_ins, struct sign_in *sign_in, bool 
 static void serve_all(struct sign_ins *sign_ins, struct sign_in *first, bool are_new)
 {
     for (struct sign_in *sign_in = first, *next; sign_in != NULL; sign_in = next) {
-        next = queue_next_of(sign_in);
+        next = sign_in_of(sign_in->item.next);
         if (serve(sign_ins, sign_in, are_new) == STEP_WAITS) {
-            queue_add(&sign_ins->waiting, sign_in);
+            inbox_list_add(&sign_ins->waiting, &sign_in->item);
         } else {
             finish(sign_ins, sign_in);
         }
@@ -471,10 +449,10 @@ static void serve_all(struct sign_ins *sign_ins, struct sign_in *first, bool are
 }
 
 /* Empties a queue, and returns its first request. */
-static struct sign_in *queue_take(struct queue *queue)
+static struct sign_in *queue_take(struct inbox_list *queue)
 {
-    struct sign_in *first = queue->first;
-    *queue = (struct queue){0};
+    struct sign_in *first = sign_in_of(queue->first);
+    *queue = (struct inbox_list){0};
     return first;
 }
 
@@ -505,7 +483,7 @@ void sign_ins_submit(struct sign_ins *sign_ins, struct sign_in *sign_in)
     thread_lock(&sign_ins->thread);
     const bool has_room = sign_ins->queued.n < QUEUED_MAX;
     if (has_room) {
-        queue_add(&sign_ins->queued, sign_in);
+        inbox_list_add(&sign_ins->queued, &sign_in->item);
     }
     thread_unlock(&sign_ins->thread);
     if (!has_room) {

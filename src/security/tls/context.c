@@ -102,11 +102,9 @@ static bool proof_has_expired(const struct proof *proof)
 
 /* Decides whether a session ticket may be used. After its certificate has expired, the ticket is
  * ignored, which leads to a full handshake. */
-static SSL_TICKET_RETURN on_ticket(SSL *connection, SSL_SESSION *session,
-                                   const unsigned char *key_name, size_t key_name_len,
-                                   SSL_TICKET_STATUS status, void *unused)
+static SSL_TICKET_RETURN on_ticket(SSL *, SSL_SESSION *session, const unsigned char *, size_t,
+                                   SSL_TICKET_STATUS status, void *)
 {
-    (void)connection, (void)key_name, (void)key_name_len, (void)unused;
     struct proof proof;
     if ((status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) ||
         (proof_of(session, &proof) && proof_has_expired(&proof))) {
@@ -128,10 +126,8 @@ struct tls_names *context_names_of(SSL *connection)
 
 static int trust_index;
 
-static void trust_free(void *context, void *data, CRYPTO_EX_DATA *all, int index, long number,
-                       void *pointer)
+static void trust_free(void *, void *data, CRYPTO_EX_DATA *, int, long, void *)
 {
-    (void)context, (void)all, (void)index, (void)number, (void)pointer;
     struct trust *trust = data;
     if (trust != NULL) {
         verifier_close(&trust->verifiers[TLS_CLIENTS]);

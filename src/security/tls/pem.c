@@ -91,9 +91,8 @@ static BIO *path_read(const char *path, const char *tool, struct tls_problem *pr
 /* The passphrase callback, which only notes that the key is encrypted. Without it OpenSSL would
  * prompt at the terminal. */
 /* NOLINTNEXTLINE(readability-non-const-parameter): OpenSSL sets the type. */
-static int passphrase_refuse(char *passphrase, int size, int writing, void *asked)
+static int passphrase_refuse(char *, int, int, void *asked)
 {
-    (void)passphrase, (void)size, (void)writing;
     *(bool *)asked = true;
     return -1;
 }

@@ -162,23 +162,22 @@ int command_cluster_decode(const void *text, size_t bytes, uint64_t *ret_cluster
 
 /* ---- Commands ---- */
 
-static void *encode_one(enum command_type type, struct command_op *op, uint64_t id,
-                        uint64_t time_ms, size_t *ret_bytes)
+static void *encode_one(enum command_type type, struct command_op op, uint64_t id, uint64_t time_ms,
+                        size_t *ret_bytes)
 {
     unsigned char key[COMMAND_ID_BYTES];
     command_id_encode(id, key);
-    op->key = key;
-    op->key_len = sizeof(key);
-    size_t bytes = command_size(type, op, 1);
+    op.key = key;
+    op.key_len = sizeof(key);
+    size_t bytes = command_size(type, &op, 1);
     void *command = NULL;
     if (bytes > 0) {
         command = malloc(bytes);
     }
     if (command != NULL) {
-        command_encode(type, op, 1, time_ms, command);
+        command_encode(type, &op, 1, time_ms, command);
         *ret_bytes = bytes;
     }
-    op->key = NULL;
     return command;
 }
 
@@ -189,7 +188,7 @@ void *command_member_set(const struct command_member *member, uint64_t time_ms, 
         return NULL;
     }
     struct command_op op = {.type = COMMAND_OP_PUT, .value = text, .value_len = strlen(text)};
-    void *command = encode_one(COMMAND_MEMBER_SET, &op, member->raft_id, time_ms, ret_bytes);
+    void *command = encode_one(COMMAND_MEMBER_SET, op, member->raft_id, time_ms, ret_bytes);
     free(text);
     return command;
 }
@@ -197,13 +196,13 @@ void *command_member_set(const struct command_member *member, uint64_t time_ms, 
 void *command_member_remove(uint64_t raft_id, uint64_t time_ms, size_t *ret_bytes)
 {
     struct command_op op = {.type = COMMAND_OP_DELETE};
-    return encode_one(COMMAND_MEMBER_REMOVE, &op, raft_id, time_ms, ret_bytes);
+    return encode_one(COMMAND_MEMBER_REMOVE, op, raft_id, time_ms, ret_bytes);
 }
 
 void *command_cluster_init(uint64_t cluster_id, uint64_t time_ms, size_t *ret_bytes)
 {
     struct command_op op = {.type = COMMAND_OP_PUT};
-    return encode_one(COMMAND_CLUSTER_INIT, &op, cluster_id, time_ms, ret_bytes);
+    return encode_one(COMMAND_CLUSTER_INIT, op, cluster_id, time_ms, ret_bytes);
 }
 
 void *command_cluster_reset(uint64_t cluster_id, uint64_t raft_id, uint64_t skipped_last,
@@ -215,11 +214,11 @@ void *command_cluster_reset(uint64_t cluster_id, uint64_t raft_id, uint64_t skip
                             .value = survivor,
                             .value_len = sizeof(survivor),
                             .flags = skipped_last};
-    return encode_one(COMMAND_CLUSTER_RESET, &op, cluster_id, time_ms, ret_bytes);
+    return encode_one(COMMAND_CLUSTER_RESET, op, cluster_id, time_ms, ret_bytes);
 }
 
 void *command_cluster_version(uint64_t cluster_version, uint64_t time_ms, size_t *ret_bytes)
 {
     struct command_op op = {.type = COMMAND_OP_PUT};
-    return encode_one(COMMAND_CLUSTER_VERSION, &op, cluster_version, time_ms, ret_bytes);
+    return encode_one(COMMAND_CLUSTER_VERSION, op, cluster_version, time_ms, ret_bytes);
 }

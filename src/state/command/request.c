@@ -6,6 +6,7 @@
 #include "state/command/request.h"
 
 #include "base/bytes.h"
+#include "state/command/codec.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -72,12 +73,10 @@ void *command_with_request(const void *command, size_t bytes,
     memcpy(changed, command, HEAD_BYTES);
     changed[0] = type_of(command) == COMMAND_WRITE ? COMMAND_TXN : type_of(command);
     bytes_little_endian_put(changed + OPS_AT, command_ops(command) + 1, 2);
-    unsigned char *op = changed + HEAD_BYTES;
-    memset(op, 0, OP_HEAD_BYTES);
-    op[0] = COMMAND_OP_REQUEST;
-    bytes_little_endian_put(op + 2, COMMAND_REQUEST_BYTES, 2);
-    memcpy(op + OP_HEAD_BYTES, id, COMMAND_REQUEST_BYTES);
-    memcpy(op + added, (const unsigned char *)command + HEAD_BYTES, bytes - HEAD_BYTES);
+    const struct command_op request = {
+        .type = COMMAND_OP_REQUEST, .key = id, .key_len = COMMAND_REQUEST_BYTES};
+    memcpy(command_op_encode(&request, changed + HEAD_BYTES),
+           (const unsigned char *)command + HEAD_BYTES, bytes - HEAD_BYTES);
     *ret_bytes = bytes + added;
     return changed;
 }

@@ -81,8 +81,7 @@ static int apply_write(struct state *state, struct command_view *command)
         if (op.type == COMMAND_OP_PUT) {
             error = txn_put(store, &op);
         } else {
-            bool existed;
-            error = store_delete(store, op.key, op.key_len, &existed);
+            error = store_discard(store, op.key, op.key_len);
         }
         if (error != 0) {
             return error;

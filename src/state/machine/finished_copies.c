@@ -38,19 +38,17 @@ int finished_copies_load(struct state_copies *copies, const struct tiers_row *ro
 static int row_write(const struct state_copies *copies, struct store *store)
 {
     unsigned char value[STATE_COPIES_MAX * (NUMBERS_BYTES + COMMAND_IMPORT_SOURCE_BYTES_MAX)];
-    unsigned char *at = value;
-    for (size_t i = 0; i < copies->n; i++) {
-        const struct state_copy *copy = &copies->list[i];
-        const size_t n = strlen(copy->name);
-        bytes_little_endian_put(at, copy->revision, 8);
-        bytes_little_endian_put(at + 8, copy->other_revision, 8);
-        bytes_little_endian_put(at + 16, copy->time_ms, 8);
-        bytes_little_endian_put(at + 24, n, 8);
-        memcpy(at + NUMBERS_BYTES, copy->name, n);
-        at += NUMBERS_BYTES + n;
+    struct bytes_writer out = bytes_writer_of(value, sizeof(value));
+
+    for (const struct state_copy *copy = copies->list; copy < copies->list + copies->n; copy++) {
+        bytes_put(&out, copy->revision, 8);
+        bytes_put(&out, copy->other_revision, 8);
+        bytes_put(&out, copy->time_ms, 8);
+        bytes_put(&out, strlen(copy->name), 8);
+        bytes_put_string(&out, copy->name, strlen(copy->name));
     }
     return store_row_put(store, FINISHED_COPIES_KEY, strlen(FINISHED_COPIES_KEY), value,
-                         (size_t)(at - value));
+                         (size_t)(out.at - value));
 }
 
 int finished_copies_note(struct state_copies *copies, struct store *store,

@@ -106,11 +106,10 @@ static int keys_apply(struct store *store, struct command_view keys, int *ret_st
     }
     revision_take(store, newest);
     for (struct command_op op; error == 0 && command_view_take(&keys, &op);) {
-        bool existed;
         if (op.type == COMMAND_OP_PUT) {
             error = key_put(store, op);
         } else {
-            error = store_delete(store, op.key, op.key_len, &existed);
+            error = store_discard(store, op.key, op.key_len);
         }
     }
     return error;

@@ -353,8 +353,7 @@ static int key_end(struct store *store, const struct state_lease *lease, const v
         }
     }
     if (claims.lease == lease->id || (holds && lease->deletes)) {
-        bool existed;
-        return store_delete(store, key, key_len, &existed);
+        return store_discard(store, key, key_len);
     }
     /* The key stays, and its lock counts as free once the lease is gone. If the lease is a Consul
      * session, list the key as an "orphan": it still names the session as its holder, so the leader
@@ -478,7 +477,6 @@ int lease_expire(struct store *store, struct command_view *command)
     for (struct command_op op; error == 0 && command_view_take(command, &op);) {
         struct tiers_meta meta = {0};
         error = tiers_lookup_meta(store->tiers, TIERS_SPACE_USER, op.key, op.key_len, &meta);
-        bool existed;
         const bool is_hidden = store_tolerates(store, error);
         const bool is_shifted =
             error == 0 && meta.expires_ms == op.expires_ms &&
@@ -487,7 +485,7 @@ int lease_expire(struct store *store, struct command_view *command)
             (void)store_revision_guess(store);
         }
         if (is_hidden || is_shifted || (error == 0 && meta.mod_revision == op.flags)) {
-            error = store_delete(store, op.key, op.key_len, &existed);
+            error = store_discard(store, op.key, op.key_len);
         }
         /* A missing key is no error. A key with another revision was rewritten, so it stays. */
         if (error == TIERS_NOT_FOUND) {

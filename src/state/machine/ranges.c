@@ -214,8 +214,7 @@ int ranges_delete(struct ranges *ranges, struct store *store, const struct comma
         piece->has_keys = false;
     }
     for (struct tiers_key key = {0}; error == 0 && store_keys_next(&keys, &key);) {
-        bool existed;
-        error = store_delete(store, key.bytes, key.len, &existed);
+        error = store_discard(store, key.bytes, key.len);
     }
     *ret_count = (uint32_t)keys.n;
     store_keys_free(&keys);

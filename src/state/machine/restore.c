@@ -133,7 +133,7 @@ int restore_rollback_put(struct store *store, uint64_t index,
                          const struct restore_rollback_key *earlier)
 {
     struct tiers_claims claims = earlier->claims;
-    bool existed, ends = false;
+    bool ends = false;
     if (earlier->meta.mod_revision > store->revision ||
         earlier->meta.create_revision > store->revision) {
         return TIERS_INVALID;
@@ -144,7 +144,7 @@ int restore_rollback_put(struct store *store, uint64_t index,
     if (error != 0) {
         goto done;
     }
-    error = store_delete(store, earlier->key, earlier->key_len, &existed);
+    error = store_discard(store, earlier->key, earlier->key_len);
     if (error != 0) {
         goto done;
     }

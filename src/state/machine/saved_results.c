@@ -189,28 +189,27 @@ int saved_results_end(struct saved_results *requests, struct store *store, bool 
     assert(row != NULL && row == requests->newest);
     requests->open = NULL;
     row->age_ms = requests->age_ms;
-    unsigned char *value = malloc(row->bytes), *at = value;
+    unsigned char *value = malloc(row->bytes);
     if (value == NULL) {
         return TIERS_NO_MEMORY;
     }
-    bytes_little_endian_put(at, row->age_ms, 8);
-    bytes_little_endian_put(at + 8, requests->mark, 8);
-    at += ROW_BYTES;
+    struct bytes_writer out = bytes_writer_of(value, row->bytes);
+    bytes_put(&out, row->age_ms, 8);
+    bytes_put(&out, requests->mark, 8);
     for (const struct saved *saved = row->first; saved != NULL; saved = saved->next_in_row) {
         const struct state_result *result = &saved->result;
-        memcpy(at, saved->id, sizeof(saved->id));
-        bytes_little_endian_put(at + 16, (uint32_t)result->status, 4);
-        bytes_little_endian_put(at + 20, result->refused_at, 3);
-        at[23] = with_leading ? (unsigned char)result->n_leading : 0;
-        bytes_little_endian_put(at + 24, result->revision, 8);
-        bytes_little_endian_put(at + 32, result->present, 8);
-        bytes_little_endian_put(at + 40, result->n_counts, 4);
-        at += RESULT_BYTES;
-        for (size_t i = 0; i < result->n_counts; i++, at += 4) {
-            bytes_little_endian_put(at, result->counts[i], 4);
+        bytes_put_string(&out, saved->id, sizeof(saved->id));
+        bytes_put(&out, (uint32_t)result->status, 4);
+        bytes_put(&out, result->refused_at, 3);
+        bytes_put(&out, with_leading ? result->n_leading : 0, 1);
+        bytes_put(&out, result->revision, 8);
+        bytes_put(&out, result->present, 8);
+        bytes_put(&out, result->n_counts, 4);
+        for (size_t i = 0; i < result->n_counts; i++) {
+            bytes_put(&out, result->counts[i], 4);
         }
     }
-    assert(at == value + row->bytes);
+    assert(out.at == out.end);
     int error = store_numbered_put(store, requests->letter, row->index, value, row->bytes);
     free(value);
     return error;

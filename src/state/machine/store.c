@@ -87,7 +87,7 @@ int store_row_delete(struct store *store, const void *key, size_t key_len)
     return tiers_delete(store->tiers, TIERS_SPACE_SYSTEM, key, key_len, store->revision, &existed);
 }
 
-int store_row_exists(struct store *store, const void *key, size_t key_len, bool *ret_exists)
+static int row_exists(struct store *store, const void *key, size_t key_len, bool *ret_exists)
 {
     struct tiers_meta meta;
     const int error = tiers_lookup_meta(store->tiers, TIERS_SPACE_SYSTEM, key, key_len, &meta);
@@ -215,8 +215,8 @@ static int rows_change(struct store *store, const void *key, size_t key_len,
 
 int store_lease_exists(struct store *store, uint64_t lease, bool *ret_exists)
 {
-    return store_row_exists(store, store_head_of(STORE_ROW_LEASE, lease).bytes,
-                            sizeof(struct store_head), ret_exists);
+    return row_exists(store, store_head_of(STORE_ROW_LEASE, lease).bytes, sizeof(struct store_head),
+                      ret_exists);
 }
 
 /* Whether the key is still listed among the keys of the lease. This is false after the lease has
@@ -226,7 +226,7 @@ static int key_is_claimed(struct store *store, uint64_t lease, const void *key, 
 {
     unsigned char row_key[STORE_ROW_KEY_BYTES];
     store_row_key(STORE_ROW_LEASE_KEY, lease, key, key_len, row_key);
-    return store_row_exists(store, row_key, sizeof(row_key), ret_claimed);
+    return row_exists(store, row_key, sizeof(row_key), ret_claimed);
 }
 
 int store_look(struct store *store, const void *key, size_t key_len, struct store_key *ret_key)

@@ -158,6 +158,12 @@ int store_put(struct store *store, const struct command_op *op, uint64_t flags,
 int store_put_meta(struct store *store, const struct command_op *op, const struct tiers_meta *meta,
                    const struct tiers_claims *claims, const struct store_key *old);
 int store_delete(struct store *store, const void *key, size_t key_len, bool *ret_existed);
+/* Like store_delete, for callers to whom it does not matter whether the key existed. */
+static inline int store_discard(struct store *store, const void *key, size_t key_len)
+{
+    bool existed;
+    return store_delete(store, key, key_len, &existed);
+}
 
 /* The longest key of a system row. No release has written a longer key, and reindexing relies on
  * that: see tiers/reindex.h. */
@@ -171,8 +177,6 @@ int store_row_delete(struct store *store, const void *key, size_t key_len);
  * expiry time. */
 int store_bind(struct store *store);
 
-/* Sets *ret_exists to whether a row with this key exists. */
-int store_row_exists(struct store *store, const void *key, size_t key_len, bool *ret_exists);
 /* Calls `visit` for all rows of one type, as tiers_scan does. */
 int store_rows_scan(struct store *store, enum store_row row,
                     int (*visit)(void *context, const struct tiers_row *row), void *context);
