@@ -3,6 +3,7 @@
 #include "runtime/access_trace/format.h"
 
 #include "runtime/access_trace/trace.h"
+#include "runtime/settings/config_number.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,13 +14,10 @@
 void access_head_write(uint32_t sample_millionths, uint32_t hash_id,
                        char ret_head[static ACCESS_HEAD_BYTES_MAX])
 {
-    int decimals = 6;
-    for (uint32_t rest = sample_millionths; decimals > 0 && rest % 10 == 0; rest /= 10) {
-        decimals--;
-    }
+    char sample[CONFIG_VALUE_TEXT_BYTES];
+    config_number_format(CONFIG_TYPE_fraction, sample_millionths, sample);
     snprintf(ret_head, ACCESS_HEAD_BYTES_MAX,
-             MAGIC "%.*f\ntime_us,key,size,op,ttl\n# hash_id=%08" PRIx32 "\n", decimals,
-             (double)sample_millionths / ACCESS_TRACE_SAMPLE_ALL, hash_id);
+             MAGIC "%s\ntime_us,key,size,op,ttl\n# hash_id=%08" PRIx32 "\n", sample, hash_id);
 }
 
 enum access_likeness access_head_compare(const char *head, const char *beginning)
