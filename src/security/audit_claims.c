@@ -50,7 +50,7 @@ static void listed_add(json_t *described, const struct grants_issuer *issuer, co
 static void trusts_add(json_t *described, const struct grants_issuer *issuer, const json_t *claims)
 {
     json_t *trusts = json_array();
-    size_t room_bytes = AUDIT_CLAIMS_TRUSTS_BYTES_MAX;
+    size_t free_bytes = AUDIT_CLAIMS_TRUSTS_BYTES_MAX;
     json_int_t n_left_out = 0;
     for (size_t i = 0; i < json_array_size(issuer->trusts); i++) {
         const json_t *trust = json_array_get(issuer->trusts, i);
@@ -58,8 +58,8 @@ static void trusts_add(json_t *described, const struct grants_issuer *issuer, co
             continue;
         }
         const size_t bytes = json_dumpb(trust, NULL, 0, JSON_COMPACT);
-        if (bytes <= room_bytes && json_array_append_new(trusts, json_deep_copy(trust)) == 0) {
-            room_bytes -= bytes;
+        if (bytes <= free_bytes && json_array_append_new(trusts, json_deep_copy(trust)) == 0) {
+            free_bytes -= bytes;
         } else {
             n_left_out++;
         }

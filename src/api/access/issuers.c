@@ -65,11 +65,11 @@ void access_issuers_endpoint(h2o_req_t *req, struct loop *loop)
 
 void access_issuer_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
-    struct input_path form;
-    if (!input_path_read(req, loop, path, length, &form)) {
+    struct input_path segments;
+    if (!input_path_read(req, loop, path, length, &segments)) {
         return;
     }
-    const struct grants_issuer *issuer = grants_issuer(loop_grants(loop), form.parts[0]);
+    const struct grants_issuer *issuer = grants_issuer(loop_grants(loop), segments.parts[0]);
     if (issuer == NULL) {
         access_refuse(req, loop, GRANTS_NO_ISSUER);
     } else {
@@ -241,11 +241,11 @@ void access_issuer_put_endpoint(const struct write_request *write)
 {
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
-    struct input_path form;
-    if (!input_path_read(req, loop, write->rest.base, write->rest.len, &form)) {
+    struct input_path segments;
+    if (!input_path_read(req, loop, write->rest.base, write->rest.len, &segments)) {
         return;
     }
-    if (!issuer_name_fits(form.parts[0])) {
+    if (!issuer_name_fits(segments.parts[0])) {
         respond_error(req, loop, 400, "invalid_name",
                       "the name of an issuer has at most 64 bytes, and no colon",
                       RESPOND_OUTCOME_NOT_APPLIED);
@@ -267,7 +267,7 @@ void access_issuer_put_endpoint(const struct write_request *write)
     }
     json_t *settings =
         input_tree(req, loop, (struct body_slice){req->entity.base, req->entity.len}, json_loadb);
-    if (settings == NULL || !hidden_settings_keep(req, loop, form.parts[0], settings)) {
+    if (settings == NULL || !hidden_settings_keep(req, loop, segments.parts[0], settings)) {
         return;
     }
     const char *fault = settings_fault(&given, settings);
@@ -282,11 +282,11 @@ void access_issuer_put_endpoint(const struct write_request *write)
     if (is_nested) {
         json_object_set_new(settings, "nested", json_true());
     }
-    json_t *warnings = issuer_warnings_of_settings(loop_grants(loop), form.parts[0], settings);
+    json_t *warnings = issuer_warnings_of_settings(loop_grants(loop), segments.parts[0], settings);
     const struct access_submission submission = {
         .warnings = input_keep(req, warnings),
         .change = {.verb = GRANTS_ISSUER_SET,
-                   .name = form.parts[0],
+                   .name = segments.parts[0],
                    .settings = input_text(req, loop, json_dumps(settings, JSON_COMPACT))}};
     if (submission.change.settings != NULL) {
         access_submit(req, loop, &submission);
@@ -295,10 +295,10 @@ void access_issuer_put_endpoint(const struct write_request *write)
 
 void access_issuer_remove_endpoint(const struct write_request *write)
 {
-    struct input_path form;
-    if (input_path_read(write->req, write->loop, write->rest.base, write->rest.len, &form)) {
+    struct input_path segments;
+    if (input_path_read(write->req, write->loop, write->rest.base, write->rest.len, &segments)) {
         const struct access_submission submission = {
-            .change = {.verb = GRANTS_ISSUER_REMOVE, .name = form.parts[0]}};
+            .change = {.verb = GRANTS_ISSUER_REMOVE, .name = segments.parts[0]}};
         access_submit(write->req, write->loop, &submission);
     }
 }
@@ -407,8 +407,8 @@ static void trust_change(const struct write_request *write, enum grants_verb ver
 {
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
-    struct input_path form;
-    if (!input_path_read(req, loop, write->rest.base, write->rest.len, &form)) {
+    struct input_path segments;
+    if (!input_path_read(req, loop, write->rest.base, write->rest.len, &segments)) {
         return;
     }
     struct trust_fields given = {0};
@@ -418,7 +418,7 @@ static void trust_change(const struct write_request *write, enum grants_verb ver
         return;
     }
     struct access_submission submission = {
-        .change = {.verb = verb, .name = form.parts[0], .issuer = given.issuer}};
+        .change = {.verb = verb, .name = segments.parts[0], .issuer = given.issuer}};
     if (given.claims == NULL && verb == GRANTS_ROLE_DISTRUST) {
         access_submit(req, loop, &submission);
         return;

@@ -28,11 +28,11 @@ void access_roles_endpoint(h2o_req_t *req, struct loop *loop)
 
 void access_role_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
-    struct input_path form;
-    if (!input_path_read(req, loop, path, length, &form)) {
+    struct input_path segments;
+    if (!input_path_read(req, loop, path, length, &segments)) {
         return;
     }
-    const char *name = form.parts[0];
+    const char *name = segments.parts[0];
     const struct grants *grants = loop_grants(loop);
     const struct grants_role *role =
         strcmp(name, GRANTS_ROOT) == 0 ? &root : grants_role(grants, name);
@@ -47,12 +47,12 @@ static void role_change(const struct write_request *write, enum grants_verb verb
 {
     h2o_req_t *req = write->req;
     struct loop *loop = write->loop;
-    struct input_path form;
-    if (!input_path_read(req, loop, write->rest.base, write->rest.len, &form)) {
+    struct input_path segments;
+    if (!input_path_read(req, loop, write->rest.base, write->rest.len, &segments)) {
         return;
     }
-    struct access_submission submission = {.change = {.verb = verb, .name = form.parts[0]}};
-    if (strcmp(form.parts[0], GRANTS_ROOT) == 0) {
+    struct access_submission submission = {.change = {.verb = verb, .name = segments.parts[0]}};
+    if (strcmp(segments.parts[0], GRANTS_ROOT) == 0) {
         access_refuse(req, loop, GRANTS_BUILT_IN);
     } else if (verb == GRANTS_ROLE_REMOVE || role_json_read(req, loop, &submission.change)) {
         access_submit(req, loop, &submission);

@@ -54,11 +54,11 @@ void access_users_endpoint(h2o_req_t *req, struct loop *loop)
 
 void access_user_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
-    struct input_path form;
-    if (!input_path_read(req, loop, path, length, &form)) {
+    struct input_path segments;
+    if (!input_path_read(req, loop, path, length, &segments)) {
         return;
     }
-    const struct grants_user *user = grants_user(loop_grants(loop), form.parts[0]);
+    const struct grants_user *user = grants_user(loop_grants(loop), segments.parts[0]);
     if (user == NULL) {
         access_refuse(req, loop, GRANTS_NO_USER);
     } else {
@@ -96,16 +96,16 @@ static bool roles_read(h2o_req_t *req, struct loop *loop, struct body_slice name
 static bool submission_begin(const struct write_request *write, enum grants_verb verb,
                              struct access_submission *ret_submission)
 {
-    struct input_path *form = h2o_mem_alloc_pool(&write->req->pool, sizeof(*form));
-    if (!input_path_read(write->req, write->loop, write->rest.base, write->rest.len, form)) {
+    struct input_path *segments = h2o_mem_alloc_pool(&write->req->pool, sizeof(*segments));
+    if (!input_path_read(write->req, write->loop, write->rest.base, write->rest.len, segments)) {
         return false;
     }
-    *ret_submission = (struct access_submission){.change = {.verb = verb, .name = form->parts[0]},
-                                                 .rights = GRANTS_RIGHT_ADMIN};
+    *ret_submission = (struct access_submission){
+        .change = {.verb = verb, .name = segments->parts[0]}, .rights = GRANTS_RIGHT_ADMIN};
     if (verb == GRANTS_TOKEN_REMOVE) {
-        ret_submission->token_id = form->parts[2];
-    } else if (form->n == 3) {
-        ret_submission->change.roles = &form->parts[2];
+        ret_submission->token_id = segments->parts[2];
+    } else if (segments->n == 3) {
+        ret_submission->change.roles = &segments->parts[2];
         ret_submission->change.n_roles = 1;
     }
     return true;

@@ -58,7 +58,7 @@ bool body_fault_tell(const char *body, size_t n, size_t at, enum body_fault faul
     return refuse_at(plain_text_place(body, n, at), message, ret_error);
 }
 
-bool body_fault_tell_form(const char *body, size_t n, size_t first, struct body_error *ret_error)
+bool body_fault_tell_start(const char *body, size_t n, size_t first, struct body_error *ret_error)
 {
     if (!text_check(body, n, ret_error)) {
         return false;

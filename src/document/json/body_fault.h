@@ -37,7 +37,7 @@ bool body_fault_tell(const char *body, size_t n, size_t at, enum body_fault faul
 
 /* Fills in *ret_error for a body that is not UTF-8, or has no brace at `first`, the offset after
  * any white space. Always returns false. */
-bool body_fault_tell_form(const char *body, size_t n, size_t first, struct body_error *ret_error);
+bool body_fault_tell_start(const char *body, size_t n, size_t first, struct body_error *ret_error);
 
 /* If the message ends with "send a JSON object", appends an example of the object that the endpoint
  * accepts. */

@@ -522,8 +522,8 @@ bool body_object_read(const char *bytes, size_t n, size_t members_max,
 
     skip_space(&reader);
     if (reader.at == reader.end || *reader.at != '{' || utf8_prefix(bytes, n) < n) {
-        return body_fault_tell_form(reader.begin, n - mark, (size_t)(reader.at - reader.begin),
-                                    ret_error);
+        return body_fault_tell_start(reader.begin, n - mark, (size_t)(reader.at - reader.begin),
+                                     ret_error);
     }
     object.text = reader.out = malloc(n);
     if (object.text == NULL) {
@@ -580,7 +580,7 @@ bool body_value_read(struct body_range text, char *buffer, struct body_range *re
 
     skip_space(&reader);
     if (reader.at == reader.end || utf8_prefix(text.at, n) < n) {
-        return body_fault_tell_form(text.at, n, (size_t)(reader.at - reader.begin), ret_error);
+        return body_fault_tell_start(text.at, n, (size_t)(reader.at - reader.begin), ret_error);
     }
     return read_whole(&reader, ret_value) || fault_tell(&reader, 0, ret_error);
 }

@@ -33,15 +33,15 @@ void backup_packer_close(struct backup_packer *packer)
  * yields the empty part that marks the end. */
 static int emit_part(struct backup_packer *packer)
 {
-    size_t room = ZSTD_compressBound(packer->n), stored = 0;
-    unsigned char *bytes = malloc(BACKUP_PART_HEAD_BYTES + room);
+    size_t capacity = ZSTD_compressBound(packer->n), stored = 0;
+    unsigned char *bytes = malloc(BACKUP_PART_HEAD_BYTES + capacity);
     if (bytes == NULL) {
         return BACKUP_PACKER_NO_MEMORY;
     }
     unsigned char *out = bytes + BACKUP_PART_HEAD_BYTES;
     if (packer->n > 0) {
-        stored =
-            ZSTD_compressCCtx(packer->compressor, out, room, packer->plain, packer->n, LEVEL_ZSTD);
+        stored = ZSTD_compressCCtx(packer->compressor, out, capacity, packer->plain, packer->n,
+                                   LEVEL_ZSTD);
     }
     if (ZSTD_isError(stored)) {
         free(bytes);

@@ -131,7 +131,7 @@ size_t command_entry_unpacked_bytes(struct command_entry_view entry)
 }
 
 int command_op_unpack(struct command_op *op, const struct tiers_dictionary *dictionary,
-                      unsigned char room[static TIERS_FRAME_VALUE_BYTES_MAX])
+                      unsigned char buffer[static TIERS_FRAME_VALUE_BYTES_MAX])
 {
     struct tiers_frame frame;
     if (op->packed == NULL) {
@@ -140,11 +140,11 @@ int command_op_unpack(struct command_op *op, const struct tiers_dictionary *dict
     if (!command_op_frame(op, dictionary, &frame)) {
         return TIERS_CORRUPT;
     }
-    const int error = tiers_frame_open(&frame, room);
+    const int error = tiers_frame_open(&frame, buffer);
     if (error != 0) {
         return error;
     }
-    op->value = room;
+    op->value = buffer;
     op->packed = NULL;
     op->packed_len = 0;
     return 0;

@@ -123,18 +123,18 @@ struct decoded {
     struct grant grants[GRANTS_ROLE_GRANTS_MAX];
     /* Storage for the strings and range bounds. It has the size of the encoded change, which is
      * always enough. */
-    unsigned char room[];
+    unsigned char buffer[];
 };
 
-/* Copies a string to *room, advances *room, and returns the copy. Returns NULL if `text` is NULL.
+/* Copies a string to *buffer, advances *buffer, and returns the copy. Returns NULL if `text` is NULL.
  */
-static const char *text_keep(const char *text, unsigned char **room)
+static const char *text_keep(const char *text, unsigned char **buffer)
 {
     if (text == NULL) {
         return NULL;
     }
-    const char *kept = memcpy(*room, text, strlen(text) + 1);
-    *room += strlen(text) + 1;
+    const char *kept = memcpy(*buffer, text, strlen(text) + 1);
+    *buffer += strlen(text) + 1;
     return kept;
 }
 
@@ -142,7 +142,7 @@ static const char *text_keep(const char *text, unsigned char **room)
  * the change is invalid. */
 static bool decoded_fill(const struct edit *edit, struct decoded *decoded)
 {
-    unsigned char *room = decoded->room;
+    unsigned char *buffer = decoded->buffer;
     struct grants_change *change = &decoded->change;
     *change = (struct grants_change){.verb = edit->verb,
                                      .roles = edit->roles != NULL ? decoded->roles : NULL,
@@ -156,12 +156,12 @@ static bool decoded_fill(const struct edit *edit, struct decoded *decoded)
                                      .issuer_version = (uint64_t)edit->issuer_version,
                                      .signer = (enum grants_signer)edit->signer,
                                      .session = (uint64_t)edit->session};
-    change->name = text_keep(edit->name, &room);
-    change->password = text_keep(json_string_value(edit->password), &room);
-    change->issuer = text_keep(edit->issuer, &room);
-    change->settings = text_keep(edit->settings, &room);
-    change->claims = text_keep(edit->claims, &room);
-    change->certified = text_keep(edit->certified, &room);
+    change->name = text_keep(edit->name, &buffer);
+    change->password = text_keep(json_string_value(edit->password), &buffer);
+    change->issuer = text_keep(edit->issuer, &buffer);
+    change->settings = text_keep(edit->settings, &buffer);
+    change->claims = text_keep(edit->claims, &buffer);
+    change->certified = text_keep(edit->certified, &buffer);
     if (change->n_roles > GRANTS_USER_ROLES_MAX || change->n_grants > GRANTS_ROLE_GRANTS_MAX) {
         return false;
     }
@@ -169,13 +169,13 @@ static bool decoded_fill(const struct edit *edit, struct decoded *decoded)
         return false;
     }
     for (size_t i = 0; i < change->n_roles; i++) {
-        decoded->roles[i] = text_keep(json_string_value(json_array_get(edit->roles, i)), &room);
+        decoded->roles[i] = text_keep(json_string_value(json_array_get(edit->roles, i)), &buffer);
         if (decoded->roles[i] == NULL) {
             return false;
         }
     }
     for (size_t i = 0; i < change->n_grants; i++) {
-        if (!row_grant_read(json_array_get(edit->grants, i), &room, &decoded->grants[i])) {
+        if (!row_grant_read(json_array_get(edit->grants, i), &buffer, &decoded->grants[i])) {
             return false;
         }
     }

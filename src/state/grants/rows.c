@@ -218,17 +218,17 @@ static void user_free(struct grants_user *user)
     free(user->tokens);
 }
 
-bool row_grant_read(json_t *json, unsigned char **room, struct grant *ret_grant)
+bool row_grant_read(json_t *json, unsigned char **buffer, struct grant *ret_grant)
 {
     int space, rights;
     const char *from, *to;
-    struct grant grant = {.from = *room};
+    struct grant grant = {.from = *buffer};
     if (json_unpack(json, "{si si ss ss}", "space", &space, "rights", &rights, "from", &from, "to",
                     &to) != 0 ||
         (space != GRANT_KEYS && space != GRANT_SERVICES) ||
         (rights & ~(GRANTS_RIGHTS_ON_KEYS | GRANTS_RIGHT_SCHEMA)) != 0 ||
-        !bytes_read(from, GRANTS_BOUND_BYTES_MAX, *room, &grant.from_len) ||
-        !bytes_read(to, GRANTS_BOUND_BYTES_MAX, *room + grant.from_len, &grant.to_len)) {
+        !bytes_read(from, GRANTS_BOUND_BYTES_MAX, *buffer, &grant.from_len) ||
+        !bytes_read(to, GRANTS_BOUND_BYTES_MAX, *buffer + grant.from_len, &grant.to_len)) {
         return false;
     }
     grant.space = (enum grant_space)space;
@@ -237,7 +237,7 @@ bool row_grant_read(json_t *json, unsigned char **room, struct grant *ret_grant)
     if ((grant.rights & GRANTS_RIGHT_SCHEMA) != 0 && !grant_suits_schema(&grant)) {
         return false;
     }
-    *room += grant.from_len + grant.to_len;
+    *buffer += grant.from_len + grant.to_len;
     *ret_grant = grant;
     return grant.to_len == 0 || key_compare(grant.from, grant.from_len, grant.to, grant.to_len) < 0;
 }
@@ -269,9 +269,9 @@ static int role_read(json_t *json, size_t row_bytes, struct grants_role *role)
     if (role->grants == NULL) {
         return GRANTS_NO_MEMORY;
     }
-    unsigned char *room = (unsigned char *)(role->grants + role->n_grants);
+    unsigned char *buffer = (unsigned char *)(role->grants + role->n_grants);
     for (size_t i = 0; i < role->n_grants; i++) {
-        if (!row_grant_read(json_array_get(grants, i), &room, &role->grants[i])) {
+        if (!row_grant_read(json_array_get(grants, i), &buffer, &role->grants[i])) {
             return GRANTS_DAMAGED;
         }
     }

@@ -42,8 +42,8 @@ int row_parse(const char *row, size_t bytes, json_t **ret_json);
 json_t *row_grant(const struct grant *grant);
 json_t *row_token(const struct grants_token *token);
 /* Read a grant or a token from JSON, and return false if it is invalid. row_grant_read stores the
- * range bounds at *room, and advances *room. */
-bool row_grant_read(json_t *json, unsigned char **room, struct grant *ret_grant);
+ * range bounds at *buffer, and advances *buffer. */
+bool row_grant_read(json_t *json, unsigned char **buffer, struct grant *ret_grant);
 bool row_token_read(json_t *json, struct grants_token *ret_token);
 
 #endif

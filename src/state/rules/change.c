@@ -98,12 +98,12 @@ static bool is_text(const char *bytes, size_t n, size_t bytes_max)
     return n <= bytes_max && utf8_prefix(bytes, n) == n;
 }
 
-/* Copies `n` bytes and a NUL to *room, advances *room, and returns the copy. */
-static char *text_copy(char **room, const char *bytes, size_t n)
+/* Copies `n` bytes and a NUL to *buffer, advances *buffer, and returns the copy. */
+static char *text_copy(char **buffer, const char *bytes, size_t n)
 {
-    char *copy = memcpy(*room, bytes, n);
+    char *copy = memcpy(*buffer, bytes, n);
     copy[n] = '\0';
-    *room += n + 1;
+    *buffer += n + 1;
     return copy;
 }
 
@@ -142,13 +142,13 @@ int rule_row_decode(const char *name, uint64_t version, const void *row, size_t 
     if (rule == NULL) {
         return RULES_NO_MEMORY;
     }
-    char *room = (char *)(rule + 1);
+    char *buffer = (char *)(rule + 1);
     *rule = read;
-    rule->prefix = text_copy(&room, prefix, read.prefix_len);
-    rule->suffix = text_copy(&room, suffix, read.suffix_len);
-    rule->name = text_copy(&room, name, strlen(name));
+    rule->prefix = text_copy(&buffer, prefix, read.prefix_len);
+    rule->suffix = text_copy(&buffer, suffix, read.suffix_len);
+    rule->name = text_copy(&buffer, name, strlen(name));
     if (read.schema_len > 0) {
-        rule->schema = text_copy(&room, schema, read.schema_len);
+        rule->schema = text_copy(&buffer, schema, read.schema_len);
     }
     *ret_rule = rule;
     return RULES_ACCEPTED;
