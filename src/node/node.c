@@ -179,38 +179,17 @@ int node_resize(void *context, char *error_text, size_t error_text_size)
 
 /* ---- Options and state transfer callbacks for the replica ---- */
 
-/* Copies the paths of `next` to *ret_paths, and frees `next`. Returns false if a path is too long.
- */
-static bool paths_take(struct datadir_next *next, struct replica_state_paths *ret_paths)
-{
-    int n = snprintf(ret_paths->warm, sizeof(ret_paths->warm), "%s", next->warm_path);
-    int m = snprintf(ret_paths->cold, sizeof(ret_paths->cold), "%s", next->cold_path);
-    int k = snprintf(ret_paths->manifest, sizeof(ret_paths->manifest), "%s", next->manifest_path);
-    datadir_next_free(next);
-    return (size_t)n < sizeof(ret_paths->warm) && (size_t)m < sizeof(ret_paths->cold) &&
-           (size_t)k < sizeof(ret_paths->manifest);
-}
-
 static bool state_find(void *context, struct replica_state_paths *ret_paths)
 {
     const struct node *node = context;
-    struct datadir_next next;
-    return datadir_next_find(&node->datadir, &next) && paths_take(&next, ret_paths);
+    return datadir_next_find(&node->datadir, ret_paths);
 }
 
 static int state_begin(void *context, struct replica_state_paths *ret_paths, char *error_text,
                        size_t error_text_size)
 {
     struct node *node = context;
-    struct datadir_next next;
-    if (datadir_next(&node->datadir, &next, error_text, error_text_size) != 0) {
-        return -1;
-    }
-    if (paths_take(&next, ret_paths)) {
-        return 0;
-    }
-    snprintf(error_text, error_text_size, "the data directory's path is too long");
-    return -1;
+    return datadir_next(&node->datadir, ret_paths, error_text, error_text_size);
 }
 
 static int state_commit(void *context, char *error_text, size_t error_text_size)
@@ -284,7 +263,7 @@ struct replica_options node_replica_options(struct node *node)
         .transfer_bytes_per_second_max = config->transfer_bytes_per_second_max,
         .log_retained_bytes = config->log_retained_bytes,
         .transfer_log_bytes_max = config->transfer_log_bytes_max,
-        .manifest_path = node->datadir.manifest_path,
+        .manifest_path = node->datadir.live.manifest,
         .state_begin = state_begin,
         .warm_map_bytes = storage_map_bytes(config),
         .state_find = state_find,
@@ -432,8 +411,8 @@ static enum tiers_finding node_engine_open(struct node *node, const struct stora
 
 enum damage_finding node_tiers_open(struct node *node, char *ret_reason, size_t size)
 {
-    const struct storage_place place = {.warm_path = node->datadir.warm_path,
-                                        .cold_path = node->datadir.cold_path,
+    const struct storage_place place = {.warm_path = node->datadir.live.warm,
+                                        .cold_path = node->datadir.live.cold,
                                         .hot_bytes = node->memory.hot.bytes,
                                         .warm_bytes = warm_bytes_fit(node),
                                         .dirty_bytes_max = dirty_bytes_max(node),

@@ -95,7 +95,7 @@ static enum damage_finding finding_before_open(struct node *node)
     if (access(wrong_path, F_OK) == 0) {
         return DAMAGE_FINDING_WRONG_DATA;
     }
-    if (storage_lacks_index(node->datadir.warm_path, reason, sizeof(reason))) {
+    if (storage_lacks_index(node->datadir.live.warm, reason, sizeof(reason))) {
         damage_note_report(&node->damage, DAMAGE_FINDING_NO_INDEX, by_tiers, reason);
     }
     return node->damage.finding;
@@ -105,7 +105,7 @@ static enum damage_finding index_check(struct triage *triage, char *ret_reason, 
 {
     const uint64_t offset = triage->check.offset;
     const enum tiers_finding found =
-        tiers_index_check(triage->node->datadir.warm_path, &triage->check.offset, ret_reason, size);
+        tiers_index_check(triage->node->datadir.live.warm, &triage->check.offset, ret_reason, size);
     const uint64_t now_ms = clock_now_ms();
     if (found != TIERS_FOUND_UNREADABLE_PAGE) {
         triage->check.unreadable_since_ms = 0;
@@ -291,7 +291,7 @@ static enum triage_result check_begin(struct node *node)
 {
     log_warning("this node checks its index before it serves",
                 LOG_TEXT("reason", node->damage.reason));
-    (void)salvage_pages_restore(node->datadir.warm_path);
+    (void)salvage_pages_restore(node->datadir.live.warm);
     node_enter(node, NODE_CHECKING);
     return TRIAGE_OPEN;
 }
@@ -321,7 +321,7 @@ static bool may_open_old_state(const struct node *node)
 {
     char ignored[1];
     const struct damage_note *note = &node->damage;
-    return !storage_lacks_index(node->datadir.warm_path, ignored, sizeof(ignored)) &&
+    return !storage_lacks_index(node->datadir.live.warm, ignored, sizeof(ignored)) &&
            (note->part != by_check || note->finding == DAMAGE_FINDING_DAMAGED_BLOCKS);
 }
 
@@ -334,8 +334,8 @@ static enum triage_result rebuild_begin(struct triage *triage)
     node_enter(node, NODE_REBUILDING);
     triage->check.due_ms = clock_now_ms() + CHECK_PAUSE_MS + triage->check.pause_ms;
     triage->rebuild =
-        rebuild_start(&options, may_open_old_state(node) ? node->datadir.warm_path : NULL,
-                      node->datadir.cold_path);
+        rebuild_start(&options, may_open_old_state(node) ? node->datadir.live.warm : NULL,
+                      node->datadir.live.cold);
     if (triage->rebuild == NULL) {
         return node_fail("rebuild not started", "the log cannot be read, or memory is short");
     }
@@ -347,7 +347,7 @@ static enum triage_result rebuild_begin(struct triage *triage)
 static int reindex_run(struct node *node, bool is_lossy)
 {
     char error_text[DAMAGE_REASON_BYTES] = "";
-    const int error = salvage_reindex(node->datadir.warm_path, node->datadir.cold_path, is_lossy,
+    const int error = salvage_reindex(node->datadir.live.warm, node->datadir.live.cold, is_lossy,
                                       error_text, sizeof(error_text));
     if (error != 0 && error != TIERS_NOT_FOUND) {
         log_error("index not mended", LOG_TEXT("reason", error_text));
@@ -387,7 +387,7 @@ static int salvage_try(const struct node *node, bool is_preview)
 {
     char error_text[DAMAGE_REASON_BYTES] = "";
     const int result =
-        salvage_run(node->datadir.warm_path, is_preview, error_text, sizeof(error_text));
+        salvage_run(node->datadir.live.warm, is_preview, error_text, sizeof(error_text));
     if (result < 0) {
         return node_fail("index not salvaged: remove the cause, or restore a backup", error_text);
     }
@@ -398,7 +398,7 @@ static enum triage_result preview(struct node *node)
 {
     char ignored[1];
     node_enter(node, NODE_SALVAGING);
-    if (!storage_lacks_index(node->datadir.warm_path, ignored, sizeof(ignored)) &&
+    if (!storage_lacks_index(node->datadir.live.warm, ignored, sizeof(ignored)) &&
         salvage_try(node, true) < 0) {
         return TRIAGE_FAILED;
     }

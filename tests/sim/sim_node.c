@@ -124,16 +124,11 @@ static void fetch_broke_off(struct sim_node *node)
 static bool state_find(void *context, struct replica_state_paths *ret_paths)
 {
     struct sim_node *node = context;
-    struct datadir_next next;
 
-    if (!datadir_next_find(&node->datadir, &next)) {
+    if (!datadir_next_find(&node->datadir, ret_paths)) {
         return false;
     }
     node->fetches = true;
-    snprintf(ret_paths->warm, sizeof(ret_paths->warm), "%s", next.warm_path);
-    snprintf(ret_paths->cold, sizeof(ret_paths->cold), "%s", next.cold_path);
-    snprintf(ret_paths->manifest, sizeof(ret_paths->manifest), "%s", next.manifest_path);
-    datadir_next_free(&next);
     return true;
 }
 
@@ -141,16 +136,11 @@ static int state_begin(void *context, struct replica_state_paths *ret_paths, cha
                        size_t error_text_size)
 {
     struct sim_node *node = context;
-    struct datadir_next next;
 
     sim_count(SIM_COUNT_TRANSFERS_BEGUN);
     fetch_broke_off(node); /* The previous one */
     node->fetches = true;
-    if (datadir_next(&node->datadir, &next, error_text, error_text_size) != 0) {
-        return -1;
-    }
-    datadir_next_free(&next);
-    return state_find(node, ret_paths) ? 0 : -1;
+    return datadir_next(&node->datadir, ret_paths, error_text, error_text_size);
 }
 
 static int state_commit(void *context, char *error_text, size_t error_text_size)
@@ -317,8 +307,8 @@ static int tiers_start(struct sim_node *node, char *error, size_t error_size)
     struct tiers_options options;
 
     tiers_options_init(&options);
-    options.warm_dir = node->datadir.warm_path;
-    options.cold_dir = node->datadir.cold_path;
+    options.warm_dir = node->datadir.live.warm;
+    options.cold_dir = node->datadir.live.cold;
     options.hot_bytes = 1 << 20;
     options.warm_bytes = 1 << 20;
     options.warm_map_bytes = 64 << 20;
@@ -362,7 +352,7 @@ static struct replica_options options_of(struct sim_node *node, bool bootstrap)
                                     .log_retained_bytes = LOG_RETAINED_BYTES,
                                     .transfer_log_bytes_max = TRANSFER_LOG_BYTES,
                                     .tiers = node->tiers,
-                                    .manifest_path = node->datadir.manifest_path,
+                                    .manifest_path = node->datadir.live.manifest,
                                     .state_begin = state_begin,
                                     .state_find = state_find,
                                     .state_commit = state_commit,
@@ -415,7 +405,7 @@ static bool rebuild_open(struct sim_node *node, char *error, size_t error_size)
     sim_event("rebuild", node->place, 0, 0);
     snprintf(error, error_size, "it cannot rebuild");
     node->mover_due_ms = SIM_NEVER;
-    node->rebuild = rebuild_start(&options, node->datadir.warm_path, node->datadir.cold_path);
+    node->rebuild = rebuild_start(&options, node->datadir.live.warm, node->datadir.live.cold);
     return node->rebuild != NULL;
 }
 
@@ -433,7 +423,7 @@ static bool state_open_by_policy(struct sim_node *node, bool bootstrap, char *er
     if (action_of(node) == DAMAGE_ACTION_CHECK) {
         uint64_t offset = 0;
         const enum tiers_finding found =
-            tiers_index_check(node->datadir.warm_path, &offset, error, error_size);
+            tiers_index_check(node->datadir.live.warm, &offset, error, error_size);
         sim_event("index checked", node->place, found, 0);
         node->finding = damage_finding_of(found, node->world->now_ms - node->reads_fail_since_ms);
     }

@@ -30,11 +30,11 @@ static void load_finding(struct damage_note *note)
 
 void damage_note_open(struct damage_note *note, const struct datadir *datadir)
 {
-    char index_path[PATH_MAX];
+    char index_path[sizeof(datadir->live.warm) + sizeof("/data.mdb")];
     assert(datadir->state != 0);
     snprintf(note->path, sizeof(note->path), "%s/%" PRIu64 "/damaged", datadir->state_directory,
              datadir->state);
-    snprintf(index_path, sizeof(index_path), "%s/data.mdb", datadir->warm_path);
+    snprintf(index_path, sizeof(index_path), "%s/data.mdb", datadir->live.warm);
     crash_watch(index_path, note->path);
     if (note->state != datadir->state) {
         note->state = datadir->state;

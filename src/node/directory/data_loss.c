@@ -28,7 +28,7 @@ static const char *reason_find(struct datadir_opening *opening)
     if (named_files_count(opening->datadir.directory, WRONG_NAMES) > 0) {
         return "data_dir does not have the data that the cluster expects";
     }
-    if (datadir_exists(opening, opening->current_path) == 0) {
+    if (datadir_exists(opening, opening->datadir.current_path) == 0) {
         return directory_pairing_read(&opening->pairing) == 0 &&
                        directory_pairing_cold_is_used(&opening->pairing) > 0
                    ? "the data of data_dir is lost, or its disk is not mounted"
@@ -37,7 +37,7 @@ static const char *reason_find(struct datadir_opening *opening)
     if (datadir_current_read(opening) != 0 || datadir_live_paths_make(opening) != 0) {
         return NULL;
     }
-    if (datadir_exists(opening, opening->datadir.cold_path) == 0) {
+    if (datadir_exists(opening, opening->datadir.live.cold) == 0) {
         return "the data of cold_dir is lost, or its disk is not mounted";
     }
     struct directory_pairing *pairing = &opening->pairing;
@@ -58,7 +58,7 @@ const char *data_loss_find(const char *directory, const char *cold_directory)
     if (datadir_opening_begin(&opening, directory, cold_directory, NULL, 0) == 0) {
         loss = reason_find(&opening);
     }
-    datadir_opening_close(&opening);
+    datadir_close(&opening.datadir);
     return loss;
 }
 
@@ -129,7 +129,7 @@ int data_loss_member_check(const char *directory, const char *cold_directory,
     result = directories_try(&opening);
 
 done:
-    datadir_opening_close(&opening);
+    datadir_close(&opening.datadir);
     return result;
 }
 
@@ -217,6 +217,6 @@ int data_loss_empty(const char *directory, const char *cold_directory,
     result = own_files_remove(&opening.own, directory, WRONG_NAMES);
 
 done:
-    datadir_opening_close(&opening);
+    datadir_close(&opening.datadir);
     return result;
 }

@@ -118,29 +118,21 @@ int datadir_exists(const struct datadir_opening *opening, const char *path)
 
 int datadir_lock_take(const struct datadir_opening *opening, const char *directory, int *ret_fd)
 {
-    char *path = path_make(opening, "%s/lock", directory);
-    if (path == NULL) {
-        return -1;
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/lock", directory);
+    *ret_fd = file_open(AT_FDCWD, path, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
+    if (*ret_fd < 0) {
+        return datadir_fail_errno(opening, "write to", path);
     }
-    int result = 0;
-    int fd = file_open(AT_FDCWD, path, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
-    if (fd < 0) {
-        result = datadir_fail_errno(opening, "write to", path);
-    } else if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
-        if (errno == EWOULDBLOCK) {
-            result =
-                fail(opening, "%s is in use by another process (it holds %s)", directory, path);
-        } else {
-            result = datadir_fail_errno(opening, "lock", path);
-        }
+    if (flock(*ret_fd, LOCK_EX | LOCK_NB) == 0) {
+        return 0;
     }
-    if (result == 0) {
-        *ret_fd = fd;
-    } else if (fd >= 0) {
-        close(fd);
+    (void)file_close(*ret_fd, -1);
+    *ret_fd = -1;
+    if (errno == EWOULDBLOCK) {
+        return fail(opening, "%s is in use by another process (it holds %s)", directory, path);
     }
-    free(path);
-    return result;
+    return datadir_fail_errno(opening, "lock", path);
 }
 
 /* ---- Reading and writing the file CURRENT, which names the live state ---- */
@@ -165,11 +157,11 @@ static int current_parse(struct datadir_opening *opening, const char *text)
     const char *at = text + sizeof(CURRENT_MAGIC) - 1;
     if (strncmp(text, CURRENT_MAGIC, sizeof(CURRENT_MAGIC) - 1) != 0 ||
         !number_read(&at, &version)) {
-        return fail(opening, "%s is damaged", opening->current_path);
+        return fail(opening, "%s is damaged", opening->datadir.current_path);
     }
     if (version == 0 || version > CURRENT_VERSION_MAX) {
         return fail(opening, "%s has format version %" PRIu64 ", which this program does not know",
-                    opening->current_path, version);
+                    opening->datadir.current_path, version);
     }
     uint64_t state;
     uint64_t again;
@@ -177,7 +169,7 @@ static int current_parse(struct datadir_opening *opening, const char *text)
     if (!number_read(&at, &state) || state == 0 ||
         (version > 1 && (!number_read(&at, &again) || again != state)) ||
         (version > 2 && (!number_read(&at, &again) || again != version)) || *at != '\0') {
-        return fail(opening, "%s is damaged", opening->current_path);
+        return fail(opening, "%s is damaged", opening->datadir.current_path);
     }
     opening->datadir.state = state;
     return 0;
@@ -186,8 +178,8 @@ static int current_parse(struct datadir_opening *opening, const char *text)
 int datadir_current_read(struct datadir_opening *opening)
 {
     char text[128];
-    if (file_load(AT_FDCWD, opening->current_path, text, sizeof(text)) < 0) {
-        return datadir_fail_errno(opening, "read", opening->current_path);
+    if (file_load(AT_FDCWD, opening->datadir.current_path, text, sizeof(text)) < 0) {
+        return datadir_fail_errno(opening, "read", opening->datadir.current_path);
     }
     return current_parse(opening, text);
 }
@@ -263,48 +255,33 @@ static int owners_write(const struct datadir *datadir, const struct own_files *o
 /* ---- Managing the folders of the numbered states ---- */
 
 static int state_paths_make(const struct datadir_opening *opening, uint64_t state,
-                            struct datadir_next *ret_paths)
+                            struct replica_state_paths *ret_paths)
 {
-    const struct datadir *datadir = &opening->datadir;
-    struct datadir_next paths = {
-        .warm_path = path_make(opening, "%s/%" PRIu64 "/warm", datadir->state_directory, state),
-        .manifest_path =
-            path_make(opening, "%s/%" PRIu64 "/manifest", datadir->state_directory, state),
-        .cold_path = path_make(opening, "%s/%" PRIu64, datadir->cold_directory, state)};
-    if (paths.warm_path == NULL || paths.cold_path == NULL || paths.manifest_path == NULL) {
-        datadir_next_free(&paths);
-        return -1;
+    const char *data = opening->datadir.state_directory, *cold = opening->datadir.cold_directory;
+    const size_t size = sizeof(ret_paths->warm);
+    if ((size_t)snprintf(ret_paths->warm, size, "%s/%" PRIu64 "/warm", data, state) >= size ||
+        (size_t)snprintf(ret_paths->manifest, size, "%s/%" PRIu64 "/manifest", data, state) >=
+            size ||
+        (size_t)snprintf(ret_paths->cold, size, "%s/%" PRIu64, cold, state) >= size) {
+        return fail(opening, "the data directory's path is too long");
     }
-    *ret_paths = paths;
     return 0;
 }
 
 int datadir_live_paths_make(struct datadir_opening *opening)
 {
-    struct datadir *datadir = &opening->datadir;
-    struct datadir_next paths;
-    if (state_paths_make(opening, datadir->state, &paths) != 0) {
-        return -1;
-    }
-    datadir->warm_path = paths.warm_path;
-    datadir->cold_path = paths.cold_path;
-    datadir->manifest_path = paths.manifest_path;
-    return 0;
+    return state_paths_make(opening, opening->datadir.state, &opening->datadir.live);
 }
 
 static int state_folder_make(const struct datadir_opening *opening, const char *parent,
                              uint64_t state)
 {
-    char *path = path_make(opening, "%s/%" PRIu64, parent, state);
-    if (path == NULL) {
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/%" PRIu64, parent, state);
+    if (datadir_directory_make(opening, path) != 0) {
         return -1;
     }
-    int result = datadir_directory_make(opening, path);
-    if (result == 0) {
-        result = own_state_mark(&opening->own, parent, state);
-    }
-    free(path);
-    return result;
+    return own_state_mark(&opening->own, parent, state);
 }
 
 /* Creates the folders of a new state in the cold directory and in the data directory. Advances
@@ -363,8 +340,8 @@ static int first_state_create(struct datadir_opening *opening)
     uint64_t state;
     int found = own_states_count(&opening->own, datadir->state_directory, &state);
     if (found > 0) {
-        return fail(opening, "%s is missing, but %s/%" PRIu64 "/warm exists", opening->current_path,
-                    datadir->state_directory, state);
+        return fail(opening, "%s is missing, but %s/%" PRIu64 "/warm exists",
+                    opening->datadir.current_path, datadir->state_directory, state);
     }
     if (found == 0) {
         found = directory_pairing_cold_is_used(&opening->pairing);
@@ -414,14 +391,14 @@ int datadir_cold_directory_check(const struct datadir_opening *opening)
     if (checked != 0) {
         return checked;
     }
-    const int has_cold = datadir_exists(opening, datadir->cold_path);
+    const int has_cold = datadir_exists(opening, datadir->live.cold);
     if (has_cold == 0) {
         return fail(
             opening,
             "%s is missing, but holds the cold values of %s: is its disk mounted? "
             "After a change of cold_dir, move the former one's files there. If they are lost, "
             "--rejoin gets all data from the other nodes%s",
-            datadir->cold_path, datadir->directory,
+            datadir->live.cold, datadir->directory,
             directory_pairing_is_one_node(&opening->pairing) ? ". " DATADIR_SNAPSHOT_ADVICE : "");
     }
     return has_cold < 0 ? DIRECTORY_PAIRING_UNREAD : 0;
@@ -465,7 +442,7 @@ int datadir_opening_begin(struct datadir_opening *opening, const char *directory
     datadir->former_log_path = path_make(opening, "%s/raft", directory);
     datadir->identity_path = path_make(opening, "%s/node", directory);
     datadir->state_directory = path_make(opening, "%s/state", directory);
-    opening->current_path = path_make(opening, "%s/state/CURRENT", directory);
+    datadir->current_path = path_make(opening, "%s/state/CURRENT", directory);
     datadir->cold_directory = path_make(opening, "%s%s", cold_inside ? directory : cold_directory,
                                         cold_inside ? "/cold" : "");
     if (datadir->cold_directory != NULL) {
@@ -473,16 +450,10 @@ int datadir_opening_begin(struct datadir_opening *opening, const char *directory
     }
     return datadir->directory != NULL && datadir->log_path != NULL &&
                    datadir->former_log_path != NULL && datadir->identity_path != NULL &&
-                   datadir->state_directory != NULL && opening->current_path != NULL &&
+                   datadir->state_directory != NULL && datadir->current_path != NULL &&
                    datadir->history_path != NULL
                ? 0
                : -1;
-}
-
-void datadir_opening_close(struct datadir_opening *opening)
-{
-    datadir_close(&opening->datadir);
-    free(opening->current_path);
 }
 
 int datadir_check_distinct(const struct datadir_opening *opening)
@@ -517,7 +488,7 @@ static int directory_take(const struct datadir_opening *opening, const char *dir
     if (access(path, F_OK) == 0 || errno != ENOENT || cause == ENOSPC) {
         return -1;
     }
-    if (is_cold && file_exists(opening->current_path, NULL, 0) > 0) {
+    if (is_cold && file_exists(opening->datadir.current_path, NULL, 0) > 0) {
         return fail(
             opening,
             "%s lacks the cold values of %s, and cannot be written (%s): is its disk mounted?",
@@ -553,7 +524,7 @@ static int open_directories(struct datadir_opening *opening)
     if (datadir_directories_lock(opening) != 0) {
         return -1;
     }
-    const int has_current = datadir_exists(opening, opening->current_path);
+    const int has_current = datadir_exists(opening, opening->datadir.current_path);
     if (has_current < 0) {
         return -1;
     }
@@ -571,11 +542,10 @@ static int open_as(const char *directory, const char *cold_directory, bool is_fo
         datadir_opening_begin(&opening, directory, cold_directory, error_text, error_text_size);
     opening.is_forced = is_forced;
     if (result != 0 || open_directories(&opening) != 0) {
-        datadir_opening_close(&opening);
+        datadir_close(&opening.datadir);
         return -1;
     }
     *ret_datadir = opening.datadir;
-    free(opening.current_path);
     return 0;
 }
 
@@ -608,7 +578,7 @@ static struct datadir_opening opening_of(const struct datadir *datadir, char *er
 
 bool datadir_has_segments(const struct datadir *datadir)
 {
-    return named_files_count(datadir->cold_path, OWN_SEGMENT_NAMES) != 0;
+    return named_files_count(datadir->live.cold, OWN_SEGMENT_NAMES) != 0;
 }
 
 /* Warns about state folders that releases 0.1 to 0.3 may have left behind. These releases removed
@@ -665,7 +635,7 @@ int datadir_sign(const struct datadir *datadir, char *error_text, size_t error_t
     return owner_put(&opening.own, datadir->cold_directory, &owner);
 }
 
-int datadir_next(struct datadir *datadir, struct datadir_next *ret_next, char *error_text,
+int datadir_next(struct datadir *datadir, struct replica_state_paths *ret_next, char *error_text,
                  size_t error_text_size)
 {
     const struct datadir_opening opening = opening_of(datadir, error_text, error_text_size);
@@ -685,17 +655,10 @@ int datadir_next(struct datadir *datadir, struct datadir_next *ret_next, char *e
     return state_paths_make(&opening, datadir->next, ret_next);
 }
 
-bool datadir_next_find(const struct datadir *datadir, struct datadir_next *ret_next)
+bool datadir_next_find(const struct datadir *datadir, struct replica_state_paths *ret_next)
 {
     const struct datadir_opening opening = opening_of(datadir, NULL, 0);
     return datadir->next != 0 && state_paths_make(&opening, datadir->next, ret_next) == 0;
-}
-
-void datadir_next_free(struct datadir_next *next)
-{
-    free(next->warm_path);
-    free(next->cold_path);
-    free(next->manifest_path);
 }
 
 int datadir_next_commit(const struct datadir *datadir, char *error_text, size_t error_text_size)
@@ -741,16 +704,13 @@ int datadir_node_remove(const struct datadir *datadir, char *error_text, size_t 
     return own_identity_remove(&opening.own, datadir->directory);
 }
 
-static void marks_remove(const struct datadir_opening *opening, const char *directory)
+static void marks_remove(const char *directory)
 {
-    static const char *const names[] = {OWNER_NAME, "lock"};
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        char *path = path_make(opening, "%s/%s", directory, names[i]);
-        if (path != NULL) {
-            (void)file_unlink(AT_FDCWD, path);
-        }
-        free(path);
-    }
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/" OWNER_NAME, directory);
+    (void)file_unlink(AT_FDCWD, path);
+    snprintf(path, sizeof(path), "%s/lock", directory);
+    (void)file_unlink(AT_FDCWD, path);
 }
 
 void datadir_discard(struct datadir *datadir)
@@ -759,8 +719,8 @@ void datadir_discard(struct datadir *datadir)
     (void)datadir_remove_other_states(&opening, 0);
     (void)own_history_remove(&opening.own, datadir->history_path);
     (void)own_files_remove(&opening.own, datadir->state_directory, CURRENT_NAMES);
-    marks_remove(&opening, datadir->cold_directory);
-    marks_remove(&opening, datadir->directory);
+    marks_remove(datadir->cold_directory);
+    marks_remove(datadir->directory);
     datadir_close(datadir);
 }
 
@@ -776,9 +736,7 @@ void datadir_close(struct datadir *datadir)
     free(datadir->log_path);
     free(datadir->former_log_path);
     free(datadir->identity_path);
-    free(datadir->warm_path);
-    free(datadir->cold_path);
-    free(datadir->manifest_path);
+    free(datadir->current_path);
     free(datadir->directory);
     free(datadir->state_directory);
     free(datadir->cold_directory);
@@ -795,7 +753,7 @@ bool datadir_is_apart(const char *directory, const char *cold_directory)
         directory_pairing_read(&opening.pairing) == 0 &&
         directory_pairing_is_one_node(&opening.pairing) &&
         datadir_cold_directory_check(&opening) == -1;
-    datadir_opening_close(&opening);
+    datadir_close(&opening.datadir);
     return is_apart;
 }
 

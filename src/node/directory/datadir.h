@@ -34,6 +34,8 @@
 #ifndef TIERKV_NODE_DIRECTORY_DATADIR_H
 #define TIERKV_NODE_DIRECTORY_DATADIR_H
 
+#include "cluster/replica/options.h"
+
 #include <stddef.h>
 #include <stdint.h>
 
@@ -57,10 +59,11 @@ struct datadir {
     char *log_path;        /* The folder of the Raft log, which the replica creates */
     char *former_log_path; /* The log folder of release 0.1; may not exist */
     char *identity_path;
-    char *warm_path; /* The live state's warm folder. It may not exist yet, but its parent does. */
-    char *cold_path; /* The live state's cold folder, which always exists */
+    /* The live state. Its warm folder may not exist yet, but the parent does. Its cold folder
+     * always exists. */
+    struct replica_state_paths live;
     char *history_path; /* The folder of the history, which the replica creates */
-    char *manifest_path;
+    char *current_path; /* The file CURRENT */
     char *directory;
     char *state_directory;
     char *cold_directory;
@@ -95,21 +98,14 @@ int datadir_adopt(const struct datadir *datadir, char *error_text, size_t error_
 #define DATADIR_NO_CLUSTER 1
 int datadir_sign(const struct datadir *datadir, char *error_text, size_t error_text_size);
 
-/* Where to put the next state: its directories and its manifest. */
-struct datadir_next {
-    char *warm_path; /* This folder does not exist yet, but its parent does */
-    char *cold_path; /* This folder already exists */
-    char *manifest_path;
-};
-/* Creates the folders for the next state, after removing the remains of an earlier attempt. The
- * caller frees *ret_next with datadir_next_free(). Returns 0, or -1 with error_text. Any thread may
- * call this, but only one at a time. */
-int datadir_next(struct datadir *datadir, struct datadir_next *ret_next, char *error_text,
+/* Creates the folders for the next state, after removing the remains of an earlier attempt. Its
+ * cold folder then exists, and the parent of its warm folder. Returns 0, or -1 with error_text. Any
+ * thread may call this, but only one at a time. */
+int datadir_next(struct datadir *datadir, struct replica_state_paths *ret_next, char *error_text,
                  size_t error_text_size);
 /* Gets the paths of a next state that was already begun, without any disk access. Returns false if
- * there is no such state, or if out of memory. */
-bool datadir_next_find(const struct datadir *datadir, struct datadir_next *ret_next);
-void datadir_next_free(struct datadir_next *next);
+ * there is no such state, or if a path is too long. */
+bool datadir_next_find(const struct datadir *datadir, struct replica_state_paths *ret_next);
 /* Makes the next state the live one from the next datadir_open() on, by one atomic rename. The
  * state must be complete and durable. */
 int datadir_next_commit(const struct datadir *datadir, char *error_text, size_t error_text_size);

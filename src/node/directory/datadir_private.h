@@ -14,7 +14,6 @@ struct datadir_opening {
     struct datadir datadir;
     /* The owner ID of this node's folders, and the caller's buffer for the error text. */
     struct own_files own;
-    char *current_path;
     struct directory_pairing pairing;
     bool is_forced; /* The node is about to form a new cluster */
 };
@@ -25,7 +24,7 @@ int datadir_fail_errno(const struct datadir_opening *opening, const char *action
 int datadir_directory_make(const struct datadir_opening *opening, const char *path);
 /* Returns 1 if the path exists, 0 if it does not, or -1 after setting the error text. */
 int datadir_exists(const struct datadir_opening *opening, const char *path);
-/* Locks the file "lock" in the directory. Closing *ret_fd releases the lock. */
+/* Locks the file "lock" in the directory. Closing *ret_fd releases the lock. It is -1 after a failure. */
 int datadir_lock_take(const struct datadir_opening *opening, const char *directory, int *ret_fd);
 /* Reads the number of the live state and the format version from the file CURRENT. */
 int datadir_current_read(struct datadir_opening *opening);
@@ -40,12 +39,10 @@ int datadir_remove_other_states(const struct datadir_opening *opening, uint64_t 
 /* Checks that the cold directory belongs to the live state, and is from the same time. Returns the
  * same codes as directory_pairing_check. */
 int datadir_cold_directory_check(const struct datadir_opening *opening);
-/* Initialises `opening` and builds its paths. The caller must call datadir_opening_close(), even
+/* Initialises `opening` and builds its paths. The caller must call datadir_close(), even
  * after a failure. */
 int datadir_opening_begin(struct datadir_opening *opening, const char *directory,
                           const char *cold_directory, char *error_text, size_t error_text_size);
-/* Releases the locks and the paths of `opening`. */
-void datadir_opening_close(struct datadir_opening *opening);
 /* Fails if the data directory and the cold directory are the same directory. */
 int datadir_check_distinct(const struct datadir_opening *opening);
 /* Creates and locks both directories, and reads their owner files. */

@@ -183,7 +183,7 @@ int directory_pairing_check(const struct directory_pairing *pairing)
     bool is_pair;
     if (cold->id == 0) {
         is_pair = !is_marked || live_is_marked(pairing, datadir->cold_directory, owner->id) ||
-                  file_exists(datadir->cold_path, NULL, 0) <= 0;
+                  file_exists(datadir->live.cold, NULL, 0) <= 0;
     } else if (cold->id != owner->id) {
         is_pair = !is_marked && !live_is_marked(pairing, datadir->cold_directory, cold->id);
     } else if (cold->start == owner->start || cold->start == owner->start_before) {

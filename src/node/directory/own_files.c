@@ -159,7 +159,7 @@ static int states_visit(const struct own_files *own, const char *parent, uint64_
             n = -1;
             goto done;
         }
-        if (result > 0) {
+        if (result > 0 && ret_state != NULL) {
             *ret_state = state;
         }
         n += result;
@@ -184,14 +184,12 @@ static int marked_remove(const struct own_files *own, const char *parent, uint64
 
 int own_states_remove(const struct own_files *own, const char *parent, uint64_t kept)
 {
-    uint64_t unused = 0;
-    return states_visit(own, parent, kept, marked_remove, &unused);
+    return states_visit(own, parent, kept, marked_remove, NULL);
 }
 
 int own_states_others(const struct own_files *own, const char *parent, uint64_t kept)
 {
-    uint64_t unused = 0;
-    return states_visit(own, parent, kept, own_state_is_marked, &unused);
+    return states_visit(own, parent, kept, own_state_is_marked, NULL);
 }
 
 static int is_unfinished(const struct own_files *own, const char *parent, uint64_t state)
@@ -260,24 +258,26 @@ static int move(const struct own_files *own, const char *from, const char *to, c
     return 0;
 }
 
-static int state_move(const struct own_files *own, const char *parent, uint64_t state,
-                      const char *to)
-{
-    char name[24];
-    snprintf(name, sizeof(name), "%" PRIu64, state);
-    return move(own, parent, to, name);
-}
-
-int own_states_move(const struct own_files *own, const char *parent, uint64_t kept, const char *to)
+/* Moves the states that `chooses` counts, except `kept`, into the folder `to`. */
+static int states_move(const struct own_files *own, const char *parent, uint64_t kept,
+                       int (*chooses)(const struct own_files *, const char *parent, uint64_t state),
+                       const char *to)
 {
     uint64_t state = 0;
     int n;
-    while ((n = states_visit(own, parent, kept, own_state_is_marked, &state)) > 0) {
-        if (state_move(own, parent, state, to) != 0) {
+    while ((n = states_visit(own, parent, kept, chooses, &state)) > 0) {
+        char name[24];
+        snprintf(name, sizeof(name), "%" PRIu64, state);
+        if (move(own, parent, to, name) != 0) {
             return -1;
         }
     }
     return n;
+}
+
+int own_states_move(const struct own_files *own, const char *parent, uint64_t kept, const char *to)
+{
+    return states_move(own, parent, kept, own_state_is_marked, to);
 }
 
 int own_history_move(const struct own_files *own, const char *cold_directory, const char *to)
@@ -290,17 +290,10 @@ int own_history_move(const struct own_files *own, const char *cold_directory, co
  * next start needs that ID to finish the move. */
 int own_cold_move(const struct own_files *own, const char *cold_directory, const char *to)
 {
-    uint64_t state;
-    int n;
     if (file_folder_make(AT_FDCWD, to, 0700) != 0) {
         return fail(own, "make", to);
     }
-    while ((n = own_states_count(own, cold_directory, &state)) > 0) {
-        if (state_move(own, cold_directory, state, to) != 0) {
-            return -1;
-        }
-    }
-    if (n < 0) {
+    if (states_move(own, cold_directory, 0, has_data, to) != 0) {
         return -1;
     }
     return own_history_move(own, cold_directory, to);

@@ -216,7 +216,7 @@ static int lost_count(void *context, const struct tiers_damaged *)
     return 0;
 }
 
-static int state_install(struct restore *restore, const struct datadir_next *next)
+static int state_install(struct restore *restore, const struct replica_state_paths *next)
 {
     struct backup_reader *reader = &restore->reader;
     struct tiers_position position = {0};
@@ -225,9 +225,8 @@ static int state_install(struct restore *restore, const struct datadir_next *nex
                                                          restore->takes_damage ? NULL : lost_count,
                                                      .takes_damage = restore->takes_damage,
                                                      .warm_map_bytes = restore->map_bytes};
-    const int error =
-        tiers_checkpoint_install(next->warm_path, next->cold_path, state_read, restore, &choices,
-                                 &position, reason, sizeof(reason));
+    const int error = tiers_checkpoint_install(next->warm, next->cold, state_read, restore,
+                                               &choices, &position, reason, sizeof(reason));
     if (error == SOURCE_STOPPED) {
         return fail(restore, "the restore was stopped by a signal");
     }
@@ -314,14 +313,14 @@ static int rollback_next(void *context, struct backup_former *ret_key)
     return error == 0 ? 1 : error;
 }
 
-static int state_rollback(struct restore *restore, const struct datadir_next *next)
+static int state_rollback(struct restore *restore, const struct replica_state_paths *next)
 {
     if (restore->reader.head.as_of == 0) {
         return 0;
     }
     backup_reader_appendix(&restore->reader);
-    int error = storage_rollback(next->warm_path, next->cold_path, restore->map_bytes,
-                                 rollback_next, restore);
+    int error =
+        storage_rollback(next->warm, next->cold, restore->map_bytes, rollback_next, restore);
     return report_step_result(restore, error, tiers_strerror(error));
 }
 
@@ -345,15 +344,15 @@ static int piece_next(void *context, const void **ret_bytes, size_t *ret_n)
 /* Raises the state's revision, so that new changes come after every revision that clients may have
  * seen. Then restores the history, or begins an empty one, so that it has the new log from its
  * first entry on. */
-static int state_finish(struct restore *restore, const struct datadir_next *next,
+static int state_finish(struct restore *restore, const struct replica_state_paths *next,
                         const char *history_path)
 {
     const struct backup_head *head = &restore->reader.head;
     struct history_restore history = {
         .directory = history_path, .revision = head->revision, .context = restore};
     struct tiers_position position;
-    int error = storage_bump_revision(next->warm_path, next->cold_path, restore->map_bytes,
-                                      head->revision, &position, &history.erased);
+    int error = storage_bump_revision(next->warm, next->cold, restore->map_bytes, head->revision,
+                                      &position, &history.erased);
     if (error != 0) {
         return report_step_result(restore, error, tiers_strerror(error));
     }
@@ -376,7 +375,7 @@ static int state_finish(struct restore *restore, const struct datadir_next *next
 }
 
 /* Reads the backup to its end, and builds the next state and the history from it. */
-static int unpack_backup(struct restore *restore, const struct datadir_next *next,
+static int unpack_backup(struct restore *restore, const struct replica_state_paths *next,
                          const char *history_path)
 {
     if (state_install(restore, next) != 0) {
@@ -396,14 +395,13 @@ static int unpack_backup(struct restore *restore, const struct datadir_next *nex
 
 static int state_restore(struct restore *restore, struct datadir *datadir)
 {
-    struct datadir_next next;
+    struct replica_state_paths next;
     if (datadir_next(datadir, &next, restore->error_text, restore->error_text_size) != 0) {
         return -1;
     }
     const int rv = unpack_backup(restore, &next, datadir->history_path);
     progress_clear();
     free(restore->item);
-    datadir_next_free(&next);
     if (rv != 0) {
         return rv;
     }

@@ -122,9 +122,9 @@ static void set_aside_folder_end(const char *path)
 
 static int set_aside_live_folder_make(const struct datadir *datadir, const struct own_files *own)
 {
-    if ((file_folder_make(AT_FDCWD, datadir->cold_path, 0700) != 0 && errno != EEXIST) ||
-        file_parent_sync(datadir->cold_path) != 0) {
-        return file_explain("create", datadir->cold_path, own->error_text, own->error_text_size);
+    if ((file_folder_make(AT_FDCWD, datadir->live.cold, 0700) != 0 && errno != EEXIST) ||
+        file_parent_sync(datadir->live.cold) != 0) {
+        return file_explain("create", datadir->live.cold, own->error_text, own->error_text_size);
     }
     return own_state_mark(own, datadir->cold_directory, datadir->state);
 }
@@ -176,8 +176,8 @@ enum tiers_finding set_aside_segments(const struct datadir *datadir, uint64_t ma
                                       char *error_text, size_t error_text_size)
 {
     const struct own_files own = {.error_text = error_text, .error_text_size = error_text_size};
-    const struct tiers_options options = {.warm_dir = datadir->warm_path,
-                                          .cold_dir = datadir->cold_path,
+    const struct tiers_options options = {.warm_dir = datadir->live.warm,
+                                          .cold_dir = datadir->live.cold,
                                           .warm_map_bytes = map_bytes};
     struct tiers_misfit misfit;
     char folder[PATH_MAX];

@@ -94,8 +94,8 @@ static void base_make(struct exchange *exchange)
     assert_int_equal(mkdir(exchange->base, 0700), 0);
     snprintf(exchange->data, sizeof(exchange->data), "%s/data", exchange->base);
     assert_int_equal(datadir_open(exchange->data, "", &datadir, error, sizeof(error)), 0);
-    f->options.warm_dir = datadir.warm_path;
-    f->options.cold_dir = datadir.cold_path;
+    f->options.warm_dir = datadir.live.warm;
+    f->options.cold_dir = datadir.live.cold;
     exchange->old_state = state_make(f, 4242);
     fixture_free(f);
     datadir_close(&datadir);
@@ -150,24 +150,22 @@ static bool state_take(struct exchange *exchange, struct datadir *datadir)
 {
     char *error = exchange->error;
     size_t size = sizeof(exchange->error);
-    struct datadir_next next;
+    struct replica_state_paths next;
     struct tiers_position position;
     struct tiers_checkpoint_place from = {.ticket = 1};
     if (datadir_next_find(datadir, &next)) {
-        tiers_checkpoint_installed(next.warm_path, &from);
+        tiers_checkpoint_installed(next.warm, &from);
     } else if (datadir_next(datadir, &next, error, size) != 0) {
         return false;
     }
     exchange->tape.at = from.offset;
     const struct tiers_checkpoint_choices choices = {.from = from};
-    bool good = tiers_checkpoint_install(next.warm_path, next.cold_path, tape_read, &exchange->tape,
-                                         &choices, &position, error, size) == 0;
-    if (good &&
-        file_replace(next.manifest_path, exchange->manifest, exchange->manifest_bytes) != 0) {
-        snprintf(error, size, "%s: %s", next.manifest_path, strerror(errno));
+    bool good = tiers_checkpoint_install(next.warm, next.cold, tape_read, &exchange->tape, &choices,
+                                         &position, error, size) == 0;
+    if (good && file_replace(next.manifest, exchange->manifest, exchange->manifest_bytes) != 0) {
+        snprintf(error, size, "%.400s: %s", next.manifest, strerror(errno));
         good = false;
     }
-    datadir_next_free(&next);
     return good && datadir_next_commit(datadir, error, size) == 0;
 }
 
@@ -232,12 +230,12 @@ static bool live_state_holds(struct exchange *exchange, uint64_t *ret_state)
     }
     *ret_state = datadir.state;
     tiers_options_init(&options);
-    options.warm_dir = datadir.warm_path;
-    options.cold_dir = datadir.cold_path;
+    options.warm_dir = datadir.live.warm;
+    options.cold_dir = datadir.live.cold;
     options.warm_map_bytes = FIXTURE_MAP_BYTES;
     bool same = datadir.state <= 2;
     if (datadir.state == 2) {
-        same = manifest_load(datadir.manifest_path, &manifest) == 0;
+        same = manifest_load(datadir.live.manifest, &manifest) == 0;
         same = same && manifest.index == exchange->new_state->index;
         if (same) {
             manifest_close(&manifest);

@@ -66,12 +66,12 @@ TEST_WITH(a_new_directory_gets_the_layout_for_its_owner_only, set_up, temp_folde
     assert_int_equal(stat(data, &status), 0);
     assert_int_equal(status.st_mode & 0777, 0700);
     assert_int_equal(status.st_mode & 0777, 0700);
-    assert_int_equal(stat(datadir.cold_path, &status), 0);
+    assert_int_equal(stat(datadir.live.cold, &status), 0);
     char expected[2 * PATH_BYTES];
     snprintf(expected, sizeof(expected), "%s/state/1/warm", data);
-    assert_string_equal(datadir.warm_path, expected);
+    assert_string_equal(datadir.live.warm, expected);
     snprintf(expected, sizeof(expected), "%s/cold/1", data);
-    assert_string_equal(datadir.cold_path, expected);
+    assert_string_equal(datadir.live.cold, expected);
     snprintf(expected, sizeof(expected), "%s/node", data);
     assert_string_equal(datadir.identity_path, expected);
     datadir_close(&datadir);
@@ -80,7 +80,7 @@ TEST_WITH(a_new_directory_gets_the_layout_for_its_owner_only, set_up, temp_folde
 TEST_WITH(opening_again_finds_the_same_state, set_up, temp_folder_tear_down)
 {
     struct datadir datadir = open_datadir(cold);
-    assert_int_equal(mkdir(datadir.warm_path, 0700), 0);
+    assert_int_equal(mkdir(datadir.live.warm, 0700), 0);
     datadir_close(&datadir);
     datadir = open_datadir(cold);
     assert_int_equal(datadir.state, 1);
@@ -102,7 +102,7 @@ TEST_WITH(a_cold_directory_serves_one_data_directory_only, set_up, temp_folder_t
     snprintf(data, sizeof(data), "%s/other", temp_folder);
     assert_refused(cold, "in use by another process");
     char path[2 * PATH_BYTES];
-    snprintf(path, sizeof(path), "%s/0000000000000001.seg", datadir.cold_path);
+    snprintf(path, sizeof(path), "%.1000s/0000000000000001.seg", datadir.live.cold);
     whole_file_write_text(path, "");
     datadir_close(&datadir);
     assert_refused(cold, "belongs to another data directory");
@@ -163,8 +163,8 @@ TEST_WITH(a_file_that_cannot_be_reached_is_not_taken_for_absent, set_up, temp_fo
 {
     char path[2 * PATH_BYTES];
     struct datadir datadir = open_datadir(cold);
-    temp_folder_remove(datadir.cold_path);
-    assert_int_equal(symlink("1", datadir.cold_path), 0);
+    temp_folder_remove(datadir.live.cold);
+    assert_int_equal(symlink("1", datadir.live.cold), 0);
     datadir_close(&datadir);
     assert_refused(cold, strerror(ELOOP));
     snprintf(path, sizeof(path), "%s/state/CURRENT", data);
@@ -176,7 +176,7 @@ TEST_WITH(a_file_that_cannot_be_reached_is_not_taken_for_absent, set_up, temp_fo
 TEST_WITH(a_state_without_its_cold_directory_is_refused, set_up, temp_folder_tear_down)
 {
     struct datadir datadir = open_datadir(cold);
-    temp_folder_remove(datadir.cold_path);
+    temp_folder_remove(datadir.live.cold);
     datadir_close(&datadir);
     assert_refused(cold, "is its disk mounted?");
 }
@@ -201,7 +201,7 @@ TEST_WITH(a_start_that_was_interrupted_is_repeated, set_up, temp_folder_tear_dow
     datadir_close(&datadir);
     datadir = open_datadir("");
     /* But not over a state that someone has written to. */
-    assert_int_equal(mkdir(datadir.warm_path, 0700), 0);
+    assert_int_equal(mkdir(datadir.live.warm, 0700), 0);
     assert_int_equal(unlink(path), 0);
     datadir_close(&datadir);
     assert_refused("", "CURRENT is missing");
@@ -266,7 +266,7 @@ TEST_WITH(each_cluster_version_locks_out_the_releases_before_it, set_up, temp_fo
 TEST_WITH(an_upgraded_directory_keeps_its_state_and_stays_upgraded, set_up, temp_folder_tear_down)
 {
     char error_text[512];
-    struct datadir_next next;
+    struct replica_state_paths next;
     struct datadir datadir = open_datadir("");
     assert_false(datadir_is_old(&datadir));
     assert_int_equal(datadir_upgrade(&datadir, 2, error_text, sizeof(error_text)), 0);
@@ -277,7 +277,6 @@ TEST_WITH(an_upgraded_directory_keeps_its_state_and_stays_upgraded, set_up, temp
                      0);
     assert_int_equal(datadir.state, 1);
     assert_int_equal(datadir_next(&datadir, &next, error_text, sizeof(error_text)), 0);
-    datadir_next_free(&next);
     assert_int_equal(datadir_next_commit(&datadir, error_text, sizeof(error_text)), 0);
     datadir_close(&datadir);
     datadir = open_datadir("");
@@ -337,24 +336,24 @@ static bool is_there(const char *path)
 }
 
 /* Makes the next state as far as its directories; the caller frees `ret_next`. */
-static void next_begin(struct datadir *datadir, struct datadir_next *ret_next)
+static void next_begin(struct datadir *datadir, struct replica_state_paths *ret_next)
 {
     char error_text[512] = "";
     if (datadir_next(datadir, ret_next, error_text, sizeof(error_text)) != 0) {
         fail_msg("%s", error_text);
     }
-    assert_false(is_there(ret_next->warm_path));
-    assert_false(is_there(ret_next->manifest_path));
-    make_directory(ret_next->warm_path);
+    assert_false(is_there(ret_next->warm));
+    assert_false(is_there(ret_next->manifest));
+    make_directory(ret_next->warm);
 }
 
 TEST_WITH(another_state_takes_the_place_of_the_live_one, set_up, temp_folder_tear_down)
 {
     struct datadir datadir = open_datadir(cold);
-    struct datadir_next next;
+    struct replica_state_paths next;
     char error_text[512] = "", before[2 * PATH_BYTES];
-    make_directory(datadir.warm_path);
-    snprintf(before, sizeof(before), "%s", datadir.warm_path);
+    make_directory(datadir.live.warm);
+    snprintf(before, sizeof(before), "%.1000s", datadir.live.warm);
     next_begin(&datadir, &next);
     assert_int_equal(datadir_next_commit(&datadir, error_text, sizeof(error_text)), 0);
     assert_true(is_there(before)); /* It may still be in use */
@@ -362,33 +361,30 @@ TEST_WITH(another_state_takes_the_place_of_the_live_one, set_up, temp_folder_tea
 
     datadir = open_datadir(cold);
     assert_int_equal(datadir.state, 2);
-    assert_string_equal(datadir.warm_path, next.warm_path);
-    assert_string_equal(datadir.cold_path, next.cold_path);
-    assert_string_equal(datadir.manifest_path, next.manifest_path);
-    assert_true(is_there(datadir.warm_path));
+    assert_string_equal(datadir.live.warm, next.warm);
+    assert_string_equal(datadir.live.cold, next.cold);
+    assert_string_equal(datadir.live.manifest, next.manifest);
+    assert_true(is_there(datadir.live.warm));
     assert_false(is_there(before));
-    datadir_next_free(&next);
     datadir_close(&datadir);
 }
 
 TEST_WITH(an_exchange_that_was_interrupted_leaves_the_live_state, set_up, temp_folder_tear_down)
 {
     struct datadir datadir = open_datadir(cold);
-    struct datadir_next next, again;
-    make_directory(datadir.warm_path);
+    struct replica_state_paths next, again;
+    make_directory(datadir.live.warm);
     next_begin(&datadir, &next);
     /* Begun anew in the same run: what was there is gone. */
     next_begin(&datadir, &again);
-    assert_string_equal(again.warm_path, next.warm_path);
+    assert_string_equal(again.warm, next.warm);
     datadir_close(&datadir);
 
     datadir = open_datadir(cold);
     assert_int_equal(datadir.state, 1);
-    assert_true(is_there(datadir.warm_path));
-    assert_false(is_there(next.warm_path));
-    assert_false(is_there(next.cold_path));
-    datadir_next_free(&next);
-    datadir_next_free(&again);
+    assert_true(is_there(datadir.live.warm));
+    assert_false(is_there(next.warm));
+    assert_false(is_there(next.cold));
     datadir_close(&datadir);
 }
 
@@ -404,7 +400,7 @@ static const char *operators_folder(const char *parent, const char *name)
 TEST_WITH(states_take_numbers_that_the_operator_does_not_use, set_up, temp_folder_tear_down)
 {
     char error_text[512];
-    struct datadir_next next;
+    struct replica_state_paths next;
     make_directory(cold);
     whole_file_write_text(operators_folder(cold, "1"), "");
     whole_file_write_text(operators_folder(cold, "3"), "");
@@ -412,7 +408,6 @@ TEST_WITH(states_take_numbers_that_the_operator_does_not_use, set_up, temp_folde
     assert_int_equal(datadir.state, 2);
     next_begin(&datadir, &next);
     assert_int_equal(datadir_next_commit(&datadir, error_text, sizeof(error_text)), 0);
-    datadir_next_free(&next);
     datadir_close(&datadir);
     datadir = open_datadir(cold);
     assert_int_equal(datadir.state, 4);
@@ -424,13 +419,12 @@ TEST_WITH(adoption_removes_nothing_and_lets_the_live_state_be_replaced, set_up,
           temp_folder_tear_down)
 {
     char error_text[512], path[2 * PATH_BYTES], left[2 * PATH_BYTES];
-    struct datadir_next next;
+    struct replica_state_paths next;
     struct datadir datadir = open_datadir(cold);
     next_begin(&datadir, &next);
-    snprintf(left, sizeof(left), "%s/0000000000000001.seg", next.cold_path);
+    snprintf(left, sizeof(left), "%.1000s/0000000000000001.seg", next.cold);
     whole_file_write_text(left, "");
     whole_file_write_text(operators_folder(cold, "3"), "");
-    datadir_next_free(&next);
     datadir_close(&datadir);
     static const char *const marked[] = {"data", "data/state/1", "data/state/2",
                                          "hdd",  "hdd/1",        "hdd/2"};
@@ -439,10 +433,9 @@ TEST_WITH(adoption_removes_nothing_and_lets_the_live_state_be_replaced, set_up,
         assert_int_equal(unlink(path), 0);
     }
     datadir = open_datadir(cold);
-    snprintf(path, sizeof(path), "%s", datadir.cold_path);
+    snprintf(path, sizeof(path), "%.1000s", datadir.live.cold);
     next_begin(&datadir, &next); /* It adopts, if a full disk has prevented that so far */
     assert_int_equal(datadir_next_commit(&datadir, error_text, sizeof(error_text)), 0);
-    datadir_next_free(&next);
     datadir_close(&datadir);
     datadir = open_datadir(cold);
     assert_true(is_there(left) && is_there(operators_folder(cold, "3")));
@@ -483,7 +476,7 @@ TEST_WITH(a_folder_of_a_node_is_no_directory_for_another_one, set_up, temp_folde
 {
     struct datadir datadir = open_datadir(cold);
     snprintf(data, sizeof(data), "%s/second", temp_folder);
-    assert_refused(datadir.cold_path, "within the directories of a node");
+    assert_refused(datadir.live.cold, "within the directories of a node");
     assert_refused(data, "both data_dir and cold_dir");
     snprintf(data, sizeof(data), "%s/data/state/1", temp_folder);
     assert_refused("", "within the directories of a node");
@@ -538,14 +531,14 @@ TEST_WITH(a_first_start_may_be_cut_off_anywhere, set_up, temp_folder_tear_down)
 static void exchange_reset(void *unused)
 {
     struct datadir datadir = open_datadir("");
-    make_directory(datadir.warm_path);
+    make_directory(datadir.live.warm);
     datadir_close(&datadir);
 }
 
 static bool folder_make_durably(const char *path)
 {
     char parent[2 * PATH_BYTES];
-    snprintf(parent, sizeof(parent), "%s", path);
+    snprintf(parent, sizeof(parent), "%.1000s", path);
     *strrchr(parent, '/') = '\0';
     int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     bool made = mkdir(path, 0700) == 0 && fsync(fd) == 0;
@@ -557,10 +550,10 @@ static bool exchange_run(void *unused)
 {
     char error_text[512];
     struct datadir datadir;
-    struct datadir_next next;
+    struct replica_state_paths next;
     return datadir_open(data, "", &datadir, error_text, sizeof(error_text)) == 0 &&
            datadir_next(&datadir, &next, error_text, sizeof(error_text)) == 0 &&
-           folder_make_durably(next.warm_path) &&
+           folder_make_durably(next.warm) &&
            datadir_next_commit(&datadir, error_text, sizeof(error_text)) == 0;
 }
 
@@ -573,7 +566,7 @@ static bool exchange_prove(void *unused, bool complete)
         fprintf(stderr, "%s\n", error_text);
         return false;
     }
-    bool whole = is_there(datadir.warm_path) && is_there(datadir.cold_path) && datadir.state <= 2 &&
+    bool whole = is_there(datadir.live.warm) && is_there(datadir.live.cold) && datadir.state <= 2 &&
                  (!complete || datadir.state == 2);
     datadir_close(&datadir);
     return whole;
