@@ -348,39 +348,23 @@ static int directory_open(struct node *node)
     return 0;
 }
 
-static int ports_open(struct node *node)
+int node_place_open(struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
+    if (directory_open(node) != 0) {
+        return -1;
+    }
     const char *what =
         addresses_open(&node->addresses, &node->config, error_text, sizeof(error_text));
     if (what != NULL) {
         return node_fail(what, error_text);
     }
-    return 0;
-}
-
-static int trace_open(struct node *node)
-{
-    char error_text[ERROR_TEXT_BYTES] = "";
-    if (node->trace != NULL) {
-        return 0;
-    }
-    if (tracing_open(&node->config, &node->datadir, &node->trace, error_text, sizeof(error_text)) !=
-        0) {
+    /* The trace stays open when the node reopens. */
+    if (node->trace == NULL && tracing_open(&node->config, &node->datadir, &node->trace, error_text,
+                                            sizeof(error_text)) != 0) {
         return node_fail("access trace not opened", error_text);
     }
     return 0;
-}
-
-int node_place_open(struct node *node)
-{
-    if (directory_open(node) != 0) {
-        return -1;
-    }
-    if (ports_open(node) != 0) {
-        return -1;
-    }
-    return trace_open(node);
 }
 
 /* Opens the engine. For force_new_cluster, first makes the cold segments fit the index. */

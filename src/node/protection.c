@@ -67,14 +67,13 @@ struct port {
 };
 
 /* Finds the first port that other machines can use without TLS. */
-static bool open_port_find(const struct config *config, struct port *ret_port)
+static bool open_port_find(const struct config *config,
+                           const struct tls_side_options sides[TLS_SIDES], struct port *ret_port)
 {
     const struct port ports[] = {{"http-listen", config->http_listen, TLS_CLIENTS},
                                  {"etcd-listen", config->etcd_listen, TLS_CLIENTS},
                                  {"consul-listen", config->consul_listen, TLS_CLIENTS},
                                  {"raft-listen", config->raft_listen, TLS_PEERS}};
-    struct tls_side_options sides[TLS_SIDES];
-    sides_read(config, sides);
     for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]); i++) {
         if (sides[ports[i].side].mode != TLS_REQUIRED && is_beyond_loopback(ports[i].listen)) {
             *ret_port = ports[i];
@@ -85,10 +84,12 @@ static bool open_port_find(const struct config *config, struct port *ret_port)
 }
 
 /* Fails if other machines could use a port without TLS. Only warns if `insecure` is set. */
-static int exposure_check(const struct config *config, char *error_text, size_t error_text_size)
+static int exposure_check(const struct config *config,
+                          const struct tls_side_options sides[TLS_SIDES], char *error_text,
+                          size_t error_text_size)
 {
     struct port port;
-    if (!open_port_find(config, &port)) {
+    if (!open_port_find(config, sides, &port)) {
         return 0;
     }
     const char *advice = *config->tls_certificate == '\0' ? ADVICE
@@ -122,7 +123,7 @@ int protection_open(struct protection *protection, const struct config *config, 
                       &told)) {
         sides[TLS_CLIENTS].host = told.host;
     }
-    if (exposure_check(config, error_text, error_text_size) != 0 ||
+    if (exposure_check(config, sides, error_text, error_text_size) != 0 ||
         tls_open(sides, &protection->tls, error_text, error_text_size) != 0) {
         return -1;
     }

@@ -71,13 +71,12 @@ static struct damage_facts facts_with(const struct triage *triage, enum damage_f
  * send a state, reads the Raft log to find out. Nothing may write to that log meanwhile. */
 static enum damage_action action_for(const struct triage *triage, enum damage_finding finding)
 {
-    char ignored[1];
     assert(triage->node->replica == NULL && triage->rebuild == NULL);
     struct damage_facts facts = facts_with(triage, finding, 0);
     const enum damage_action first = damage_policy_decide(&facts);
     while (++facts.sources < DAMAGE_SOURCES_N) {
         if (damage_policy_decide(&facts) != first) {
-            facts = facts_with(triage, finding, sources_of(triage, ignored, sizeof(ignored)));
+            facts = facts_with(triage, finding, sources_of(triage, NULL, 0));
             return damage_policy_decide(&facts);
         }
     }
@@ -319,9 +318,8 @@ static enum triage_result log_check_begin(struct triage *triage)
  */
 static bool may_open_old_state(const struct node *node)
 {
-    char ignored[1];
     const struct damage_note *note = &node->damage;
-    return !storage_lacks_index(node->datadir.live.warm, ignored, sizeof(ignored)) &&
+    return !storage_lacks_index(node->datadir.live.warm, NULL, 0) &&
            (note->part != by_check || note->finding == DAMAGE_FINDING_DAMAGED_BLOCKS);
 }
 
@@ -396,10 +394,8 @@ static int salvage_try(const struct node *node, bool is_preview)
 
 static enum triage_result preview(struct node *node)
 {
-    char ignored[1];
     node_enter(node, NODE_SALVAGING);
-    if (!storage_lacks_index(node->datadir.live.warm, ignored, sizeof(ignored)) &&
-        salvage_try(node, true) < 0) {
+    if (!storage_lacks_index(node->datadir.live.warm, NULL, 0) && salvage_try(node, true) < 0) {
         return TRIAGE_FAILED;
     }
     return node_fail("node not started", "salvage=preview changes nothing");
@@ -547,13 +543,12 @@ static bool is_removed(struct triage *triage)
  * wait for each other forever. */
 static bool has_recovered(struct triage *triage)
 {
-    char ignored[1];
     const uint64_t began_ms = clock_now_ms();
     if (began_ms < triage->check.due_ms || triage->node->damage.finding == DAMAGE_FINDING_ORDER ||
         !rebuild_waits(triage->rebuild)) {
         return false;
     }
-    const enum damage_finding finding = index_check(triage, ignored, sizeof(ignored));
+    const enum damage_finding finding = index_check(triage, NULL, 0);
     if (triage->check.unreadable_since_ms == 0 && finding != DAMAGE_FINDING_READ_ERROR) {
         triage->check.pause_ms = number_max(
             number_min(2 * triage->check.pause_ms + CHECK_PAUSE_MS, RECHECK_PAUSE_MS_MAX),

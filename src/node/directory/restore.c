@@ -63,12 +63,12 @@ static const char *path_make(const char *data_dir, const char *ending, char ret_
     return ret_path;
 }
 
-/* Parses the file DIR/restore. The result has the phase RESTORE_NONE if the text is invalid. */
-static struct restore_mark mark_parse(FILE *in)
+/* Returns a mark with RESTORE_NONE if the text is damaged. */
+static struct restore_mark mark_parse(const char *text)
 {
     struct restore_mark mark = {0};
     char name[8];
-    if (fscanf(in, BEGINNING " %7s %16" SCNx64 " %16" SCNx64, name, &mark.id, &mark.cluster_id) ==
+    if (sscanf(text, BEGINNING " %7s %16" SCNx64 " %16" SCNx64, name, &mark.id, &mark.cluster_id) ==
         3) {
         for (enum restore_phase phase = RESTORE_WAITS; phase <= RESTORE_DONE; phase++) {
             mark.phase = strcmp(name, phase_names[phase]) == 0 ? phase : mark.phase;
@@ -82,40 +82,18 @@ static struct restore_mark mark_parse(FILE *in)
 static int restore_mark_read(const char *data_dir, struct restore_mark *ret_mark, char *error_text,
                              size_t error_text_size)
 {
-    char path[PATH_BYTES];
-    FILE *in = fopen(path_make(data_dir, "", path), "re");
-    if (in == NULL && errno == ENOENT) {
-        *ret_mark = (struct restore_mark){0};
-        return 0;
+    char path[PATH_BYTES], text[128];
+    *ret_mark = (struct restore_mark){0};
+    if (file_load(AT_FDCWD, path_make(data_dir, "", path), text, sizeof(text)) < 0) {
+        return errno == ENOENT ? 0 : file_explain("read", path, error_text, error_text_size);
     }
-    if (in == NULL) {
-        return file_explain("read", path, error_text, error_text_size);
-    }
-    const struct restore_mark mark = mark_parse(in);
-    int result = -1;
-    if (ferror(in)) {
-        file_explain("read", path, error_text, error_text_size);
-    } else if (mark.phase == RESTORE_NONE) {
+    *ret_mark = mark_parse(text);
+    if (ret_mark->phase == RESTORE_NONE) {
         snprintf(error_text, error_text_size,
                  "%s is damaged. If the node has served since its restore, remove only this file, "
                  "and start without --restore",
                  path);
-    } else {
-        *ret_mark = mark;
-        result = 0;
-    }
-    fclose(in);
-    return result;
-}
-
-static int restore_mark_write(const char *data_dir, const struct restore_mark *mark,
-                              char *error_text, size_t error_text_size)
-{
-    char path[PATH_BYTES], text[128];
-    int n = snprintf(text, sizeof(text), BEGINNING "\n%s\n%016" PRIx64 "\n%016" PRIx64 "\n",
-                     phase_names[mark->phase], mark->id, mark->cluster_id);
-    if (file_replace(path_make(data_dir, "", path), text, (size_t)n) != 0) {
-        return file_explain("write", path, error_text, error_text_size);
+        return -1;
     }
     return 0;
 }
@@ -159,10 +137,13 @@ __attribute__((format(printf, 2, 3))) static int fail(const struct restore *rest
 static int mark_write(const struct restore *restore, enum restore_phase phase)
 {
     const struct backup_head *head = &restore->reader.head;
-    const struct restore_mark mark = {
-        .phase = phase, .id = head->id, .cluster_id = head->cluster_id};
-    return restore_mark_write(restore->data_dir, &mark, restore->error_text,
-                              restore->error_text_size);
+    char path[PATH_BYTES], text[128];
+    const int n = snprintf(text, sizeof(text), BEGINNING "\n%s\n%016" PRIx64 "\n%016" PRIx64 "\n",
+                           phase_names[phase], head->id, head->cluster_id);
+    if (file_replace(path_make(restore->data_dir, "", path), text, (size_t)n) != 0) {
+        return file_explain("write", path, restore->error_text, restore->error_text_size);
+    }
+    return 0;
 }
 
 int restore_source(const char *data_dir, uint64_t *ret_cluster_id, char *error_text,

@@ -22,11 +22,10 @@
 
 bool set_aside_is_spent(const char *directory)
 {
-    char path[PATH_MAX], ignored[1];
+    char path[PATH_MAX];
     struct replica_stored stored;
     snprintf(path, sizeof(path), "%s/node", directory);
-    return replica_stored_read(path, "", NULL, &stored, ignored, sizeof(ignored)) == 0 &&
-           stored.is_recovery_done;
+    return replica_stored_read(path, "", NULL, &stored, NULL, 0) == 0 && stored.is_recovery_done;
 }
 
 void set_aside_arm(const char *directory)

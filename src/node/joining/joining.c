@@ -135,7 +135,6 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
         *ret_reason = tierkv_strerror(error);
         return -1;
     }
-    *ret_reason = "";
     return 0;
 }
 

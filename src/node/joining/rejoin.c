@@ -187,10 +187,9 @@ static int stored_read(const struct config *config, struct replica_stored *ret_s
 
 enum membership_type rejoin_ask(const struct config *config, struct node_client *node_client)
 {
-    char ignored[1];
     struct replica_stored stored;
     struct membership membership = {.type = MEMBERSHIP_MEMBER};
-    if (config->rejoin && stored_read(config, &stored, ignored, sizeof(ignored)) == 0) {
+    if (config->rejoin && stored_read(config, &stored, NULL, 0) == 0) {
         (void)leader_find(config, node_client, stored.cluster_id, 1, &membership);
     }
     return membership.type;
