@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-void error_text_print(char *text, size_t size, const char *format, ...)
+int error_text_print(char *text, size_t size, const char *format, ...)
 {
     if (text != NULL && size > 0) {
         va_list arguments;
@@ -14,6 +14,7 @@ void error_text_print(char *text, size_t size, const char *format, ...)
         vsnprintf(text, size, format, arguments);
         va_end(arguments);
     }
+    return -1;
 }
 
 int error_text_errno(char *text, size_t size, const char *format, ...)

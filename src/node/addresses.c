@@ -2,6 +2,7 @@
 #include "node/addresses.h"
 
 #include "base/clock.h"
+#include "base/error_text.h"
 #include "runtime/log.h"
 #include "runtime/networks.h"
 #include "runtime/resolver.h"
@@ -49,8 +50,7 @@ int addresses_reserve(const char *listen, char *ret_address, size_t address_size
 {
     struct address address;
     if (!address_parse(listen, &address) || strlen(listen) + sizeof("65535") > address_size) {
-        snprintf(error_text, error_text_size, "%s is not HOST:PORT", listen);
-        return -1;
+        return error_text_print(error_text, error_text_size, "%s is not HOST:PORT", listen);
     }
     const bool chosen = address.port == 0;
     struct listeners listeners;

@@ -6,6 +6,7 @@
  */
 #include "node/dns_service.h"
 
+#include "base/error_text.h"
 #include "front/dns/server.h"
 #include "runtime/log.h"
 #include "security/services.h"
@@ -79,8 +80,8 @@ int dns_service_open(struct dns_service *service, const char *listen, const char
     /* The descriptor is readable from the start, so that the server builds the index at once. */
     const int fd = eventfd(1, EFD_CLOEXEC | EFD_NONBLOCK);
     if (fd < 0) {
-        snprintf(error_text, error_text_size, "cannot listen on %s: %s", listen, strerror(errno));
-        return -1;
+        return error_text_print(error_text, error_text_size, "cannot listen on %s: %s", listen,
+                                strerror(errno));
     }
     service->listener = (struct catalog_listener){.fd = fd};
     catalog_listener_add(replica_catalog(replica), &service->listener);

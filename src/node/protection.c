@@ -2,6 +2,7 @@
  * TLS, unless `insecure` is set. */
 #include "node/protection.h"
 
+#include "base/error_text.h"
 #include "runtime/log.h"
 #include "runtime/resolver.h"
 #include "runtime/source.h"
@@ -96,12 +97,12 @@ static int exposure_check(const struct config *config,
                          : port.side == TLS_PEERS         ? "Set tls-peers to required"
                                                           : "Set tls-clients to required";
     if (!config->insecure) {
-        snprintf(error_text, error_text_size,
-                 "%s %s is open to other machines, and TLS is not required there. %s"
-                 ". In a network where everybody may read and change everything, --insecure "
-                 "starts the node as it is",
-                 port.setting, port.listen, advice);
-        return -1;
+        return error_text_print(
+            error_text, error_text_size,
+            "%s %s is open to other machines, and TLS is not required there. %s"
+            ". In a network where everybody may read and change everything, --insecure "
+            "starts the node as it is",
+            port.setting, port.listen, advice);
     }
     log_warning("this node is open to other machines without TLS",
                 LOG_TEXT("setting", port.setting), LOG_TEXT("address", port.listen),

@@ -2,6 +2,7 @@
  * the engine's callbacks to the log and the replica. */
 #include "core/storage/storage.h"
 
+#include "base/error_text.h"
 #include "core/storage/cold_watch.h"
 #include "core/storage/salvage.h"
 #include "runtime/log.h"
@@ -102,9 +103,8 @@ static int cold_watch_open(struct storage *storage, const struct config *config,
     storage->cold_disk = (struct replica_cold_disk){.state = REPLICA_COLD_WORKS};
     storage->cold_watch = cold_watch_start(&options);
     if (storage->cold_watch == NULL) {
-        snprintf(error_text, error_text_size,
-                 "the threads that watch the cold disk cannot be started");
-        return -1;
+        return error_text_print(error_text, error_text_size,
+                                "the threads that watch the cold disk cannot be started");
     }
     return 0;
 }
@@ -230,10 +230,10 @@ int storage_resize(struct storage *storage, const struct config *config,
                    const struct storage_place *place, char *error_text, size_t error_text_size)
 {
     if (place->warm_bytes > config->warm_map_bytes) {
-        snprintf(error_text, error_text_size,
-                 "warm_bytes exceeds warm_map_bytes, which stays at %llu until a restart",
-                 (unsigned long long)config->warm_map_bytes);
-        return -1;
+        return error_text_print(
+            error_text, error_text_size,
+            "warm_bytes exceeds warm_map_bytes, which stays at %llu until a restart",
+            (unsigned long long)config->warm_map_bytes);
     }
     struct tiers_options options = options_make(storage, config, place);
     const int error =

@@ -2,6 +2,7 @@
  * of queries takes at most one core and delays no other work. */
 #include "front/dns/server.h"
 
+#include "base/error_text.h"
 #include "base/thread.h"
 #include "front/dns/tcp.h"
 #include "front/dns/udp.h"
@@ -62,9 +63,8 @@ static int sockets_bind(struct dns_server *server, const char *listen, char *err
         const int error = errno;
         address_parse(listen, &address);
         if (error != EADDRINUSE || address.port != 0 || tried == PORTS_TRIED_MAX) {
-            snprintf(error_text, error_text_size, "cannot listen on %s by UDP: %s", listen,
-                     strerror(error));
-            return -1;
+            return error_text_print(error_text, error_text_size, "cannot listen on %s by UDP: %s",
+                                    listen, strerror(error));
         }
         listeners_close(&server->tcp_listeners);
     }
@@ -114,8 +114,7 @@ int dns_server_start(const char *listen, const struct dns_names *names,
 {
     struct dns_server *server = calloc(1, sizeof(*server));
     if (server == NULL) {
-        snprintf(error_text, error_text_size, "out of memory");
-        return -1;
+        return error_text_print(error_text, error_text_size, "out of memory");
     }
     server->epoll = server->stop.fd = -1;
     server->names = names;

@@ -2,6 +2,7 @@
 #include "front/server/server.h"
 
 #include "base/clock.h"
+#include "base/error_text.h"
 #include "core/kv/count_cache.h"
 #include "core/kv/list_accesses.h"
 #include "core/kv/list_sizes.h"
@@ -129,14 +130,13 @@ int front_server_start(const struct front_server_options *options, struct front_
     struct front_server *server = NULL;
 
     if (!guard_is_linked()) {
-        snprintf(error_text, error_text_size,
-                 "this program was linked so that libh2o passes by its guard (http/h2o/guard.h)");
-        return -1;
+        return error_text_print(
+            error_text, error_text_size,
+            "this program was linked so that libh2o passes by its guard (http/h2o/guard.h)");
     }
     server = calloc(1, sizeof(*server));
     if (server == NULL) {
-        snprintf(error_text, error_text_size, "out of memory");
-        return -1;
+        return error_text_print(error_text, error_text_size, "out of memory");
     }
     server->options = *options;
     server->options.listen = strdup(options->listen);

@@ -76,7 +76,7 @@ static int lock_try(const struct datadir_opening *opening, const char *directory
     }
     int result = 0;
     if (file_write(fd, block, sizeof(block), 0) != 0 || file_sync(fd) != 0) {
-        result = datadir_fail_errno(opening, "write to", path);
+        result = own_explain(&opening->own, "write to", path);
     }
     if (was_there) {
         (void)file_truncate(fd, 0);
@@ -208,7 +208,7 @@ int data_loss_empty(const char *directory, const char *cold_directory,
         goto done;
     }
     if (file_replace(mark_path, mark, strlen(mark)) != 0) {
-        datadir_fail_errno(&opening, "write", mark_path);
+        own_explain(&opening.own, "write", mark_path);
         goto done;
     }
     if (state_renew(&opening) != 0) {

@@ -56,21 +56,6 @@
  * partly received from another member. */
 #define START_BYTES (64u << 20)
 
-__attribute__((format(printf, 2, 3))) static int fail(const struct datadir_opening *opening,
-                                                      const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(opening->own.error_text, opening->own.error_text_size, format, arguments);
-    va_end(arguments);
-    return -1;
-}
-
-int datadir_fail_errno(const struct datadir_opening *opening, const char *action, const char *path)
-{
-    return file_explain(action, path, opening->own.error_text, opening->own.error_text_size);
-}
-
 /* Formats a path, which the caller must free(). If out of memory, sets the error text and returns
  * NULL. */
 __attribute__((format(printf, 2, 3))) static char *path_make(const struct datadir_opening *opening,
@@ -84,7 +69,7 @@ __attribute__((format(printf, 2, 3))) static char *path_make(const struct datadi
     if (n >= 0) {
         return path;
     }
-    fail(opening, "out of memory");
+    own_fail(&opening->own, "out of memory");
     return NULL;
 }
 
@@ -94,19 +79,19 @@ int datadir_directory_make(const struct datadir_opening *opening, const char *pa
 {
     if (file_folder_make(AT_FDCWD, path, 0700) == 0) {
         if (file_parent_sync(path) != 0) {
-            return datadir_fail_errno(opening, "sync the directory above", path);
+            return own_explain(&opening->own, "sync the directory above", path);
         }
         return 0;
     }
     if (errno != EEXIST) {
-        return datadir_fail_errno(opening, "create the directory", path);
+        return own_explain(&opening->own, "create the directory", path);
     }
     struct stat status;
     if (stat(path, &status) != 0) {
-        return datadir_fail_errno(opening, "open", path);
+        return own_explain(&opening->own, "open", path);
     }
     if (!S_ISDIR(status.st_mode)) {
-        return fail(opening, "%s is not a directory", path);
+        return own_fail(&opening->own, "%s is not a directory", path);
     }
     return 0;
 }
@@ -122,7 +107,7 @@ int datadir_lock_take(const struct datadir_opening *opening, const char *directo
     snprintf(path, sizeof(path), "%s/lock", directory);
     *ret_fd = file_open(AT_FDCWD, path, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
     if (*ret_fd < 0) {
-        return datadir_fail_errno(opening, "write to", path);
+        return own_explain(&opening->own, "write to", path);
     }
     if (flock(*ret_fd, LOCK_EX | LOCK_NB) == 0) {
         return 0;
@@ -130,9 +115,10 @@ int datadir_lock_take(const struct datadir_opening *opening, const char *directo
     (void)file_close(*ret_fd, -1);
     *ret_fd = -1;
     if (errno == EWOULDBLOCK) {
-        return fail(opening, "%s is in use by another process (it holds %s)", directory, path);
+        return own_fail(&opening->own, "%s is in use by another process (it holds %s)", directory,
+                        path);
     }
-    return datadir_fail_errno(opening, "lock", path);
+    return own_explain(&opening->own, "lock", path);
 }
 
 /* ---- Reading and writing the file CURRENT, which names the live state ---- */
@@ -157,11 +143,12 @@ static int current_parse(struct datadir_opening *opening, const char *text)
     const char *at = text + sizeof(CURRENT_MAGIC) - 1;
     if (strncmp(text, CURRENT_MAGIC, sizeof(CURRENT_MAGIC) - 1) != 0 ||
         !number_read(&at, &version)) {
-        return fail(opening, "%s is damaged", opening->datadir.current_path);
+        return own_fail(&opening->own, "%s is damaged", opening->datadir.current_path);
     }
     if (version == 0 || version > CURRENT_VERSION_MAX) {
-        return fail(opening, "%s has format version %" PRIu64 ", which this program does not know",
-                    opening->datadir.current_path, version);
+        return own_fail(&opening->own,
+                        "%s has format version %" PRIu64 ", which this program does not know",
+                        opening->datadir.current_path, version);
     }
     uint64_t state;
     uint64_t again;
@@ -169,7 +156,7 @@ static int current_parse(struct datadir_opening *opening, const char *text)
     if (!number_read(&at, &state) || state == 0 ||
         (version > 1 && (!number_read(&at, &again) || again != state)) ||
         (version > 2 && (!number_read(&at, &again) || again != version)) || *at != '\0') {
-        return fail(opening, "%s is damaged", opening->datadir.current_path);
+        return own_fail(&opening->own, "%s is damaged", opening->datadir.current_path);
     }
     opening->datadir.state = state;
     return 0;
@@ -179,7 +166,7 @@ int datadir_current_read(struct datadir_opening *opening)
 {
     char text[128];
     if (file_load(AT_FDCWD, opening->datadir.current_path, text, sizeof(text)) < 0) {
-        return datadir_fail_errno(opening, "read", opening->datadir.current_path);
+        return own_explain(&opening->own, "read", opening->datadir.current_path);
     }
     return current_parse(opening, text);
 }
@@ -203,7 +190,7 @@ static int current_write(const struct datadir *datadir, uint64_t state, char *er
 static int owner_put(const struct own_files *own, const char *directory, const struct owner *owner)
 {
     if (owner_write(directory, owner) != 0) {
-        return file_explain("write to", directory, own->error_text, own->error_text_size);
+        return own_explain(own, "write to", directory);
     }
     return 0;
 }
@@ -233,8 +220,7 @@ static int owners_write(const struct datadir *datadir, const struct own_files *o
 {
     struct owner cold;
     if (owner_read(datadir->cold_directory, &cold) != 0) {
-        return file_explain("read the owner of", datadir->cold_directory, own->error_text,
-                            own->error_text_size);
+        return own_explain(own, "read the owner of", datadir->cold_directory);
     }
     struct owner owner = {.id = own->id,
                           .start = random_id(),
@@ -263,7 +249,7 @@ static int state_paths_make(const struct datadir_opening *opening, uint64_t stat
         (size_t)snprintf(ret_paths->manifest, size, "%s/%" PRIu64 "/manifest", data, state) >=
             size ||
         (size_t)snprintf(ret_paths->cold, size, "%s/%" PRIu64, cold, state) >= size) {
-        return fail(opening, "the data directory's path is too long");
+        return own_fail(&opening->own, "the data directory's path is too long");
     }
     return 0;
 }
@@ -340,8 +326,8 @@ static int first_state_create(struct datadir_opening *opening)
     uint64_t state;
     int found = own_states_count(&opening->own, datadir->state_directory, &state);
     if (found > 0) {
-        return fail(opening, "%s is missing, but %s/%" PRIu64 "/warm exists",
-                    opening->datadir.current_path, datadir->state_directory, state);
+        return own_fail(&opening->own, "%s is missing, but %s/%" PRIu64 "/warm exists",
+                        opening->datadir.current_path, datadir->state_directory, state);
     }
     if (found == 0) {
         found = directory_pairing_cold_is_used(&opening->pairing);
@@ -393,8 +379,8 @@ int datadir_cold_directory_check(const struct datadir_opening *opening)
     }
     const int has_cold = datadir_exists(opening, datadir->live.cold);
     if (has_cold == 0) {
-        return fail(
-            opening,
+        return own_fail(
+            &opening->own,
             "%s is missing, but holds the cold values of %s: is its disk mounted? "
             "After a change of cold_dir, move the former one's files there. If they are lost, "
             "--rejoin gets all data from the other nodes%s",
@@ -462,8 +448,9 @@ int datadir_check_distinct(const struct datadir_opening *opening)
     struct stat data, cold;
     if (stat(datadir->directory, &data) == 0 && stat(datadir->cold_directory, &cold) == 0 &&
         data.st_dev == cold.st_dev && data.st_ino == cold.st_ino) {
-        return fail(opening, "%s is both data_dir and cold_dir: for one disk, leave cold_dir out",
-                    datadir->directory);
+        return own_fail(&opening->own,
+                        "%s is both data_dir and cold_dir: for one disk, leave cold_dir out",
+                        datadir->directory);
     }
     return 0;
 }
@@ -489,8 +476,8 @@ static int directory_take(const struct datadir_opening *opening, const char *dir
         return -1;
     }
     if (is_cold && file_exists(opening->datadir.current_path, NULL, 0) > 0) {
-        return fail(
-            opening,
+        return own_fail(
+            &opening->own,
             "%s lacks the cold values of %s, and cannot be written (%s): is its disk mounted?",
             directory, opening->datadir.directory, strerror(cause));
     }
@@ -628,7 +615,7 @@ int datadir_sign(const struct datadir *datadir, char *error_text, size_t error_t
         return DATADIR_NO_CLUSTER;
     }
     if (owner_read(datadir->cold_directory, &owner) != 0 || owner.id != datadir->owner_id) {
-        return fail(&opening, "%s does not name its owner", datadir->cold_directory);
+        return own_fail(&opening.own, "%s does not name its owner", datadir->cold_directory);
     }
     owner.cluster_id = stored.cluster_id;
     memcpy(owner.name, stored.name, sizeof(owner.name));

@@ -18,8 +18,6 @@ struct datadir_opening {
     bool is_forced; /* The node is about to form a new cluster */
 };
 
-/* Sets the error text from errno, and returns -1. */
-int datadir_fail_errno(const struct datadir_opening *opening, const char *action, const char *path);
 /* Creates the directory if it does not exist. */
 int datadir_directory_make(const struct datadir_opening *opening, const char *path);
 /* Returns 1 if the path exists, 0 if it does not, or -1 after setting the error text. */

@@ -15,7 +15,6 @@
 
 #include <inttypes.h>
 #include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -27,26 +26,14 @@
     "Use both from the same time, or let --rejoin get all data from the other "                    \
     "nodes. " DATADIR_SNAPSHOT_ADVICE
 
-__attribute__((format(printf, 2, 3))) static int fail(const struct directory_pairing *pairing,
-                                                      const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(pairing->own->error_text, pairing->own->error_text_size, format, arguments);
-    va_end(arguments);
-    return -1;
-}
-
 int directory_pairing_read(struct directory_pairing *pairing)
 {
     const struct datadir *datadir = pairing->datadir;
     if (owner_read(datadir->directory, &pairing->owner) != 0) {
-        return file_explain("read the owner of", datadir->directory, pairing->own->error_text,
-                            pairing->own->error_text_size);
+        return own_explain(pairing->own, "read the owner of", datadir->directory);
     }
     if (owner_read(datadir->cold_directory, &pairing->cold_owner) != 0) {
-        return file_explain("read the owner of", datadir->cold_directory, pairing->own->error_text,
-                            pairing->own->error_text_size);
+        return own_explain(pairing->own, "read the owner of", datadir->cold_directory);
     }
     return 0;
 }
@@ -59,8 +46,9 @@ int directory_pairing_refuse(const struct directory_pairing *pairing, const char
         snprintf(whose, sizeof(whose), " (node %s of cluster %016" PRIx64 ")", owner->name,
                  owner->cluster_id);
     }
-    return fail(pairing, "%s belongs to another data directory%s, and was left as it is. %s",
-                pairing->datadir->cold_directory, whose, advice);
+    return own_fail(pairing->own,
+                    "%s belongs to another data directory%s, and was left as it is. %s",
+                    pairing->datadir->cold_directory, whose, advice);
 }
 
 static bool has_current(const char *directory)
@@ -77,22 +65,23 @@ int directory_pairing_roles_check(const struct directory_pairing *pairing)
     uint64_t state;
     snprintf(history, sizeof(history), "%s/history", datadir->directory);
     if (pairing->owner.state != 0 || pairing->cold_owner.state != 0) {
-        return fail(pairing,
-                    "%s is a folder within the directories of a node: choose one outside them. If "
-                    "it is not, its file " OWNER_NAME " is damaged",
-                    pairing->owner.state != 0 ? datadir->directory : datadir->cold_directory);
+        return own_fail(
+            pairing->own,
+            "%s is a folder within the directories of a node: choose one outside them. If "
+            "it is not, its file " OWNER_NAME " is damaged",
+            pairing->owner.state != 0 ? datadir->directory : datadir->cold_directory);
     }
     if (has_current(datadir->cold_directory)) {
-        return fail(pairing, "%s is the data_dir of a node, and cannot be a cold_dir",
-                    datadir->cold_directory);
+        return own_fail(pairing->own, "%s is the data_dir of a node, and cannot be a cold_dir",
+                        datadir->cold_directory);
     }
     const bool is_cold =
         !has_current(datadir->directory) &&
         (pairing->owner.cluster_id != 0 || own_history_count(pairing->own, history) > 0 ||
          own_states_count(pairing->own, datadir->directory, &state) > 0);
     if (is_cold) {
-        return fail(pairing, "%s is the cold_dir of a node, and cannot be a data_dir",
-                    datadir->directory);
+        return own_fail(pairing->own, "%s is the cold_dir of a node, and cannot be a data_dir",
+                        datadir->directory);
     }
     return 0;
 }
@@ -130,11 +119,11 @@ static int history_check(const struct directory_pairing *pairing)
     if (last_index == 0 || stored.history_index <= last_index) {
         return 0;
     }
-    return fail(pairing,
-                "the history in %s is ahead of this node's log: %s is an older copy, or "
-                "another member's. "
-                "Both were left as they are. " SAME_TIME,
-                datadir->cold_directory, datadir->directory);
+    return own_fail(pairing->own,
+                    "the history in %s is ahead of this node's log: %s is an older copy, or "
+                    "another member's. "
+                    "Both were left as they are. " SAME_TIME,
+                    datadir->cold_directory, datadir->directory);
 }
 
 int directory_pairing_history_fits(const struct directory_pairing *pairing, bool is_apart)
@@ -194,11 +183,11 @@ int directory_pairing_check(const struct directory_pairing *pairing)
         }
         return 0;
     } else {
-        return fail(pairing,
-                    "%s and %s are not from the same time: one is an older copy. Both were left as "
-                    "they are. " SAME_TIME ". If neither is a copy, a file " OWNER_NAME
-                    " is damaged",
-                    datadir->directory, datadir->cold_directory);
+        return own_fail(
+            pairing->own,
+            "%s and %s are not from the same time: one is an older copy. Both were left as "
+            "they are. " SAME_TIME ". If neither is a copy, a file " OWNER_NAME " is damaged",
+            datadir->directory, datadir->cold_directory);
     }
     if (!is_pair) {
         return directory_pairing_refuse(pairing, "Check cold_dir. " OVERRULE);
@@ -244,12 +233,12 @@ int directory_pairing_member_check(const struct directory_pairing *pairing,
         if (history_is_of(&stored, member->cluster_id)) {
             return 0;
         }
-        return fail(pairing,
-                    "%s names no owner, and may belong to another data directory: it was "
-                    "left as it is. "
-                    "Check cold_dir. If its data is this node's and is given up, empty it "
-                    "yourself",
-                    datadir->cold_directory);
+        return own_fail(pairing->own,
+                        "%s names no owner, and may belong to another data directory: it was "
+                        "left as it is. "
+                        "Check cold_dir. If its data is this node's and is given up, empty it "
+                        "yourself",
+                        datadir->cold_directory);
     }
     const bool is_of_cluster =
         cold->cluster_id == member->cluster_id || history_is_of(&stored, member->cluster_id);

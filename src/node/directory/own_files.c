@@ -25,7 +25,7 @@
     "store"
 #define STATE_NAMES OWN_SEGMENT_NAMES "|\\.probe|\\.store|(manifest|damaged)(\\.new)?"
 
-static int fail(const struct own_files *own, const char *action, const char *path)
+int own_explain(const struct own_files *own, const char *action, const char *path)
 {
     return file_explain(action, path, own->error_text, own->error_text_size);
 }
@@ -34,7 +34,7 @@ static int files_count(const struct own_files *own, const char *folder, const ch
 {
     const int n = named_files_count(folder, names);
     if (n < 0) {
-        return fail(own, "read", folder);
+        return own_explain(own, "read", folder);
     }
     return n;
 }
@@ -42,7 +42,7 @@ static int files_count(const struct own_files *own, const char *folder, const ch
 int own_files_remove(const struct own_files *own, const char *folder, const char *names)
 {
     if (named_files_remove(folder, names) != 0) {
-        return fail(own, "remove files in", folder);
+        return own_explain(own, "remove files in", folder);
     }
     return 0;
 }
@@ -72,7 +72,7 @@ int own_state_is_free(const struct own_files *own, const char *parent, uint64_t 
         if (errno == ENOENT) {
             return 1;
         }
-        return fail(own, "look for", path);
+        return own_explain(own, "look for", path);
     }
     int all = INT_MAX;
     if (S_ISDIR(status.st_mode)) {
@@ -92,7 +92,7 @@ int own_state_is_marked(const struct own_files *own, const char *parent, uint64_
         if (errno == EACCES) {
             return 0;
         }
-        return fail(own, "read the owner of", path);
+        return own_explain(own, "read the owner of", path);
     }
     return owner.id != 0 && owner.id == own->id && owner.state == state;
 }
@@ -102,7 +102,7 @@ int own_state_mark(const struct own_files *own, const char *parent, uint64_t sta
     char path[PATH_MAX];
     const struct owner owner = {.id = own->id, .state = state};
     if (owner_write(state_path(parent, state, "", path), &owner) != 0) {
-        return fail(own, "write to", path);
+        return own_explain(own, "write to", path);
     }
     return 0;
 }
@@ -147,7 +147,7 @@ static int states_visit(const struct own_files *own, const char *parent, uint64_
         if (errno == ENOENT) {
             return 0;
         }
-        return fail(own, "read", parent);
+        return own_explain(own, "read", parent);
     }
     int n = 0;
     for (uint64_t state; (state = state_next(stream)) != 0;) {
@@ -165,7 +165,7 @@ static int states_visit(const struct own_files *own, const char *parent, uint64_
         n += result;
     }
     if (errno != 0) {
-        n = fail(own, "read", parent);
+        n = own_explain(own, "read", parent);
     }
 
 done:
@@ -217,7 +217,7 @@ static int has_data(const struct own_files *own, const char *parent, uint64_t st
     if (errno == EACCES) {
         return 0;
     }
-    return fail(own, "read", path);
+    return own_explain(own, "read", path);
 }
 
 int own_states_count(const struct own_files *own, const char *parent, uint64_t *ret_state)
@@ -237,7 +237,7 @@ int own_history_remove(const struct own_files *own, const char *history)
 {
     errno = -history_folder_remove(history);
     if (errno != 0) {
-        return fail(own, "remove files in", history);
+        return own_explain(own, "remove files in", history);
     }
     return 0;
 }
@@ -250,10 +250,10 @@ static int move(const struct own_files *own, const char *from, const char *to, c
     snprintf(path, sizeof(path), "%s/%s", from, name);
     snprintf(new_path, sizeof(new_path), "%s/%s", to, name);
     if (file_rename(AT_FDCWD, path, new_path) != 0 && errno != ENOENT) {
-        return fail(own, "move", path);
+        return own_explain(own, "move", path);
     }
     if (file_path_sync(to) != 0 || file_path_sync(from) != 0) {
-        return fail(own, "move", path);
+        return own_explain(own, "move", path);
     }
     return 0;
 }
@@ -291,7 +291,7 @@ int own_history_move(const struct own_files *own, const char *cold_directory, co
 int own_cold_move(const struct own_files *own, const char *cold_directory, const char *to)
 {
     if (file_folder_make(AT_FDCWD, to, 0700) != 0) {
-        return fail(own, "make", to);
+        return own_explain(own, "make", to);
     }
     if (states_move(own, cold_directory, 0, has_data, to) != 0) {
         return -1;

@@ -12,6 +12,8 @@
 #ifndef TIERKV_NODE_DIRECTORY_OWN_FILES_H
 #define TIERKV_NODE_DIRECTORY_OWN_FILES_H
 
+#include "base/error_text.h"
+
 #include <stddef.h>
 #include <stdint.h>
 
@@ -26,6 +28,11 @@ struct own_files {
     char *error_text;
     size_t error_text_size;
 };
+
+/* Sets the error text like printf(), and returns -1. */
+#define own_fail(own, ...) error_text_print((own)->error_text, (own)->error_text_size, __VA_ARGS__)
+/* Sets the error text like file_explain(), and returns -1. */
+int own_explain(const struct own_files *own, const char *action, const char *path);
 
 /* Returns 1 if the state's folder is absent, or is empty except for an owner file. Returns 0
  * otherwise, or -1 on error. */

@@ -15,6 +15,7 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/damage_site.h"
+#include "base/error_text.h"
 #include "base/file.h"
 #include "base/progress.h"
 #include "cluster/replica/replica.h"
@@ -29,7 +30,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -89,11 +89,11 @@ static int restore_mark_read(const char *data_dir, struct restore_mark *ret_mark
     }
     *ret_mark = mark_parse(text);
     if (ret_mark->phase == RESTORE_NONE) {
-        snprintf(error_text, error_text_size,
-                 "%s is damaged. If the node has served since its restore, remove only this file, "
-                 "and start without --restore",
-                 path);
-        return -1;
+        return error_text_print(
+            error_text, error_text_size,
+            "%s is damaged. If the node has served since its restore, remove only this file, "
+            "and start without --restore",
+            path);
     }
     return 0;
 }
@@ -124,15 +124,9 @@ struct restore {
     size_t error_text_size;
 };
 
-__attribute__((format(printf, 2, 3))) static int fail(const struct restore *restore,
-                                                      const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(restore->error_text, restore->error_text_size, format, arguments);
-    va_end(arguments);
-    return -1;
-}
+/* Sets the error text like printf(), and returns -1. */
+#define fail(restore, ...)                                                                         \
+    error_text_print((restore)->error_text, (restore)->error_text_size, __VA_ARGS__)
 
 static int mark_write(const struct restore *restore, enum restore_phase phase)
 {
@@ -154,12 +148,11 @@ int restore_source(const char *data_dir, uint64_t *ret_cluster_id, char *error_t
         return -1;
     }
     if (mark.phase == RESTORE_BEGUN) {
-        snprintf(
+        return error_text_print(
             error_text, error_text_size,
             "%s has a part of a backup: its restore was interrupted. Start with --restore again, "
             "or empty data-dir and cold-dir",
             data_dir);
-        return -1;
     }
     *ret_cluster_id = mark.cluster_id;
     return 0;

@@ -59,7 +59,7 @@ static int set_aside_note_write(const struct datadir *datadir, const struct own_
         return -1;
     }
     if (file_replace(path, text, strlen(text)) != 0) {
-        return file_explain("write", path, own->error_text, own->error_text_size);
+        return own_explain(own, "write", path);
     }
     return 0;
 }
@@ -73,7 +73,7 @@ int set_aside_note_check(const struct directory_pairing *pairing)
         if (errno == ENOENT) {
             return 0;
         }
-        file_explain("read", path, own->error_text, own->error_text_size);
+        own_explain(own, "read", path);
         return DIRECTORY_PAIRING_UNREAD;
     }
     if (set_aside_note_make(pairing->datadir, own, path, text) != 0) {
@@ -82,12 +82,12 @@ int set_aside_note_check(const struct directory_pairing *pairing)
     if (strcmp(found, text) != 0) {
         return 0;
     }
-    snprintf(own->error_text, own->error_text_size,
-             "%s and %s were from different times, and the node has not formed its new cluster "
-             "yet. Start it with --force-new-cluster again, or let --rejoin get all data from the "
-             "other nodes",
-             pairing->datadir->directory, pairing->datadir->cold_directory);
-    return -1;
+    return own_fail(
+        own,
+        "%s and %s were from different times, and the node has not formed its new cluster "
+        "yet. Start it with --force-new-cluster again, or let --rejoin get all data from the "
+        "other nodes",
+        pairing->datadir->directory, pairing->datadir->cold_directory);
 }
 
 /* ---- Moving folders and segments ---- */
@@ -103,7 +103,7 @@ static int set_aside_folder_make(const struct datadir *datadir, const struct own
         result = file_folder_make(AT_FDCWD, ret_path, 0700);
     } while (result != 0 && errno == EEXIST);
     if (result != 0 || file_parent_sync(ret_path) != 0) {
-        return file_explain("create", ret_path, own->error_text, own->error_text_size);
+        return own_explain(own, "create", ret_path);
     }
     return 0;
 }
@@ -123,7 +123,7 @@ static int set_aside_live_folder_make(const struct datadir *datadir, const struc
 {
     if ((file_folder_make(AT_FDCWD, datadir->live.cold, 0700) != 0 && errno != EEXIST) ||
         file_parent_sync(datadir->live.cold) != 0) {
-        return file_explain("create", datadir->live.cold, own->error_text, own->error_text_size);
+        return own_explain(own, "create", datadir->live.cold);
     }
     return own_state_mark(own, datadir->cold_directory, datadir->state);
 }

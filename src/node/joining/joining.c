@@ -5,6 +5,7 @@
  */
 #include "node/joining/joining.h"
 
+#include "base/error_text.h"
 #include "node/joining/joiner.h"
 #include "node/joining/membership_probe.h"
 #include "node/joining/remote_status.h"
@@ -151,9 +152,9 @@ static int leave_ask(struct joining *joining, const struct tierkv_node *node, ui
     struct membership membership;
     membership_probe(&options, &membership);
     if (*membership.leader == '\0' && *membership.stranger != '\0') {
-        snprintf(ret_reason, size, "no leader answers, and %s belongs to another cluster",
-                 membership.stranger);
-        return -1;
+        return error_text_print(ret_reason, size,
+                                "no leader answers, and %s belongs to another cluster",
+                                membership.stranger);
     }
     return node_client_leave(&joining->node_client,
                              *membership.leader != '\0' ? membership.leader : joining->endpoints,

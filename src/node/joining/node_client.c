@@ -4,6 +4,7 @@
 
 #include "base/ca_certificates.h"
 #include "base/clock.h"
+#include "base/error_text.h"
 #include "base/file.h"
 #include "client/library/call.h"
 #include "client/library/join.h"
@@ -265,8 +266,7 @@ int node_client_leave(const struct node_client *node_client, const char *endpoin
     struct tierkv_client *client;
     int error = node_client_open(node_client, endpoints, timeout_ms, &client);
     if (error != 0) {
-        snprintf(ret_reason, size, "%s", tierkv_strerror(error));
-        return -1;
+        return error_text_print(ret_reason, size, "%s", tierkv_strerror(error));
     }
     error = client_leave(client, node);
     if (error != 0 && !node_client_explain(node_client, client, error, ret_reason, size)) {

@@ -11,6 +11,7 @@
  */
 #include "node/joining/rejoin.h"
 
+#include "base/error_text.h"
 #include "base/file.h"
 #include "cluster/replica/replica.h"
 #include "cluster/replica/transfer/rebuild.h"
@@ -103,10 +104,10 @@ static int room_compare(const char *directory, const struct disk_space *room, ui
     if (bytes >= needed_bytes) {
         return 0;
     }
-    snprintf(ret_reason, size,
-             "the disk of %.200s has room for %" PRIu64 " MiB, and needs more than %" PRIu64 " MiB",
-             directory, bytes >> 20, needed_bytes >> 20);
-    return -1;
+    return error_text_print(ret_reason, size,
+                            "the disk of %.200s has room for %" PRIu64
+                            " MiB, and needs more than %" PRIu64 " MiB",
+                            directory, bytes >> 20, needed_bytes >> 20);
 }
 
 int rejoin_room_check(const struct config *config, uint64_t warm_bytes, uint64_t cold_bytes,
@@ -156,11 +157,10 @@ static int leave_cluster(const struct config *config, struct node_client *node_c
         successor_find(config, node_client, member->cluster_id, &membership);
     }
     if (membership.type == MEMBERSHIP_UNKNOWN) {
-        snprintf(ret_reason, size, "%s%s%s", membership.stranger,
-                 *membership.stranger != '\0' ? " belongs to another cluster"
-                                              : "no leader of its cluster answers",
-                 is_apart ? ". " DATADIR_SNAPSHOT_ADVICE : "");
-        return -1;
+        return error_text_print(ret_reason, size, "%s%s%s", membership.stranger,
+                                *membership.stranger != '\0' ? " belongs to another cluster"
+                                                             : "no leader of its cluster answers",
+                                is_apart ? ". " DATADIR_SNAPSHOT_ADVICE : "");
     }
     if (data_loss_member_check(config->data_dir, config->cold_dir, member, ret_reason, size) != 0) {
         return -1;
@@ -266,9 +266,8 @@ int rejoin_run(const struct config *config, struct node_client *node_client, con
         return 0;
     }
     if (result != 0) {
-        snprintf(error_text, error_text_size, "%s. The node keeps the rest, because %s", loss,
-                 reason);
-        return -1;
+        return error_text_print(error_text, error_text_size,
+                                "%s. The node keeps the rest, because %s", loss, reason);
     }
     log_warning("this node deletes the rest of its data, and joins again",
                 LOG_TEXT("reason", loss));

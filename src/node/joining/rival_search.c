@@ -9,6 +9,7 @@
 #include "node/joining/rival_search.h"
 
 #include "base/clock.h"
+#include "base/error_text.h"
 #include "base/thread.h"
 #include "node/joining/remote_status.h"
 #include "node/joining/standing.h"
@@ -316,8 +317,7 @@ static int search_begin(struct rival_search *rival_search, char *error_text, siz
         round_run(rival_search);
     }
     if (thread_start(&rival_search->thread, "rival search", rival_search_run, rival_search) != 0) {
-        snprintf(error_text, error_text_size, "out of memory or threads");
-        return -1;
+        return error_text_print(error_text, error_text_size, "out of memory or threads");
     }
     return 0;
 }
@@ -328,8 +328,7 @@ int rival_search_start(const struct rival_search_options *options,
 {
     struct rival_search *rival_search = calloc(1, sizeof(*rival_search));
     if (rival_search == NULL) {
-        snprintf(error_text, error_text_size, "out of memory");
-        return -1;
+        return error_text_print(error_text, error_text_size, "out of memory");
     }
     rival_search->options = *options;
     rival_search->is_first_round = true;

@@ -6,6 +6,7 @@
  */
 #include "node/joining/standing.h"
 
+#include "base/error_text.h"
 #include "base/file.h"
 #include "node/joining/remote_status.h"
 #include "runtime/log.h"
@@ -146,11 +147,11 @@ int standing_open(struct standing *standing, struct replica *replica, const stru
     }
     uint64_t owner;
     if (!proof_parse(text, &standing->proof, &owner)) {
-        snprintf(error_text, error_text_size,
-                 "%s is damaged. It said why this node serves nothing, as the log of the last run "
-                 "does. Remove the file only if that cause is gone",
-                 path);
-        return -1;
+        return error_text_print(
+            error_text, error_text_size,
+            "%s is damaged. It said why this node serves nothing, as the log of the last run "
+            "does. Remove the file only if that cause is gone",
+            path);
     }
     struct replica_status status;
     replica_status(replica, &status);

@@ -6,6 +6,7 @@
 #include "node/memory/capacity.h"
 
 #include "base/control_groups.h"
+#include "base/error_text.h"
 #include "base/number.h"
 #include "core/checks/checker.h"
 
@@ -59,12 +60,12 @@ int capacity_compute(const struct config *config, const struct capacity_limits *
     const uint64_t wanted = DESCRIPTORS_RESERVED + config->connections_max;
     const uint64_t needed = is_default ? 2 * DESCRIPTORS_RESERVED : wanted;
     if (limits->descriptors < needed) {
-        snprintf(error_text, error_text_size,
-                 "the limit of open files is %llu, but %s needs at least %llu; raise it with "
-                 "ulimit -n, or with LimitNOFILE= of systemd",
-                 (unsigned long long)limits->descriptors, is_default ? "a node" : "connections_max",
-                 (unsigned long long)needed);
-        return -1;
+        return error_text_print(
+            error_text, error_text_size,
+            "the limit of open files is %llu, but %s needs at least %llu; raise it with "
+            "ulimit -n, or with LimitNOFILE= of systemd",
+            (unsigned long long)limits->descriptors, is_default ? "a node" : "connections_max",
+            (unsigned long long)needed);
     }
     const uint64_t for_loops = number_max(without(limits->descriptors, wanted),
                                           is_default ? limits->descriptors / LOOPS_DIVISOR : 0);

@@ -1,6 +1,7 @@
 /* Divides the memory budget among the node's parts. */
 #include "node/memory/memory.h"
 
+#include "base/error_text.h"
 #include "base/number.h"
 #include "node/memory/allocator.h"
 #include "node/memory/capacity.h"
@@ -64,14 +65,14 @@ int memory_check(const struct config *config, unsigned loops, char *error_text,
                             memory_parts_set(config))) {
         return 0;
     }
-    snprintf(error_text, error_text_size,
-             "the largest write that max_value_bytes and max_body_bytes allow does not fit into "
-             "%llu MiB%s. Raise memory_bytes, and any limit of the container, to %lluMiB, or lower "
-             "those two settings to at most %lluMiB",
-             (unsigned long long)(bytes >> 20), config->hot_bytes != 0 ? " beside hot_bytes" : "",
-             (unsigned long long)(memory_bytes_needed(config, loops) >> 20),
-             (unsigned long long)write_mib_allowed(config, loops));
-    return -1;
+    return error_text_print(
+        error_text, error_text_size,
+        "the largest write that max_value_bytes and max_body_bytes allow does not fit into "
+        "%llu MiB%s. Raise memory_bytes, and any limit of the container, to %lluMiB, or lower "
+        "those two settings to at most %lluMiB",
+        (unsigned long long)(bytes >> 20), config->hot_bytes != 0 ? " beside hot_bytes" : "",
+        (unsigned long long)(memory_bytes_needed(config, loops) >> 20),
+        (unsigned long long)write_mib_allowed(config, loops));
 }
 
 void memory_share(const struct config *config, unsigned loops, struct memory_budget *ret_budget)
@@ -103,12 +104,11 @@ int memory_reshare(const struct config *config, unsigned loops, struct memory_bu
     const uint64_t needed =
         memory_budget_share(bytes, config_write_bytes_max(config), loops, &next);
     if (needed > bytes && next.hot.fixed && next.hot.bytes > budget->hot.bytes) {
-        snprintf(
+        return error_text_print(
             error_text, error_text_size,
             "hot_bytes does not fit: the node would need %llu MiB of memory, and has %llu MiB. "
             "Lower hot_bytes, or restart with more memory_bytes",
             (unsigned long long)(needed >> 20) + 1, (unsigned long long)(bytes >> 20));
-        return -1;
     }
     *budget = next;
     return 0;
