@@ -160,7 +160,7 @@ static void login_return(struct login *login, enum login_result result)
 {
     OPENSSL_cleanse(login->password, login->password_len);
     login->result = result;
-    inbox_put_chain(login->reply, &login->item, &login->item);
+    inbox_put_chain(login->reply, &login->job.item, &login->job.item);
 }
 
 static struct login *queue_take(struct inbox_list *queue)
@@ -171,7 +171,7 @@ static struct login *queue_take(struct inbox_list *queue)
     }
     queue->first = item->next;
     queue->n--;
-    return container_of(item, struct login, item);
+    return container_of(item, struct login, job.item);
 }
 
 /* Checks or hashes the password of one login. The caller holds the lock, which is released during
@@ -229,7 +229,8 @@ static bool has_room(const struct inbox_list *queue, const struct source *networ
 {
     size_t same = 0;
     for (const struct inbox_item *at = queue->first; at != NULL; at = at->next) {
-        const struct source other = source_network(&container_of(at, struct login, item)->source);
+        const struct source other =
+            source_network(&container_of(at, struct login, job.item)->source);
         same += memcmp(&other, network, sizeof(other)) == 0;
     }
     return queue->n < WAITING_MAX && same < ADDRESS_WAITING_MAX;
@@ -247,7 +248,7 @@ void logins_submit(struct logins *logins, struct login *login)
     } else if (!has_room(queue, &pair.network)) {
         login_return(login, LOGIN_BUSY);
     } else {
-        inbox_list_add(queue, &login->item);
+        inbox_list_add(queue, &login->job.item);
         thread_notify(&logins->thread);
     }
     thread_unlock(&logins->thread);

@@ -16,7 +16,7 @@
 #ifndef TIERKV_SECURITY_LOGINS_H
 #define TIERKV_SECURITY_LOGINS_H
 
-#include "runtime/inbox.h"
+#include "runtime/inbox_job.h"
 #include "runtime/source.h"
 #include "security/password.h"
 
@@ -33,7 +33,7 @@ enum login_result {
 /* One request to the password thread, which owns it from logins_submit() until it arrives in the
  * inbox `reply`. */
 struct login {
-    struct inbox_item item;
+    struct inbox_job job;
     struct inbox *reply;
     bool makes_hash; /* True to hash the password, false to check it */
     struct source source;

@@ -41,24 +41,6 @@ static struct job *job_new(struct sign_in_input input)
     return job;
 }
 
-void id_token_begin(struct request *request, const struct sign_in_input *input, id_token_done done)
-{
-    struct loop *loop = request->loop;
-    struct job *job = job_new(*input);
-    if (job == NULL) {
-        done(request, &(struct sign_in){.result = SIGN_IN_FAILED, .reason = "out of memory"});
-        return;
-    }
-    job->request = request;
-    job->done = done;
-    job->sign_in.grants = grants_registry_renew(loop->server->options.grants, &job->grants);
-    job->sign_in.reply = loop->sign_ins;
-    job->sign_in.source = request->caller->source;
-    request->no_timeout = true;
-    request_hold(request);
-    sign_ins_submit(loop->server->sign_ins, &job->sign_in);
-}
-
 static void refusal_record(struct loop *loop, const struct sign_in *sign_in)
 {
     if (sign_in->result == SIGN_IN_WRONG) {
@@ -74,21 +56,37 @@ static void refusal_record(struct loop *loop, const struct sign_in *sign_in)
     }
 }
 
-void id_token_replies(struct loop *loop)
+static void job_done(struct inbox_job *returned)
 {
-    for (struct inbox_item *item = inbox_take(loop->sign_ins); item != NULL;) {
-        struct job *job = container_of(item, struct job, sign_in.item);
-        item = item->next;
-        refusal_record(loop, &job->sign_in);
-        if (request_waits(job->request)) {
-            request_restart(job->request);
-            job->done(job->request, &job->sign_in);
-        }
-        request_let_go(job->request);
-        json_decref(job->sign_in.claims);
-        json_decref(job->sign_in.authorization_endpoint);
-        grants_release(job->grants);
-        OPENSSL_cleanse(job->texts, job->texts_bytes);
-        free(job);
+    struct job *job = container_of(returned, struct job, sign_in.job);
+    refusal_record(job->request->loop, &job->sign_in);
+    if (request_waits(job->request)) {
+        request_restart(job->request);
+        job->done(job->request, &job->sign_in);
     }
+    request_let_go(job->request);
+    json_decref(job->sign_in.claims);
+    json_decref(job->sign_in.authorization_endpoint);
+    grants_release(job->grants);
+    OPENSSL_cleanse(job->texts, job->texts_bytes);
+    free(job);
+}
+
+void id_token_begin(struct request *request, const struct sign_in_input *input, id_token_done done)
+{
+    struct loop *loop = request->loop;
+    struct job *job = job_new(*input);
+    if (job == NULL) {
+        done(request, &(struct sign_in){.result = SIGN_IN_FAILED, .reason = "out of memory"});
+        return;
+    }
+    job->request = request;
+    job->done = done;
+    job->sign_in.grants = grants_registry_renew(loop->server->options.grants, &job->grants);
+    job->sign_in.job.done = job_done;
+    job->sign_in.reply = loop->jobs;
+    job->sign_in.source = request->caller->source;
+    request->no_timeout = true;
+    request_hold(request);
+    sign_ins_submit(loop->server->sign_ins, &job->sign_in);
 }

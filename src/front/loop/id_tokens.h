@@ -15,7 +15,5 @@ typedef void (*id_token_done)(struct request *request, const struct sign_in *sig
 /* Starts the work that `input` asks for. Copies `input`.
  * request->caller must be set. A wrong token is recorded in the metrics and the audit trail. */
 void id_token_begin(struct request *request, const struct sign_in_input *input, id_token_done done);
-/* Takes the finished jobs from the loop's inbox, and calls their callbacks. */
-void id_token_replies(struct loop *loop);
 
 #endif

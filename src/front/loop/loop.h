@@ -205,18 +205,18 @@ struct loop {
     uint64_t accept_warned_ms;  /* When a failed accept was last logged */
     uint64_t surplus_warned_ms; /* When an excess of connections was last logged */
     /* The sockets that signal the inboxes and the reader (server/thread.c). */
-    h2o_socket_t *signals[5];
+    h2o_socket_t *signals[4];
     size_t n_signals;
-    struct inbox *inbox;     /* Replies of the replica */
-    bool has_replies;        /* libh2o has reported that `inbox` is readable */
-    uint64_t replies_us;     /* When the current replies were taken from the inbox */
-    struct inbox *passwords; /* Results from the password thread (passwords.c) */
-    struct inbox *sign_ins;  /* Results from the thread that verifies ID tokens (id_tokens.c) */
-    struct grants *grants;   /* Cached users and roles; read them with loop_grants() */
+    struct inbox *inbox;   /* Replies of the replica */
+    bool has_replies;      /* libh2o has reported that `inbox` is readable */
+    uint64_t replies_us;   /* When the current replies were taken from the inbox */
+    struct inbox *jobs;    /* Results of passwords.c, id_tokens.c and schema_check.c */
+    struct grants *grants; /* Cached users and roles; read them with loop_grants() */
     /* Cached formats, schemas and quotas of key prefixes; read them with loop_rules(). */
     const struct rules *rules;
-    /* State for validating newly submitted schemas (schema_check.c); NULL until first used. */
-    struct schema_checks *schema_checks;
+    struct worker
+        *schema_worker; /* Validates new schemas (schema_check.c); NULL until first used */
+    h2o_linklist_t schema_checks; /* Its jobs whose results have not been taken yet */
     struct tiers_reader *reader;
     /* The buffer in which this loop records which keys are read; NULL if reads are not traced. */
     struct access_lane *trace;

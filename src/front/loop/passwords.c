@@ -17,6 +17,42 @@ struct job {
     struct grants_identity identity;
 };
 
+/* Records a password check in the metrics and the audit trail. An unknown user name is left out of
+ * the trail, because it may be a password that was typed into the wrong field. */
+static void record_check(struct loop *loop, const struct job *job)
+{
+    static const enum metrics_counter counters[] = {[LOGIN_DONE] = METRIC_LOGINS_OK,
+                                                    [LOGIN_WRONG] = METRIC_LOGINS_WRONG,
+                                                    [LOGIN_SLOWED] = METRIC_LOGINS_SLOWED,
+                                                    [LOGIN_BUSY] = METRIC_LOGINS_SLOWED};
+    const enum login_result result = job->login.result;
+    if (job->login.makes_hash || result == LOGIN_FAILED) {
+        return;
+    }
+    metrics_add(counters[result], 1);
+    if (result == LOGIN_DONE || result == LOGIN_WRONG) {
+        audit_login(loop->server->options.audit, job->identity.name, &job->login.source,
+                    result == LOGIN_DONE);
+    }
+}
+
+static void job_done(struct inbox_job *returned)
+{
+    struct job *job = container_of(returned, struct job, login.job);
+    struct password_answer answer = {
+        .result = job->login.result, .wait_ms = job->login.wait_ms, .hash = job->login.hash};
+    answer.identity = answer.result == LOGIN_DONE
+                          ? job->identity
+                          : (struct grants_identity){.kind = GRANTS_IDENTITY_WRONG,
+                                                     .trusted = job->identity.trusted};
+    record_check(job->request->loop, job);
+    if (request_waits(job->request)) {
+        job->done(job->request, &answer);
+    }
+    request_let_go(job->request);
+    free(job);
+}
+
 /* Allocates a job. If out of memory, calls `done` with LOGIN_FAILED and returns NULL. */
 static struct job *job_new(struct request *request, password_done done)
 {
@@ -26,7 +62,8 @@ static struct job *job_new(struct request *request, password_done done)
                                                 .identity.kind = GRANTS_IDENTITY_WRONG});
         return NULL;
     }
-    job->login.reply = request->loop->passwords;
+    job->login.job.done = job_done;
+    job->login.reply = request->loop->jobs;
     job->login.source = request->caller->source;
     job->request = request;
     job->done = done;
@@ -72,45 +109,6 @@ void password_begin_hash(struct request *request, h2o_iovec_t password, password
     if (job != NULL) {
         job->login.makes_hash = true;
         job_submit(job, password);
-    }
-}
-
-/* Records a password check in the metrics and the audit trail. An unknown user name is left out of
- * the trail, because it may be a password that was typed into the wrong field. */
-static void record_check(struct loop *loop, const struct job *job)
-{
-    static const enum metrics_counter counters[] = {[LOGIN_DONE] = METRIC_LOGINS_OK,
-                                                    [LOGIN_WRONG] = METRIC_LOGINS_WRONG,
-                                                    [LOGIN_SLOWED] = METRIC_LOGINS_SLOWED,
-                                                    [LOGIN_BUSY] = METRIC_LOGINS_SLOWED};
-    const enum login_result result = job->login.result;
-    if (job->login.makes_hash || result == LOGIN_FAILED) {
-        return;
-    }
-    metrics_add(counters[result], 1);
-    if (result == LOGIN_DONE || result == LOGIN_WRONG) {
-        audit_login(loop->server->options.audit, job->identity.name, &job->login.source,
-                    result == LOGIN_DONE);
-    }
-}
-
-void password_replies(struct loop *loop)
-{
-    for (struct inbox_item *item = inbox_take(loop->passwords); item != NULL;) {
-        struct job *job = container_of(item, struct job, login.item);
-        item = item->next;
-        struct password_answer answer = {
-            .result = job->login.result, .wait_ms = job->login.wait_ms, .hash = job->login.hash};
-        answer.identity = answer.result == LOGIN_DONE
-                              ? job->identity
-                              : (struct grants_identity){.kind = GRANTS_IDENTITY_WRONG,
-                                                         .trusted = job->identity.trusted};
-        record_check(loop, job);
-        if (request_waits(job->request)) {
-            job->done(job->request, &answer);
-        }
-        request_let_go(job->request);
-        free(job);
     }
 }
 

@@ -35,7 +35,4 @@ void password_begin_hash(struct request *request, h2o_iovec_t password, password
 bool password_login(struct loop *loop, const struct grants_identity *identity, bool slides,
                     char ret_login[static PASSWORD_LOGIN_BYTES]);
 
-/* Takes the finished jobs from the loop's inbox, and calls their callbacks. */
-void password_replies(struct loop *loop);
-
 #endif

@@ -5,6 +5,7 @@
 #include "base/worker.h"
 #include "document/tree/time_limit.h"
 #include "front/rules/rule_overrun.h"
+#include "runtime/inbox_job.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,17 +18,10 @@
 #define TEAM_COMPILE_MS_MAX  250
 #define ADMIN_COMPILE_MS_MAX (TIME_LIMIT_COMPILE_MS / 2)
 
-struct schema_checks {
-    struct worker *worker;
-    struct inbox *replies;
-    h2o_socket_t *socket;
-    h2o_linklist_t open; /* The checks whose result has not been taken yet */
-};
-
 struct check {
     struct worker_job job;
-    struct inbox_item item;
-    h2o_linklist_t link; /* Link in schema_checks.open */
+    struct inbox_job result_job; /* Takes the result back to the loop */
+    h2o_linklist_t link;         /* Link in loop.schema_checks */
     struct rule_team team;
     struct inbox *reply;
     struct request *request;
@@ -73,60 +67,28 @@ static int check_run(struct worker_job *job)
     struct check *check = container_of(job, struct check, job);
 
     check->result = clock_now_ms() < check->until_ms ? compile_in_time(check) : DOCUMENT_NO_MEMORY;
-    inbox_put_chain(check->reply, &check->item, &check->item);
+    inbox_put_chain(check->reply, &check->result_job.item, &check->result_job.item);
     return 0;
 }
 
-static void replies_take(struct inbox *replies)
+static void check_done(struct inbox_job *returned)
 {
-    for (struct inbox_item *item = inbox_take(replies); item != NULL;) {
-        struct check *check = container_of(item, struct check, item);
-        item = item->next;
-        h2o_linklist_unlink(&check->link);
-        if (request_waits(check->request)) {
-            check->done(check->request, check->result, &check->fault);
-        }
-        request_let_go(check->request);
-        free(check);
+    struct check *check = container_of(returned, struct check, result_job);
+
+    h2o_linklist_unlink(&check->link);
+    if (request_waits(check->request)) {
+        check->done(check->request, check->result, &check->fault);
     }
+    request_let_go(check->request);
+    free(check);
 }
 
-static void on_replies(h2o_socket_t *socket, const char *)
-{
-    const struct loop *loop = socket->data;
-
-    replies_take(loop->schema_checks->replies);
-}
-
-/* Creates the loop's worker and its inbox on first use. Returns false on failure; the next call
- * then creates the parts that are still missing. */
-static bool checks_open(struct loop *loop)
-{
-    if (loop->schema_checks == NULL) {
-        loop->schema_checks = calloc(1, sizeof(*loop->schema_checks));
-        if (loop->schema_checks == NULL) {
-            return false;
-        }
-        h2o_linklist_init_anchor(&loop->schema_checks->open);
-    }
-    struct schema_checks *checks = loop->schema_checks;
-    if (checks->replies == NULL && (checks->replies = inbox_new()) == NULL) {
-        return false;
-    }
-    if (checks->socket == NULL) {
-        checks->socket = loop_descriptor_watch(loop, inbox_fd(checks->replies), on_replies);
-    }
-    if (checks->worker == NULL) {
-        checks->worker = worker_new("schemas", -1, WAITING_MAX);
-    }
-    return checks->socket != NULL && checks->worker != NULL;
-}
-
-static bool team_must_wait(const struct schema_checks *checks, const struct rule_team *team)
+static bool team_must_wait(const struct loop *loop, const struct rule_team *team)
 {
     size_t n = 0;
 
-    for (h2o_linklist_t *link = checks->open.next; link != &checks->open; link = link->next) {
+    for (h2o_linklist_t *link = loop->schema_checks.next; link != &loop->schema_checks;
+         link = link->next) {
         const struct check *check = container_of(link, struct check, link);
         n += strcmp(check->team.role, team->role) == 0;
     }
@@ -138,7 +100,10 @@ bool schema_check_begin(struct request *request, const char *schema, const struc
 {
     struct loop *loop = request->loop;
     const size_t bytes = strlen(schema) + 1;
-    if (!checks_open(loop) || team_must_wait(loop->schema_checks, team)) {
+    if (loop->schema_worker == NULL) {
+        loop->schema_worker = worker_new("schemas", -1, WAITING_MAX);
+    }
+    if (loop->schema_worker == NULL || team_must_wait(loop, team)) {
         return false;
     }
     struct check *check = malloc(sizeof(*check) + bytes);
@@ -146,40 +111,19 @@ bool schema_check_begin(struct request *request, const char *schema, const struc
         return false;
     }
     *check = (struct check){.job.run = check_run,
+                            .result_job.done = check_done,
                             .team = *team,
-                            .reply = loop->schema_checks->replies,
+                            .reply = loop->jobs,
                             .request = request,
                             .done = done,
                             .stopping = &loop->stopping,
                             .until_ms = clock_now_ms() + loop->server->options.request_timeout_ms};
     memcpy(check->schema, schema, bytes);
-    if (!worker_give(loop->schema_checks->worker, &check->job)) {
+    if (!worker_give(loop->schema_worker, &check->job)) {
         free(check);
         return false;
     }
-    h2o_linklist_insert(&loop->schema_checks->open, &check->link);
+    h2o_linklist_insert(&loop->schema_checks, &check->link);
     request_hold(request);
     return true;
-}
-
-void schema_checks_close(struct loop *loop)
-{
-    if (loop->schema_checks != NULL && loop->schema_checks->socket != NULL) {
-        h2o_socket_close(loop->schema_checks->socket);
-    }
-}
-
-void schema_checks_free(struct loop *loop)
-{
-    struct schema_checks *checks = loop->schema_checks;
-
-    if (checks == NULL) {
-        return;
-    }
-    worker_free(checks->worker);
-    if (checks->replies != NULL) {
-        replies_take(checks->replies);
-    }
-    inbox_free(checks->replies);
-    free(checks);
 }

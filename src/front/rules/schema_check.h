@@ -24,9 +24,4 @@ typedef void (*schema_check_done)(struct request *request, enum document_result 
 bool schema_check_begin(struct request *request, const char *schema, const struct rule_team *team,
                         schema_check_done done);
 
-/* A loop calls schema_checks_close() at the end of its thread, and schema_checks_free() when no
- * request waits any more. */
-void schema_checks_close(struct loop *loop);
-void schema_checks_free(struct loop *loop);
-
 #endif

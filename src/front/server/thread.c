@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/number.h"
+#include "base/worker.h"
 #include "core/monitor/top.h"
 #include "front/grpc/front.h"
 #include "front/http/connection.h"
@@ -15,17 +16,15 @@
 #include "front/http/report.h"
 #include "front/http/topics.h"
 #include "front/loop/buffers.h"
-#include "front/loop/id_tokens.h"
-#include "front/loop/passwords.h"
 #include "front/loop/request.h"
 #include "front/loop/runner.h"
 #include "front/loop/tls_socket.h"
-#include "front/rules/schema_check.h"
 #include "front/rules/write_gate.h"
 #include "front/server/connection_monitor.h"
 #include "front/server/handshake.h"
 #include "front/watch/watching.h"
 #include "runtime/access_trace/trace.h"
+#include "runtime/inbox_job.h"
 #include "runtime/log.h"
 #include "runtime/metrics.h"
 #include "security/tls/tls.h"
@@ -289,14 +288,18 @@ static void on_inbox(h2o_socket_t *socket, const char *)
     loop->has_replies = true;
 }
 
-static void on_passwords(h2o_socket_t *socket, const char *)
+static void jobs_finish(struct loop *loop)
 {
-    password_replies(socket->data);
+    for (struct inbox_item *item = inbox_take(loop->jobs); item != NULL;) {
+        struct inbox_job *job = container_of(item, struct inbox_job, item);
+        item = item->next;
+        job->done(job);
+    }
 }
 
-static void on_sign_ins(h2o_socket_t *socket, const char *)
+static void on_jobs(h2o_socket_t *socket, const char *)
 {
-    id_token_replies(socket->data);
+    jobs_finish(socket->data);
 }
 
 static void on_questions(h2o_socket_t *socket, const char *)
@@ -523,7 +526,6 @@ static void loop_run(void *argument)
     request_outgoing_flush(loop);
     /* Close the sockets of schema checks and of lingering connections on this thread. A libh2o
      * socket points to thread-local data, so it must not outlive the thread that created it. */
-    schema_checks_close(loop);
     linger_end_all(loop);
 }
 
@@ -561,6 +563,7 @@ int server_loop_open(struct loop *loop, struct front_server *server,
     reservations_open(loop);
     h2o_linklist_init_anchor(&loop->waiting);
     h2o_linklist_init_anchor(&loop->compressing);
+    h2o_linklist_init_anchor(&loop->schema_checks);
     h2o_context_init(&loop->context, h2o_evloop_create(), &server->config);
     loop->accept = (h2o_accept_ctx_t){.ctx = &loop->context, .hosts = server->config.hosts};
     listeners_add(loop, listeners);
@@ -581,11 +584,9 @@ int server_loop_open(struct loop *loop, struct front_server *server,
         goto fail;
     }
     loop->inbox = inbox_new();
-    loop->passwords = inbox_new();
-    loop->sign_ins = inbox_new();
-    if (loop->inbox == NULL || loop->passwords == NULL || loop->sign_ins == NULL ||
-        !signal_add(loop, inbox_fd(loop->sign_ins), on_sign_ins) ||
-        !signal_add(loop, inbox_fd(loop->passwords), on_passwords) ||
+    loop->jobs = inbox_new();
+    if (loop->inbox == NULL || loop->jobs == NULL ||
+        !signal_add(loop, inbox_fd(loop->jobs), on_jobs) ||
         !signal_add(loop, inbox_fd(loop->inbox), on_inbox) ||
         !signal_add(loop, tiers_reader_fd(loop->reader), on_reader) || watching_open(loop) != 0 ||
         topics_open(loop) != 0 || !runners_open(loop) ||
@@ -638,18 +639,14 @@ void server_loop_free(struct loop *loop)
     if (loop->inbox != NULL) {
         request_replies_drop(loop);
     }
-    if (loop->passwords != NULL) {
-        password_replies(loop);
-    }
-    if (loop->sign_ins != NULL) {
-        id_token_replies(loop);
+    worker_free(loop->schema_worker);
+    if (loop->jobs != NULL) {
+        jobs_finish(loop);
     }
     write_gate_free(loop);
     watching_free(loop);
-    schema_checks_free(loop);
     grants_release(loop->grants);
     rules_release(loop->rules);
-    inbox_free(loop->passwords);
-    inbox_free(loop->sign_ins);
+    inbox_free(loop->jobs);
     inbox_free(loop->inbox);
 }

@@ -351,12 +351,12 @@ static enum step steps_take(struct sign_ins *sign_ins, struct sign_in *sign_in)
 
 static struct sign_in *sign_in_of(struct inbox_item *item)
 {
-    return item != NULL ? container_of(item, struct sign_in, item) : NULL;
+    return item != NULL ? container_of(item, struct sign_in, job.item) : NULL;
 }
 
 static void hand_back(struct sign_in *sign_in)
 {
-    inbox_put_chain(sign_in->reply, &sign_in->item, &sign_in->item);
+    inbox_put_chain(sign_in->reply, &sign_in->job.item, &sign_in->job.item);
 }
 
 /* The key of the rate limit, which has no padding. Tokens and codes count apart. */
@@ -411,7 +411,7 @@ static size_t waiting_count(const struct sign_ins *sign_ins, const struct grants
 {
     size_t n = 0;
     for (const struct sign_in *other = sign_in_of(sign_ins->waiting.first); other != NULL;
-         other = sign_in_of(other->item.next)) {
+         other = sign_in_of(other->job.item.next)) {
         n += other->issuer == issuer;
     }
     return n;
@@ -439,9 +439,9 @@ static enum step serve(struct sign_ins *sign_ins, struct sign_in *sign_in, bool 
 static void serve_all(struct sign_ins *sign_ins, struct sign_in *first, bool are_new)
 {
     for (struct sign_in *sign_in = first, *next; sign_in != NULL; sign_in = next) {
-        next = sign_in_of(sign_in->item.next);
+        next = sign_in_of(sign_in->job.item.next);
         if (serve(sign_ins, sign_in, are_new) == STEP_WAITS) {
-            inbox_list_add(&sign_ins->waiting, &sign_in->item);
+            inbox_list_add(&sign_ins->waiting, &sign_in->job.item);
         } else {
             finish(sign_ins, sign_in);
         }
@@ -483,7 +483,7 @@ void sign_ins_submit(struct sign_ins *sign_ins, struct sign_in *sign_in)
     thread_lock(&sign_ins->thread);
     const bool has_room = sign_ins->queued.n < QUEUED_MAX;
     if (has_room) {
-        inbox_list_add(&sign_ins->queued, &sign_in->item);
+        inbox_list_add(&sign_ins->queued, &sign_in->job.item);
     }
     thread_unlock(&sign_ins->thread);
     if (!has_room) {

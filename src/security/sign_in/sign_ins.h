@@ -9,7 +9,7 @@
 #ifndef TIERKV_SECURITY_SIGN_IN_SIGN_INS_H
 #define TIERKV_SECURITY_SIGN_IN_SIGN_INS_H
 
-#include "runtime/inbox.h"
+#include "runtime/inbox_job.h"
 #include "runtime/source.h"
 #include "security/sign_in/id_token.h"
 
@@ -41,7 +41,7 @@ enum sign_in_result {
 /* One request to the thread, which owns it from sign_ins_submit() until it arrives in the inbox
  * `reply`. Initialize it with zeros. */
 struct sign_in {
-    struct inbox_item item;
+    struct inbox_job job;
     struct inbox *reply;
     struct source source;
     /* `grants` and the strings of `input` must stay valid until the request is back. */
