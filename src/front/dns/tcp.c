@@ -33,7 +33,7 @@ struct reply {
 struct dns_connection {
     struct dns_watch watch;
     struct dns_tcp *tcp;
-    struct dns_connection *older, *newer;
+    TAILQ_ENTRY(dns_connection) link;
     uint64_t end_ms;
     bool is_local;
     struct reply *reply; /* The response that is being sent, or NULL */
@@ -43,38 +43,20 @@ struct dns_connection {
 
 /* ---- Reading queries and sending responses on a connection ---- */
 
-static void connection_unlink(struct dns_connection *connection)
-{
-    struct dns_tcp *tcp = connection->tcp;
-    *(connection->older != NULL ? &connection->older->newer : &tcp->oldest) = connection->newer;
-    *(connection->newer != NULL ? &connection->newer->older : &tcp->newest) = connection->older;
-}
-
 /* Appends the connection to the list as the newest, and restarts its timeout. */
 static void connection_link(struct dns_connection *connection)
 {
-    struct dns_tcp *tcp = connection->tcp;
     connection->end_ms = clock_now_ms() + CONNECTION_MS_MAX;
-    connection->newer = NULL;
-    connection->older = tcp->newest;
-    *(tcp->newest != NULL ? &tcp->newest->newer : &tcp->oldest) = connection;
-    tcp->newest = connection;
+    TAILQ_INSERT_TAIL(&connection->tcp->connections, connection, link);
 }
 
 static void connection_close(struct dns_connection *connection)
 {
-    connection_unlink(connection);
+    TAILQ_REMOVE(&connection->tcp->connections, connection, link);
     connection->tcp->n_connections--;
     free(connection->reply);
     close(connection->watch.fd);
     free(connection);
-}
-
-static void oldest_close(struct dns_tcp *tcp)
-{
-    struct dns_connection *oldest = tcp->oldest;
-    tcp->oldest = oldest->newer;
-    connection_close(oldest);
 }
 
 /* Sends as much of the response as the socket accepts. Returns false if the connection is broken.
@@ -91,7 +73,7 @@ static bool reply_send(struct dns_connection *connection)
     if (reply->sent == reply->length) {
         free(reply);
         connection->reply = NULL;
-        connection_unlink(connection);
+        TAILQ_REMOVE(&connection->tcp->connections, connection, link);
         connection_link(connection);
     }
     return true;
@@ -185,7 +167,7 @@ static void connection_open(struct dns_tcp *tcp, int fd)
         return;
     }
     if (tcp->n_connections == CONNECTIONS_MAX) {
-        oldest_close(tcp);
+        connection_close(TAILQ_FIRST(&tcp->connections));
     }
     connection->watch = (struct dns_watch){fd, on_connection};
     connection->tcp = tcp;
@@ -220,6 +202,7 @@ int dns_tcp_open(struct dns_tcp *tcp, int epoll, const struct listeners *listene
                  const struct dns_names *names)
 {
     *tcp = (struct dns_tcp){.names = names, .epoll = epoll};
+    TAILQ_INIT(&tcp->connections);
     for (size_t i = 0; i < listeners->n; i++) {
         struct dns_tcp_listener *listener = &tcp->listeners[tcp->n_listeners++];
         *listener = (struct dns_tcp_listener){.watch = {listeners->fds[i], on_client}, .tcp = tcp};
@@ -236,10 +219,13 @@ int dns_tcp_open(struct dns_tcp *tcp, int epoll, const struct listeners *listene
 int dns_tcp_expire(struct dns_tcp *tcp)
 {
     const uint64_t now_ms = clock_now_ms();
-    while (tcp->oldest != NULL && tcp->oldest->end_ms <= now_ms) {
-        oldest_close(tcp);
+    while (TAILQ_FIRST(&tcp->connections) != NULL &&
+           TAILQ_FIRST(&tcp->connections)->end_ms <= now_ms) {
+        connection_close(TAILQ_FIRST(&tcp->connections));
     }
-    uint64_t next_ms = tcp->oldest != NULL ? tcp->oldest->end_ms : UINT64_MAX;
+    uint64_t next_ms = TAILQ_FIRST(&tcp->connections) != NULL
+                           ? TAILQ_FIRST(&tcp->connections)->end_ms
+                           : UINT64_MAX;
     if (tcp->paused_until_ms != 0 && tcp->paused_until_ms <= now_ms) {
         tcp->paused_until_ms = 0;
         listeners_watch(tcp, EPOLLIN);
@@ -252,7 +238,8 @@ int dns_tcp_expire(struct dns_tcp *tcp)
 
 void dns_tcp_close(struct dns_tcp *tcp)
 {
-    while (tcp->oldest != NULL) {
-        oldest_close(tcp);
+    while (TAILQ_FIRST(&tcp->connections) != NULL) {
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a closed connection has left the list */
+        connection_close(TAILQ_FIRST(&tcp->connections));
     }
 }

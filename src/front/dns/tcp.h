@@ -10,6 +10,8 @@
 #include "front/dns/watch.h"
 #include "runtime/listeners.h"
 
+#include <sys/queue.h>
+
 struct dns_connection;
 
 struct dns_tcp_listener {
@@ -23,7 +25,7 @@ struct dns_tcp {
     struct dns_tcp_listener listeners[LISTENERS_MAX];
     size_t n_listeners;
     /* The list of connections, ordered by the time of their last response. */
-    struct dns_connection *oldest, *newest;
+    TAILQ_HEAD(, dns_connection) connections;
     size_t n_connections;
     /* When to accept connections again after running out of descriptors or memory; 0 if not paused.
      */

@@ -223,7 +223,7 @@ struct loop {
     unsigned reads_begun; /* Counts reads, to sample their latency; may wrap around */
     struct loop_connection *connections;
     struct {
-        struct lingering *oldest, *newest;
+        h2o_linklist_t list; /* The oldest first */
         size_t n;
     } lingering; /* Closed connections whose input is still being discarded (linger.c) */
     /* Unfinished operations and disk reads, including those whose clients have disconnected. */

@@ -563,6 +563,7 @@ int server_loop_open(struct loop *loop, struct front_server *server,
     reservations_open(loop);
     h2o_linklist_init_anchor(&loop->waiting);
     h2o_linklist_init_anchor(&loop->compressing);
+    h2o_linklist_init_anchor(&loop->lingering.list);
     h2o_linklist_init_anchor(&loop->schema_checks);
     h2o_context_init(&loop->context, h2o_evloop_create(), &server->config);
     loop->accept = (h2o_accept_ctx_t){.ctx = &loop->context, .hosts = server->config.hosts};

@@ -37,23 +37,19 @@ struct lingering {
     h2o_socket_t *socket;
     uint64_t until_ms;
     bool input_ended;
-    struct lingering *older, *newer;
+    h2o_linklist_t link;
 };
+
+static struct lingering *oldest_of(const struct loop *loop)
+{
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a freed entry has left the list */
+    return container_of(loop->lingering.list.next, struct lingering, link);
+}
 
 static void lingering_end(struct loop *loop, struct lingering *linger)
 {
     h2o_socket_close(linger->socket);
-    assert((linger->older == NULL) == (linger == loop->lingering.oldest));
-    if (linger->older != NULL) {
-        linger->older->newer = linger->newer;
-    } else {
-        loop->lingering.oldest = linger->newer;
-    }
-    if (linger->newer != NULL) {
-        linger->newer->older = linger->older;
-    } else {
-        loop->lingering.newest = linger->older;
-    }
+    h2o_linklist_unlink(&linger->link);
     loop->lingering.n--;
     free(linger);
 }
@@ -110,24 +106,22 @@ void linger_begin(struct loop_connection *connection)
         .socket = h2o_evloop_socket_create(loop->context.loop, connection->lingering_fd,
                                            H2O_SOCKET_FLAG_DONT_READ),
         .until_ms = clock_now_ms() + LINGER_MS_MAX,
-        .older = loop->lingering.newest,
     };
     linger->socket->data = linger;
-    *(linger->older != NULL ? &linger->older->newer : &loop->lingering.oldest) = linger;
-    loop->lingering.newest = linger;
+    h2o_linklist_insert(&loop->lingering.list, &linger->link);
     h2o_socket_read_start(linger->socket, on_readable);
     const uint64_t share =
         number_max(LINGERING_SHARED / loop->server->options.loops, LINGERING_MIN);
     if (++loop->lingering.n > number_min(share, LINGERING_MAX) && !atomic_load(&loop->stopping)) {
-        lingering_end(loop, loop->lingering.oldest);
+        lingering_end(loop, oldest_of(loop));
     }
 }
 
 void linger_check(struct loop *loop)
 {
-    while (loop->lingering.oldest != NULL && loop->lingering.oldest->until_ms <= clock_now_ms() &&
+    while (loop->lingering.n > 0 && oldest_of(loop)->until_ms <= clock_now_ms() &&
            !atomic_load(&loop->stopping)) {
-        lingering_end(loop, loop->lingering.oldest);
+        lingering_end(loop, oldest_of(loop));
     }
 }
 
@@ -151,9 +145,9 @@ bool linger_is_delivered(int fd, uint64_t stopping_ms, uint32_t quiet_ms)
 
 bool linger_settle(struct loop *loop, uint64_t stopping_ms)
 {
-    for (struct lingering *linger = loop->lingering.oldest, *newer; linger != NULL;
-         linger = newer) {
-        newer = linger->newer;
+    for (h2o_linklist_t *link = loop->lingering.list.next; link != &loop->lingering.list;) {
+        struct lingering *linger = container_of(link, struct lingering, link);
+        link = link->next;
         if (linger_is_delivered(h2o_socket_get_fd(linger->socket), stopping_ms,
                                 linger->input_ended ? 0 : QUIET_MS)) {
             lingering_end(loop, linger);
@@ -164,7 +158,7 @@ bool linger_settle(struct loop *loop, uint64_t stopping_ms)
 
 void linger_end_all(struct loop *loop)
 {
-    while (loop->lingering.oldest != NULL) {
-        lingering_end(loop, loop->lingering.oldest);
+    while (loop->lingering.n > 0) {
+        lingering_end(loop, oldest_of(loop));
     }
 }

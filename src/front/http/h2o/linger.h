@@ -14,7 +14,6 @@
 #include <stdint.h>
 
 struct loop_connection;
-struct lingering;
 struct loop;
 
 /* Duplicates the connection's descriptor, so that it can linger later. Call this when the last
