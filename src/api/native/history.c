@@ -232,7 +232,7 @@ void history_versions_serve(h2o_req_t *req, struct loop *loop, struct kv_bytes k
         .versions = {.key = key,
                      .before = query->before,
                      .limit = query->limit != 0 ? query->limit : HISTORY_LIMIT_DEFAULT,
-                     .author = {query->author, query->author_len},
+                     .author = {query->author.bytes, query->author.n},
                      .values = query->values && !is_head},
         .lacks_values = query->values && is_head};
     kv_versions(&runner->call, &answer->versions);

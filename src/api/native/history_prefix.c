@@ -107,8 +107,7 @@ static void versions_serve(h2o_req_t *req, struct loop *loop, const struct list_
 
     asked.before = query->revision;
     asked.limit = query->limit;
-    asked.author = query->author.bytes;
-    asked.author_len = query->author.n;
+    asked.author = query->author;
     asked.values = query->values;
     history_versions_serve(req, loop, (struct kv_bytes){query->key.bytes, query->key.n}, &asked);
 }

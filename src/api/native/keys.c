@@ -82,7 +82,7 @@ void key_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_
     asked.reservation = NULL;
     if (asked.query.waits) {
         key_wait_endpoint(req, loop, &asked.query, key);
-    } else if (asked.query.pointer != NULL) {
+    } else if (asked.query.pointer.bytes != NULL) {
         pointer_endpoint(req, loop, &asked.query, key);
     } else if (asked.query.revision != 0) {
         past_get(req, loop, &asked.query, key);

@@ -62,7 +62,8 @@ static void pointer_done(struct runner *runner)
 void pointer_endpoint(h2o_req_t *req, struct loop *loop, const struct uri_query *query,
                       struct kv_bytes key)
 {
-    const struct body_range pointer = {query->pointer, query->pointer + query->pointer_len};
+    const struct body_range pointer = {query->pointer.bytes,
+                                       query->pointer.bytes + query->pointer.n};
     struct pointing *pointing;
 
     if (!json_pointer_is_valid(pointer)) {

@@ -4,9 +4,9 @@
 
 #include "base/duration.h"
 #include "base/nearest.h"
+#include "document/json/text.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -27,18 +27,15 @@
  * could do harm. */
 bool parameter_flag_read(const char *value, bool *ret_set)
 {
-    static const char *const yes[] = {"", "true", "1", "yes", "on"};
-    static const char *const no[] = {"false", "0", "no", "off"};
+    static const struct {
+        const char *word;
+        bool is_set;
+    } words[] = {{"", true},       {"true", true}, {"1", true},   {"yes", true}, {"on", true},
+                 {"false", false}, {"0", false},   {"no", false}, {"off", false}};
 
-    for (size_t i = 0; i < sizeof(yes) / sizeof(yes[0]); i++) {
-        if (strcasecmp(value, yes[i]) == 0) {
-            *ret_set = true;
-            return true;
-        }
-    }
-    for (size_t i = 0; i < sizeof(no) / sizeof(no[0]); i++) {
-        if (strcasecmp(value, no[i]) == 0) {
-            *ret_set = false;
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (strcasecmp(value, words[i].word) == 0) {
+            *ret_set = words[i].is_set;
             return true;
         }
     }
@@ -60,18 +57,6 @@ static bool level_read(const char *value, enum uri_level *ret_level)
     return false;
 }
 
-/* Parses the decimal number at the start of *text, and advances *text past it. Returns false if
- * there is no digit, or the number overflows. */
-static bool digits_read(const char **text, uint64_t *ret_number)
-{
-    size_t digits = strspn(*text, "0123456789");
-
-    errno = 0;
-    *ret_number = strtoull(*text, NULL, 10);
-    *text += digits;
-    return digits > 0 && errno == 0;
-}
-
 static bool value_read(const struct parameter *parameter, const char *value, char *values)
 {
     void *member = values + parameter->at;
@@ -83,7 +68,7 @@ static bool value_read(const struct parameter *parameter, const char *value, cha
     case PARAMETER_LEVEL:
         return level_read(value, member);
     case PARAMETER_NUMBER:
-        if (!digits_read(&value, &number) || *value != '\0') {
+        if (!json_number_read(value, strlen(value), &number)) {
             return false;
         }
         break;
@@ -263,20 +248,17 @@ static bool parameter_read(struct parsing *parsing, const char *name, const char
 }
 
 /* Reads name=value, or a name alone. */
-static bool pair_read(struct parsing *parsing, const char *text, size_t n)
+static bool pair_read(struct parsing *parsing, const struct uri_pair *pair)
 {
-    const char *equals = memchr(text, '=', n);
-    size_t name_len = equals != NULL ? (size_t)(equals - text) : n;
-    const char *value = text + name_len + (equals != NULL);
     char name[NAME_BYTES];
     size_t name_n;
     bool whole;
 
-    if (!text_decode(text, name_len, sizeof(name), name, &name_n, &whole) ||
+    if (!text_decode(pair->name.bytes, pair->name.n, sizeof(name), name, &name_n, &whole) ||
         memchr(name, '\0', name_n) != NULL) {
         return malformed(parsing->error_text);
     }
-    return n == 0 || parameter_read(parsing, name, value, (size_t)(text + n - value));
+    return pair->whole.n == 0 || parameter_read(parsing, name, pair->value.bytes, pair->value.n);
 }
 
 bool parameters_parse(const struct parameter_list *list, const char *text, size_t n,
@@ -291,23 +273,20 @@ bool parameters_parse_texts(const struct parameter_list *list, const char *text,
                             char *buffer, void *ret_struct, size_t struct_bytes,
                             uint64_t *ret_given, char error_text[URI_ERROR_BYTES])
 {
-    const char *const begin = text, *const end = text + n;
+    struct parameter_text rest = {n, text};
     alignas(max_align_t) char values[PARAMETERS_STRUCT_BYTES];
     struct parsing parsing = {
         .parameters = list, .values = values, .buffer = buffer, .error_text = error_text};
 
     assert(struct_bytes <= sizeof(values));
     memcpy(values, ret_struct, struct_bytes);
-    while (text < end) {
-        const char *next = memchr(text, '&', (size_t)(end - text));
-        const char *stop = next != NULL ? next : end;
-        if (!pair_read(&parsing, text, (size_t)(stop - text))) {
+    for (struct uri_pair pair; uri_pair_take(&rest, &pair);) {
+        if (!pair_read(&parsing, &pair)) {
             return false;
         }
-        text = stop + 1;
     }
     assert(parsing.repeatable[1] == NULL);
-    if (parsing.has_repetition && !parameters_agree(begin, n, parsing.repeatable, error_text)) {
+    if (parsing.has_repetition && !parameters_agree(text, n, parsing.repeatable, error_text)) {
         return false;
     }
     memcpy(ret_struct, values, struct_bytes);
@@ -344,19 +323,6 @@ static bool escapes_are_valid(const char *text, size_t n)
     return true;
 }
 
-/* Splits name=value, whose escapes are valid, into `pair`. */
-static void pair_split(const char *text, size_t n, struct pair *pair)
-{
-    const char *equals = memchr(text, '=', n);
-    const size_t name_len = equals != NULL ? (size_t)(equals - text) : n;
-    const size_t value_at = name_len + (equals != NULL);
-    size_t name_n;
-    bool whole;
-
-    pair->value = (struct parameter_text){n - value_at, text + value_at};
-    (void)text_decode(text, name_len, sizeof(pair->name), pair->name, &name_n, &whole);
-}
-
 static bool may_repeat(const char *name, const char *const *repeatable)
 {
     for (; repeatable != NULL && *repeatable != NULL; repeatable++) {
@@ -371,17 +337,19 @@ bool parameters_agree(const char *text, size_t n, const char *const *repeatable,
                       char error_text[URI_ERROR_BYTES])
 {
     struct pair pairs[NAMES_MAX + 1];
+    struct parameter_text rest = {n, text};
     size_t n_pairs = 0;
 
     if (!escapes_are_valid(text, n)) {
         return malformed(error_text);
     }
-    for (size_t at = 0, length; at < n; at += length + 1) {
-        const char *next = memchr(text + at, '&', n - at);
+    for (struct uri_pair raw; uri_pair_take(&rest, &raw);) {
         struct pair *pair = &pairs[n_pairs];
         const struct pair *first = pairs;
-        length = next != NULL ? (size_t)(next - text) - at : n - at;
-        pair_split(text + at, length, pair);
+
+        pair->value = raw.value;
+        (void)text_decode(raw.name.bytes, raw.name.n, sizeof(pair->name), pair->name, &(size_t){0},
+                          &(bool){false});
         if (may_repeat(pair->name, repeatable)) {
             continue;
         }

@@ -17,11 +17,6 @@ enum parameter_kind {
 
 #define PARAMETERS_STRUCT_BYTES 512 /* Size limit of the struct that is filled */
 
-struct parameter_text {
-    size_t n;
-    const char *bytes; /* Points into the buffer `buffer` of parameters_parse_texts() */
-};
-
 /* The caller provides the array. A parameter with more than `n_max` values is refused. */
 struct parameter_texts {
     struct parameter_text *list;

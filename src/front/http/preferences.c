@@ -2,11 +2,13 @@
  * requests (If-Match, If-None-Match). */
 #include "front/http/preferences.h"
 
-#include <errno.h>
+#include "document/json/text.h"
+
 #include <stdlib.h>
 #include <string.h>
 
-#define WEIGHT_MAX 1000
+#define WEIGHT_MAX      1000
+#define ETAG_DIGITS_MAX 23
 
 /* Removes the text up to the next unquoted separator from *rest, and returns it without surrounding
  * white space. */
@@ -159,7 +161,6 @@ bool preferences_etag_read(h2o_iovec_t text, struct http_etag *ret_etag)
 {
     struct http_etag etag = {.is_any = h2o_memis(text.base, text.len, H2O_STRLIT("*")),
                              .is_weak = text.len > 2 && memcmp(text.base, "W/", 2) == 0};
-    char digits[24];
 
     if (etag.is_weak) {
         text = h2o_iovec_init(text.base + 2, text.len - 2);
@@ -167,14 +168,8 @@ bool preferences_etag_read(h2o_iovec_t text, struct http_etag *ret_etag)
     if (text.len >= 2 && text.base[0] == '"' && text.base[text.len - 1] == '"') {
         text = h2o_iovec_init(text.base + 1, text.len - 2);
     }
-    if (text.len == 0 || text.len >= sizeof(digits)) {
-        return false;
-    }
-    memcpy(digits, text.base, text.len);
-    digits[text.len] = '\0';
-    errno = 0;
-    etag.revision = strtoull(digits, NULL, 10);
-    if (!etag.is_any && (strspn(digits, "0123456789") != text.len || errno != 0)) {
+    if (!etag.is_any &&
+        (text.len > ETAG_DIGITS_MAX || !json_number_read(text.base, text.len, &etag.revision))) {
         return false;
     }
     *ret_etag = etag;

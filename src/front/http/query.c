@@ -66,16 +66,13 @@ bool query_is_unambiguous(h2o_req_t *req, struct loop *loop, const char *const *
 
 bool query_lacks_dry_run(h2o_req_t *req, struct loop *loop)
 {
-    const char *end = req->path.base + req->path.len;
-    const char *at = req->query_at != SIZE_MAX ? req->path.base + req->query_at : NULL;
+    const h2o_iovec_t text = parts_query(req);
+    struct parameter_text rest = {text.len, text.base};
 
-    for (; at != NULL; at = memchr(at, '&', (size_t)(end - at))) {
-        size_t n = 0;
-        for (at++; at + n < end && at[n] != '&' && at[n] != '=';) {
-            n++;
-        }
-        if (h2o_lcstris(at, n, H2O_STRLIT("dry_run")) ||
-            h2o_lcstris(at, n, H2O_STRLIT("dry-run")) || h2o_lcstris(at, n, H2O_STRLIT("dryrun"))) {
+    for (struct uri_pair pair; uri_pair_take(&rest, &pair);) {
+        if (h2o_lcstris(pair.name.bytes, pair.name.n, H2O_STRLIT("dry_run")) ||
+            h2o_lcstris(pair.name.bytes, pair.name.n, H2O_STRLIT("dry-run")) ||
+            h2o_lcstris(pair.name.bytes, pair.name.n, H2O_STRLIT("dryrun"))) {
             return refuse(req, loop,
                           "this API has no parameter dry_run: use it with /key/KEY or /txn");
         }

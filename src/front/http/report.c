@@ -12,6 +12,7 @@
 #include "base/bytes.h"
 #include "cluster/replica/status.h"
 #include "front/http/api.h"
+#include "front/http/parts.h"
 #include "front/http/respond.h"
 #include "front/loop/newcomer.h"
 
@@ -297,21 +298,19 @@ static void member_ask(struct report *report, const char *name, const struct rou
  * `node`. Returns how many times `node` occurs. */
 static size_t query_split(struct report *report, h2o_iovec_t *ret_node)
 {
-    const h2o_req_t *req = report->req;
+    const h2o_iovec_t query = parts_query(report->req);
+    struct parameter_text rest = {query.len, query.base};
     h2o_iovec_t *others = &report->query;
     size_t n_nodes = 0;
 
-    others->base = h2o_mem_alloc_pool(report->pool, req->path.len);
-    for (size_t at = req->query_at, n; at < req->path.len; at += 1 + n) {
-        const char *pair = req->path.base + at + 1, *end = req->path.base + req->path.len;
-        const char *next = memchr(pair, '&', (size_t)(end - pair));
-        n = (size_t)((next != NULL ? next : end) - pair);
-        if (n >= strlen("node=") && memcmp(pair, H2O_STRLIT("node=")) == 0) {
-            *ret_node = h2o_iovec_init(pair + strlen("node="), n - strlen("node="));
+    others->base = h2o_mem_alloc_pool(report->pool, query.len + 1);
+    for (struct uri_pair pair; uri_pair_take(&rest, &pair);) {
+        if (text_begins(pair.whole.bytes, pair.whole.n, "node=")) {
+            *ret_node = h2o_iovec_init(pair.value.bytes, pair.value.n);
             n_nodes++;
-        } else if (n > 0) {
-            memcpy(others->base + others->len, pair, n);
-            others->len += n;
+        } else if (pair.whole.n > 0) {
+            memcpy(others->base + others->len, pair.whole.bytes, pair.whole.n);
+            others->len += pair.whole.n;
             others->base[others->len++] = '&';
         }
     }

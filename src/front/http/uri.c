@@ -6,6 +6,7 @@
 #include "front/http/parameters.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #define WAIT_MS           30000
 #define WAIT_MS_MAX       600000
@@ -42,6 +43,23 @@ long uri_query_decode(const char *text, size_t n, char *out)
     return decode(text, n, ' ', out);
 }
 
+bool uri_pair_take(struct parameter_text *rest, struct uri_pair *ret_pair)
+{
+    if (rest->n == 0) {
+        return false;
+    }
+    const char *text = rest->bytes, *next = memchr(text, '&', rest->n);
+    const size_t n = next != NULL ? (size_t)(next - text) : rest->n;
+    const char *equals = memchr(text, '=', n);
+    const size_t name_len = equals != NULL ? (size_t)(equals - text) : n;
+    const size_t value_at = name_len + (equals != NULL), taken = n + (next != NULL);
+
+    *ret_pair = (struct uri_pair){
+        .whole = {n, text}, .name = {name_len, text}, .value = {n - value_at, text + value_at}};
+    *rest = (struct parameter_text){rest->n - taken, text + taken};
+    return true;
+}
+
 /* ---- Parsing the query parameters ---- */
 
 #define MEMBER(name) offsetof(struct uri_query, name)
@@ -73,14 +91,10 @@ bool uri_staleness_bound(struct uri_query *query, char error_text[URI_ERROR_BYTE
 bool uri_history_query_parse(const char *text, size_t n, char *buffer, struct uri_query *ret_query,
                              char error_text[URI_ERROR_BYTES])
 {
-    struct values {
-        struct uri_query query; /* Must be first, because MEMBER() gives offsets within it */
-        struct parameter_text author;
-    } values = {.query.values = true};
+    struct uri_query query = {.values = true};
     static const struct parameter list[] = {
         USUAL,
-        {"author", PARAMETER_TEXT, offsetof(struct values, author), 1, HISTORY_AUTHOR_BYTES_MAX,
-         NULL},
+        {"author", PARAMETER_TEXT, MEMBER(author), 1, HISTORY_AUTHOR_BYTES_MAX, NULL},
         {"limit", PARAMETER_NUMBER, MEMBER(limit), 1, URI_LIMIT_MAX, "a number from 1 to 1000"},
         {"before", PARAMETER_NUMBER, MEMBER(before), 1, UINT64_MAX, "a revision"},
         {.name = "values", .kind = PARAMETER_FLAG, .at = MEMBER(values)},
@@ -89,26 +103,23 @@ bool uri_history_query_parse(const char *text, size_t n, char *buffer, struct ur
     static const struct parameter_list parameters = {
         "level, max_stale, values, peek, author, limit and before", list,
         sizeof(list) / sizeof(list[0])};
-    struct uri_query *query = &values.query;
     uint64_t given;
 
-    if (!parameters_parse_texts(&parameters, text, n, buffer, &values, sizeof(values), &given,
+    if (!parameters_parse_texts(&parameters, text, n, buffer, &query, sizeof(query), &given,
                                 error_text)) {
         return false;
     }
-    if ((given & GIVEN_MAX_STALE) != 0 && !uri_staleness_bound(query, error_text)) {
+    if ((given & GIVEN_MAX_STALE) != 0 && !uri_staleness_bound(&query, error_text)) {
         return false;
     }
-    query->author = values.author.bytes;
-    query->author_len = values.author.n;
-    *ret_query = *query;
+    *ret_query = query;
     return true;
 }
 
 /* Checks that no parameter of a key's read leaves another one without effect. */
 static bool key_query_check(const struct uri_query *query, char error_text[URI_ERROR_BYTES])
 {
-    const bool has_pointer = query->pointer != NULL;
+    const bool has_pointer = query->pointer.bytes != NULL;
 
     if (query->raw + query->meta + has_pointer > 1) {
         return refuse("raw, meta and pointer each choose the form of the response: send only one",
@@ -123,10 +134,7 @@ static bool key_query_check(const struct uri_query *query, char error_text[URI_E
 bool uri_key_query_parse(const char *text, size_t n, char *buffer, struct uri_query *ret_query,
                          char error_text[URI_ERROR_BYTES])
 {
-    struct values {
-        struct uri_query query; /* Must be first, because MEMBER() gives offsets within it */
-        struct parameter_text pointer;
-    } values = {.query.wait_ms = WAIT_MS};
+    struct uri_query query = {.wait_ms = WAIT_MS};
     static const struct parameter list[] = {
         USUAL,
         {"after", PARAMETER_NUMBER, MEMBER(after), 0, UINT64_MAX - 1, "a revision"},
@@ -136,28 +144,25 @@ bool uri_key_query_parse(const char *text, size_t n, char *buffer, struct uri_qu
         {.name = "meta", .kind = PARAMETER_FLAG, .at = MEMBER(meta)},
         {.name = "peek", .kind = PARAMETER_FLAG, .at = MEMBER(peek)},
         {"revision", PARAMETER_NUMBER, MEMBER(revision), 1, UINT64_MAX - 1, "a revision"},
-        {"pointer", PARAMETER_TEXT, offsetof(struct values, pointer), 0, POINTER_BYTES_MAX, NULL},
+        {"pointer", PARAMETER_TEXT, MEMBER(pointer), 0, POINTER_BYTES_MAX, NULL},
     };
     static const struct parameter_list parameters = {
         "level, max_stale, raw, meta, pointer, revision, after, wait and peek", list,
         sizeof(list) / sizeof(list[0])};
-    struct uri_query *query = &values.query;
     uint64_t given;
 
-    if (!parameters_parse_texts(&parameters, text, n, buffer, &values, sizeof(values), &given,
+    if (!parameters_parse_texts(&parameters, text, n, buffer, &query, sizeof(query), &given,
                                 error_text)) {
         return false;
     }
-    if ((given & GIVEN_MAX_STALE) != 0 && !uri_staleness_bound(query, error_text)) {
+    if ((given & GIVEN_MAX_STALE) != 0 && !uri_staleness_bound(&query, error_text)) {
         return false;
     }
-    query->pointer = values.pointer.bytes;
-    query->pointer_len = values.pointer.n;
-    query->has_after = (given & GIVEN_AFTER) != 0;
-    query->waits = (given & (GIVEN_AFTER | GIVEN_WAIT)) != 0;
-    if (!key_query_check(query, error_text)) {
+    query.has_after = (given & GIVEN_AFTER) != 0;
+    query.waits = (given & (GIVEN_AFTER | GIVEN_WAIT)) != 0;
+    if (!key_query_check(&query, error_text)) {
         return false;
     }
-    *ret_query = *query;
+    *ret_query = query;
     return true;
 }

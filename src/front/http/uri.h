@@ -3,10 +3,17 @@
 #ifndef TIERKV_FRONT_HTTP_URI_H
 #define TIERKV_FRONT_HTTP_URI_H
 
+#include "front/http/parameter_text.h"
+
 #include <stddef.h>
 #include <stdint.h>
 
 enum uri_level { URI_LEVEL_DEFAULT, URI_LEVEL_CONSISTENT, URI_LEVEL_STALE };
+
+/* One NAME=VALUE of a query, still encoded. Without "=", the name is the whole pair. */
+struct uri_pair {
+    struct parameter_text whole, name, value;
+};
 
 struct uri_query {
     enum uri_level level;
@@ -18,9 +25,8 @@ struct uri_query {
     /* Parameters of /history: at most `limit` versions, older than the revision `before`. Each is 0
      * if not given. */
     uint64_t limit, before;
-    const char *author; /* For /history: only the changes of this author, without a final NUL */
-    size_t author_len;  /* 0: those of all authors */
-    bool values;        /* For /history: include the value of each version. True by default */
+    struct parameter_text author; /* For /history: only the changes of this author, if not empty */
+    bool values; /* For /history: include the value of each version. True by default */
     /* The read does not count as an access to the key, and moves no value between tiers. */
     bool peek;
     /* The remaining fields are set only by uri_key_query_parse(). */
@@ -28,9 +34,8 @@ struct uri_query {
     bool waits; /* A long poll: the query has `after` or `wait` */
     bool has_after;
     uint64_t after, wait_ms;
-    uint64_t revision;   /* The revision to read at; 0 means the current state */
-    const char *pointer; /* A JSON Pointer, without a final NUL; or NULL */
-    size_t pointer_len;
+    uint64_t revision;             /* The revision to read at; 0 means the current state */
+    struct parameter_text pointer; /* A JSON Pointer. Its bytes are NULL if there is none */
 };
 
 #define URI_LIMIT_MAX 1000
@@ -40,6 +45,8 @@ struct uri_query {
 long uri_decode(const char *text, size_t n, char *out);
 /* Like uri_decode(), for a name or value in a query, where + is a blank. */
 long uri_query_decode(const char *text, size_t n, char *out);
+/* Takes the first pair off the query `rest`. Returns false if the query is empty. */
+bool uri_pair_take(struct parameter_text *rest, struct uri_pair *ret_pair);
 
 /* Buffer size for an error message about a query, including the NUL. */
 #define URI_ERROR_BYTES 256

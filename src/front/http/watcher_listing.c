@@ -41,15 +41,14 @@ const char *watcher_listing_client(h2o_req_t *req)
  * replaced. The result is empty if the value is absent or malformed. */
 static void part_read(h2o_iovec_t header, const char *name, char *ret_text, size_t bytes_max)
 {
-    const size_t skip = strlen(name) + 1;
+    struct parameter_text rest = {header.len, header.base};
     char decoded[DELIVERY_HEADER_BYTES_MAX] = "";
     size_t n = 0;
 
-    for (size_t at = 0, length; at < header.len; at += length + 1) {
-        const char *part = header.base + at, *end = memchr(part, '&', header.len - at);
-        length = end != NULL ? (size_t)(end - part) : header.len - at;
-        if (length >= skip && memcmp(part, name, skip - 1) == 0 && part[skip - 1] == '=') {
-            const long found = uri_decode(part + skip, length - skip, decoded);
+    for (struct uri_pair pair; uri_pair_take(&rest, &pair);) {
+        if (pair.whole.n > pair.name.n &&
+            h2o_memis(pair.name.bytes, pair.name.n, name, strlen(name))) {
+            const long found = uri_decode(pair.value.bytes, pair.value.n, decoded);
             n = found > 0 ? (size_t)found : 0;
         }
     }

@@ -6,6 +6,7 @@
 
 #include "base/utf8.h"
 #include "front/http/forward.h"
+#include "front/http/parts.h"
 #include "front/http/respond.h"
 #include "security/token.h"
 
@@ -34,13 +35,13 @@ static bool query_read(struct write_request *write, const struct parameter_list 
     const bool is_delete = h2o_memis(req->method.base, req->method.len, H2O_STRLIT("DELETE"));
     const struct parameter_list none = {
         is_delete ? "none" : "none. Options go into the body, as JSON", NULL, 0};
-    const char *text = req->path.base + req->query_at + 1;
-    const size_t n = req->path.len - req->query_at - 1;
+    const h2o_iovec_t text = parts_query(req);
     char error_text[URI_ERROR_BYTES];
 
-    char *buffer = h2o_mem_alloc_pool(&req->pool, n + 1);
-    if (!parameters_parse_texts(list != NULL ? list : &none, text, n, buffer, &write->query,
-                                sizeof(write->query), &write->query.given, error_text)) {
+    char *buffer = h2o_mem_alloc_pool(&req->pool, text.len + 1);
+    if (!parameters_parse_texts(list != NULL ? list : &none, text.base, text.len, buffer,
+                                &write->query, sizeof(write->query), &write->query.given,
+                                error_text)) {
         return refuse(write, 400, "invalid_query", error_text);
     }
     return true;
