@@ -19,7 +19,7 @@ static const h2o_iovec_t *field(const h2o_req_t *req, const char *name)
 /* Whether the comma-separated list `allowed` contains this origin or "*". */
 static bool is_allowed(const char *allowed, h2o_iovec_t origin)
 {
-    while (*allowed != '\0') {
+    while (allowed != NULL && *allowed != '\0') {
         size_t length = strcspn(allowed, ",");
 
         if ((length == 1 && *allowed == '*') ||

@@ -1,5 +1,5 @@
-/* The settings of the client-facing server, and the components of the node that it uses. A
- * "borrowed" pointer must stay valid for as long as the server exists. */
+/* The settings of the client-facing server, and the components of the node that it uses. All
+ * pointers are borrowed, and must stay valid until the server has stopped. */
 #ifndef TIERKV_FRONT_LOOP_OPTIONS_H
 #define TIERKV_FRONT_LOOP_OPTIONS_H
 
@@ -27,10 +27,10 @@ struct tls;
 
 struct front_server_options {
     const char *listen; /* host:port; IPv6 addresses in brackets; port 0: the system chooses */
-    /* Address that serves only metrics and health probes, without authentication. Borrowed; NULL or
+    /* Address that serves only metrics and health probes, without authentication. NULL or
      * empty for none. */
     const char *metrics_listen;
-    /* A second address that serves the same as `listen`. Borrowed; NULL or empty for none. */
+    /* A second address that serves the same as `listen`. NULL or empty for none. */
     const char *second_listen;
     const char *etcd_listen;  /* host:port that serves gRPC and HTTP/1; NULL or empty for none */
     unsigned loops;           /* The number of event loop threads; at least 1 */
@@ -57,39 +57,39 @@ struct front_server_options {
     bool forward;           /* Forward requests to the leader instead of redirecting clients */
     bool console;           /* Serve the web console at /ui/ */
     const char *name;       /* This node's name, as shown in responses */
-    const char *datacenter; /* The datacenter reported to Consul clients; borrowed */
+    const char *datacenter; /* The datacenter reported to Consul clients */
     /* Comma-separated CORS origins; "*" allows all, NULL allows none. */
     const char *allowed_origins;
-    /* Comma-separated host names by which browsers may address this node; borrowed. */
+    /* Comma-separated host names by which browsers may address this node. */
     const char *allowed_hosts;
     /* Comma-separated networks that a health check may connect to, besides the address that
-     * registered it. Borrowed; NULL adds none. */
+     * registered it. NULL adds none. */
     const char *check_networks;
-    const char *address;      /* The host:port advertised to clients; borrowed, or NULL */
-    const char *etcd_address; /* The host:port advertised for etcd_listen; borrowed, or NULL */
-    const char *etcd_version; /* The version reported to etcd clients, as 3.MINOR.PATCH; borrowed */
-    /* The DNS address reported to Consul clients. Borrowed; NULL or empty without DNS. */
+    const char *address;      /* The host:port advertised to clients, or NULL */
+    const char *etcd_address; /* The host:port advertised for etcd_listen, or NULL */
+    const char *etcd_version; /* The version reported to etcd clients, as 3.MINOR.PATCH */
+    /* The DNS address reported to Consul clients. NULL or empty without DNS. */
     const char *dns_listen;
     const struct http_api *api;      /* The HTTP handlers (api/routes.h) */
     const struct grpc_api *grpc_api; /* The gRPC handlers, or NULL for none */
-    struct tls *tls;                 /* Borrowed; NULL: no port has TLS */
+    struct tls *tls;                 /* NULL: no port has TLS */
     /* Limit on TLS handshakes per client address; 0 for no limit. */
     uint32_t handshakes_per_second_max;
-    struct grants_registry *grants; /* Users and roles; borrowed, or NULL for none */
-    /* The formats, schemas and quotas of key prefixes; borrowed, or NULL for none. */
+    struct grants_registry *grants; /* Users and roles, or NULL for none */
+    /* The formats, schemas and quotas of key prefixes, or NULL for none. */
     struct published *rules;
     /* While no users exist, give remote clients the same full access as local clients. */
     bool trusts_all;
     uint64_t login_ttl_ms;
-    struct audit *audit; /* The audit trail; borrowed, or NULL for none */
-    /* Records which keys are read; borrowed, or NULL if reads are not traced. */
+    struct audit *audit; /* The audit trail, or NULL for none */
+    /* Records which keys are read, or NULL if reads are not traced. */
     struct access_trace *trace;
-    struct replica *replica; /* This node's Raft replica; borrowed */
-    struct tiers *tiers;     /* The storage engine; borrowed */
-    /* Delivers applied changes to watches, through one queue for each loop; borrowed. */
+    struct replica *replica; /* This node's Raft replica */
+    struct tiers *tiers;     /* The storage engine */
+    /* Delivers applied changes to watches, through one queue for each loop. */
     struct feed *feed;
-    struct catalog_registry *catalog; /* The service catalog; borrowed, or NULL for none */
-    struct backups *backups;          /* The component that manages this node's backups; borrowed */
+    struct catalog_registry *catalog; /* The service catalog, or NULL for none */
+    struct backups *backups;          /* The component that manages this node's backups */
     /* Default price per GB and month of each tier, for /tiers/cost. */
     struct tiers_cost_tiers tier_prices;
     /* Default read latency of each tier in microseconds, for /tiers/cost. */

@@ -82,11 +82,6 @@ static bool gate_open(struct loop *loop)
     return loop->gate != NULL;
 }
 
-void write_gate_free(struct loop *loop)
-{
-    free(loop->gate);
-}
-
 /* ---- Sending to the replica ---- */
 
 /* Sends the operation to the replica if `status` is 0. Otherwise, or if the replica refuses it,

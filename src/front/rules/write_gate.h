@@ -35,7 +35,5 @@ bool write_gate_has_rules(struct loop *loop);
  * rule would refuse them. */
 size_t write_gate_mark_bytes(struct loop *loop, const void *key, size_t key_len, const void *value,
                              size_t n);
-/* Frees the loop's gate. All operations must have returned. */
-void write_gate_free(struct loop *loop);
 
 #endif

@@ -382,11 +382,9 @@ static int port_open(struct metrics_port *port, const struct listeners *reserved
     return thread_start(&port->thread, "metrics", port_run, port);
 }
 
-/* Binds the address and starts the port. If `server` is not NULL, the port number must differ from
- * the server's. On failure, fills error_text and returns NULL. */
-static struct metrics_port *port_start(const char *listen, const struct metrics_port_pages *pages,
-                                       const struct front_server *server, char *error_text,
-                                       size_t error_text_size)
+struct metrics_port *metrics_port_start(const char *listen, const struct metrics_port_pages *pages,
+                                        const struct front_server *server, char *error_text,
+                                        size_t error_text_size)
 {
     struct listeners reserved;
 
@@ -412,26 +410,6 @@ static struct metrics_port *port_start(const char *listen, const struct metrics_
     }
     listeners_close(&reserved);
     return port;
-}
-
-static int server_page(void *context, const char *path, const char *query, struct text *body)
-{
-    struct front_server *server = context;
-    return server->options.api->open_page(server, path, query, body);
-}
-
-struct metrics_port *metrics_port_start(struct front_server *server, char *error_text,
-                                        size_t error_text_size)
-{
-    const struct metrics_port_pages pages = {.page = server_page, .context = server};
-    return port_start(server->options.metrics_listen, &pages, server, error_text, error_text_size);
-}
-
-struct metrics_port *metrics_port_start_with(const char *listen,
-                                             const struct metrics_port_pages *pages,
-                                             char *error_text, size_t error_text_size)
-{
-    return port_start(listen, pages, NULL, error_text, error_text_size);
 }
 
 void metrics_port_stop(struct metrics_port *port, uint64_t drain_until)

@@ -27,14 +27,11 @@ struct metrics_port_pages {
     struct tls *tls;
 };
 
-/* Starts the metrics port of `server`, which must outlive it. On failure, fills error_text and
- * returns NULL. */
-struct metrics_port *metrics_port_start(struct front_server *server, char *error_text,
+/* Serves `pages` on the address `listen`. Refuses the ports of `server`, which may be NULL. On
+ * failure, fills error_text and returns NULL. */
+struct metrics_port *metrics_port_start(const char *listen, const struct metrics_port_pages *pages,
+                                        const struct front_server *server, char *error_text,
                                         size_t error_text_size);
-/* Like metrics_port_start(), but serves `pages` on the address `listen`, without a server. */
-struct metrics_port *metrics_port_start_with(const char *listen,
-                                             const struct metrics_port_pages *pages,
-                                             char *error_text, size_t error_text_size);
 /* Finishes the responses in progress, at most until `drain_until` (monotonic ms). Then closes all
  * connections and frees the port, which may be NULL. */
 void metrics_port_stop(struct metrics_port *port, uint64_t drain_until);

@@ -8,6 +8,7 @@
 #include "core/kv/list_sizes.h"
 #include "core/kv/order_cache.h"
 #include "core/watch/watcher_registry.h"
+#include "front/http/api.h"
 #include "front/http/entry.h"
 #include "front/http/h2o/guard.h"
 #include "front/loop/range_cache.h"
@@ -64,7 +65,8 @@ static int second_bind(const char *listen, struct listeners *reserved, char *err
 static int open_loops(struct front_server *server, char *error_text, size_t error_text_size)
 {
     struct listeners reserved = {0}, etcd_reserved = {0}, listeners, etcd_listeners = {0};
-    const char *etcd_listen = server->options.etcd_listen;
+    const char *etcd_listen =
+        server->options.etcd_listen != NULL ? server->options.etcd_listen : "";
     int result = -1;
 
     if (listeners_bind(server->options.listen, true, &reserved, error_text, error_text_size) != 0 ||
@@ -124,26 +126,17 @@ static void ask_to_stop(struct front_server *server, uint32_t drain_ms)
     }
 }
 
-int front_server_start(const struct front_server_options *options, struct front_server **ret_server,
-                       char *error_text, size_t error_text_size)
+static int server_page(void *context, const char *path, const char *query, struct text *body)
 {
-    struct front_server *server = NULL;
+    struct front_server *server = context;
+    return server->options.api->open_page(server, path, query, body);
+}
 
-    if (!guard_is_linked()) {
-        return error_text_print(
-            error_text, error_text_size,
-            "this program was linked so that libh2o passes by its guard (http/h2o/guard.h)");
-    }
-    server = calloc(1, sizeof(*server));
-    if (server == NULL) {
-        return error_text_print(error_text, error_text_size, "out of memory");
-    }
-    server->options = *options;
-    server->options.listen = strdup(options->listen);
-    server->options.etcd_listen = strdup(options->etcd_listen != NULL ? options->etcd_listen : "");
-    server->options.name = strdup(options->name);
-    server->options.allowed_origins =
-        strdup(options->allowed_origins != NULL ? options->allowed_origins : "");
+/* Creates the parts of a server that has only its options, and starts its threads. */
+static int server_open(struct front_server *server, char *error_text, size_t error_text_size)
+{
+    const struct front_server_options *options = &server->options;
+
     server->loops = aligned_alloc(64, (options->loops * sizeof(struct loop) + 63) / 64 * 64);
     server->started_ms = clock_now_ms();
     pthread_mutex_init(&server->watching_mutex, NULL);
@@ -159,39 +152,55 @@ int front_server_start(const struct front_server_options *options, struct front_
     server->count_cache = count_cache_new();
     if (server->cold_queue == NULL || server->list_sizes == NULL || server->count_cache == NULL ||
         server->loops == NULL || server->logins == NULL || server->sign_ins == NULL ||
-        server->watcher_registry == NULL || server->options.listen == NULL ||
-        server->options.etcd_listen == NULL || server->options.name == NULL ||
-        server->options.allowed_origins == NULL || handshakes_open(server) != 0) {
-        snprintf(error_text, error_text_size, "out of memory");
-        goto fail;
+        server->watcher_registry == NULL || handshakes_open(server) != 0) {
+        return error_text_print(error_text, error_text_size, "out of memory");
     }
     if (!reservations_shared_open(server) || (server->rule_rate = rule_rate_new()) == NULL ||
         (server->order_cache = order_cache_new(server->budget)) == NULL ||
         (server->range_cache = range_cache_new(options->tiers, server->budget)) == NULL ||
         (server->rule_checker = rule_checker_start(options->tiers, server->budget,
                                                    options->requests_in_flight_max / 2)) == NULL) {
-        snprintf(error_text, error_text_size, "out of memory");
-        goto fail;
+        return error_text_print(error_text, error_text_size, "out of memory");
     }
     if (open_loops(server, error_text, error_text_size) != 0) {
-        goto fail;
+        return -1;
     }
     for (size_t i = 0; i < server->n_loops; i++) {
         if (server_loop_start(&server->loops[i]) != 0) {
-            snprintf(error_text, error_text_size, "thread: %s", strerror(errno));
-            goto fail;
+            return error_text_print(error_text, error_text_size, "thread: %s", strerror(errno));
         }
     }
     if (options->metrics_listen != NULL && *options->metrics_listen != '\0' &&
-        (server->metrics_port = metrics_port_start(server, error_text, error_text_size)) == NULL) {
-        goto fail;
+        (server->metrics_port = metrics_port_start(
+             options->metrics_listen,
+             &(struct metrics_port_pages){.page = server_page, .context = server}, server,
+             error_text, error_text_size)) == NULL) {
+        return -1;
+    }
+    return 0;
+}
+
+int front_server_start(const struct front_server_options *options, struct front_server **ret_server,
+                       char *error_text, size_t error_text_size)
+{
+
+    if (!guard_is_linked()) {
+        return error_text_print(
+            error_text, error_text_size,
+            "this program was linked so that libh2o passes by its guard (http/h2o/guard.h)");
+    }
+    struct front_server *server = calloc(1, sizeof(*server));
+    if (server == NULL) {
+        return error_text_print(error_text, error_text_size, "out of memory");
+    }
+    server->options = *options;
+    if (server_open(server, error_text, error_text_size) != 0) {
+        front_server_stop(server, 0);
+        front_server_free(server);
+        return -1;
     }
     *ret_server = server;
     return 0;
-fail:
-    front_server_stop(server, 0);
-    front_server_free(server);
-    return -1;
 }
 
 size_t front_server_buffers_bytes(const struct front_server *server)
@@ -252,9 +261,5 @@ void front_server_free(struct front_server *server)
     handshakes_close(server);
     h2o_config_dispose(&server->config);
     free(server->loops);
-    free((char *)(uintptr_t)server->options.listen);
-    free((char *)(uintptr_t)server->options.etcd_listen);
-    free((char *)(uintptr_t)server->options.name);
-    free((char *)(uintptr_t)server->options.allowed_origins);
     free(server);
 }

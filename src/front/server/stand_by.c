@@ -47,13 +47,13 @@ int stand_by_start(struct stand_by *stand_by, const char *listen, const char *me
 {
     struct metrics_port_pages pages = {
         .page = page, .refusal = refusal, .context = stand_by, .tls = tls};
-    stand_by->clients = metrics_port_start_with(listen, &pages, error_text, error_text_size);
+    stand_by->clients = metrics_port_start(listen, &pages, NULL, error_text, error_text_size);
     if (stand_by->clients == NULL || *metrics_listen == '\0') {
         return stand_by->clients != NULL ? 0 : -1;
     }
     pages.tls = NULL;
     stand_by->metrics =
-        metrics_port_start_with(metrics_listen, &pages, error_text, error_text_size);
+        metrics_port_start(metrics_listen, &pages, NULL, error_text, error_text_size);
     return stand_by->metrics != NULL ? 0 : -1;
 }
 

@@ -5,6 +5,7 @@
 #include "front/server/thread.h"
 
 #include "base/clock.h"
+#include "base/error_text.h"
 #include "base/number.h"
 #include "base/worker.h"
 #include "core/monitor/top.h"
@@ -19,7 +20,6 @@
 #include "front/loop/request.h"
 #include "front/loop/runner.h"
 #include "front/loop/tls_socket.h"
-#include "front/rules/write_gate.h"
 #include "front/server/connection_monitor.h"
 #include "front/server/handshake.h"
 #include "front/watch/watching.h"
@@ -552,12 +552,45 @@ static bool signal_add(struct loop *loop, int fd, h2o_socket_cb callback)
     return socket != NULL;
 }
 
+/* Opens the parts of a loop that can fail. */
+static int parts_open(struct loop *loop, struct front_server *server, char *error_text,
+                      size_t error_text_size)
+{
+    const int rv = tiers_reader_open(server->options.tiers, &loop->reader);
+    if (rv != 0) {
+        return error_text_print(error_text, error_text_size, "reader of the tiers: %s",
+                                tiers_strerror(rv));
+    }
+    tiers_reader_observe(loop->reader, top_read_add, NULL);
+    tiers_reader_observe_absent(loop->reader, top_absent_read_add);
+    tiers_reader_await_repairs(loop->reader);
+    if (server->options.trace != NULL &&
+        (loop->trace = access_lane_open(server->options.trace)) == NULL) {
+        return error_text_print(error_text, error_text_size, "access trace: out of memory");
+    }
+    loop->inbox = inbox_new();
+    loop->jobs = inbox_new();
+    if (loop->inbox == NULL || loop->jobs == NULL ||
+        !signal_add(loop, inbox_fd(loop->jobs), on_jobs) ||
+        !signal_add(loop, inbox_fd(loop->inbox), on_inbox) ||
+        !signal_add(loop, tiers_reader_fd(loop->reader), on_reader) || watching_open(loop) != 0 ||
+        topics_open(loop) != 0 || !runners_open(loop) ||
+        (loop == server->loops &&
+         !signal_add(loop, inbox_fd(replica_questions(server->options.replica)), on_questions))) {
+        return error_text_print(error_text, error_text_size, "descriptors: %s", strerror(errno));
+    }
+    if ((loop->n_listeners > loop->n_http_listeners && grpc_open(loop, connection_adopt) != 0) ||
+        (tls_mode(server->options.tls, TLS_CLIENTS) != TLS_OFF &&
+         (loop->handshakes.buffers = tls_socket_buffers_new(loop->server->options.tls)) == NULL)) {
+        return error_text_print(error_text, error_text_size, "out of memory");
+    }
+    return 0;
+}
+
 int server_loop_open(struct loop *loop, struct front_server *server,
                      const struct listeners *listeners, const struct listeners *etcd_listeners,
                      char *error_text, size_t error_text_size)
 {
-    int rv;
-
     memset(loop, 0, sizeof(*loop));
     loop->server = server;
     reservations_open(loop);
@@ -571,42 +604,12 @@ int server_loop_open(struct loop *loop, struct front_server *server,
     loop->n_http_listeners = loop->n_listeners;
     listeners_add(loop, etcd_listeners);
     accept_resume(loop);
-    rv = tiers_reader_open(server->options.tiers, &loop->reader);
-    if (rv != 0) {
-        snprintf(error_text, error_text_size, "reader of the tiers: %s", tiers_strerror(rv));
-        goto fail;
-    }
-    tiers_reader_observe(loop->reader, top_read_add, NULL);
-    tiers_reader_observe_absent(loop->reader, top_absent_read_add);
-    tiers_reader_await_repairs(loop->reader);
-    if (server->options.trace != NULL &&
-        (loop->trace = access_lane_open(server->options.trace)) == NULL) {
-        snprintf(error_text, error_text_size, "access trace: out of memory");
-        goto fail;
-    }
-    loop->inbox = inbox_new();
-    loop->jobs = inbox_new();
-    if (loop->inbox == NULL || loop->jobs == NULL ||
-        !signal_add(loop, inbox_fd(loop->jobs), on_jobs) ||
-        !signal_add(loop, inbox_fd(loop->inbox), on_inbox) ||
-        !signal_add(loop, tiers_reader_fd(loop->reader), on_reader) || watching_open(loop) != 0 ||
-        topics_open(loop) != 0 || !runners_open(loop) ||
-        (loop == server->loops &&
-         !signal_add(loop, inbox_fd(replica_questions(server->options.replica)), on_questions))) {
-        snprintf(error_text, error_text_size, "descriptors: %s", strerror(errno));
-        goto fail;
-    }
-    if ((etcd_listeners->n > 0 && grpc_open(loop, connection_adopt) != 0) ||
-        (tls_mode(server->options.tls, TLS_CLIENTS) != TLS_OFF &&
-         (loop->handshakes.buffers = tls_socket_buffers_new(loop->server->options.tls)) == NULL)) {
-        snprintf(error_text, error_text_size, "out of memory");
-        goto fail;
+    if (parts_open(loop, server, error_text, error_text_size) != 0) {
+        server_loop_close(loop);
+        server_loop_free(loop);
+        return -1;
     }
     return 0;
-fail:
-    server_loop_close(loop);
-    server_loop_free(loop);
-    return -1;
 }
 
 int server_loop_start(struct loop *loop)
@@ -644,7 +647,7 @@ void server_loop_free(struct loop *loop)
     if (loop->jobs != NULL) {
         jobs_finish(loop);
     }
-    write_gate_free(loop);
+    free(loop->gate);
     watching_free(loop);
     grants_release(loop->grants);
     rules_release(loop->rules);
