@@ -8,6 +8,9 @@
  */
 #include "core/checks/inquiry.h"
 
+#include "base/number.h"
+#include "core/checks/report.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,11 +20,6 @@
 /* A voter may not have applied the check's registration yet. After a voter has answered "unknown
  * check" this many times in one inquiry, the voter counts as abstaining. */
 #define UNKNOWN_MAX 30
-
-static uint64_t later(uint64_t a_ms, uint64_t b_ms)
-{
-    return a_ms > b_ms ? a_ms : b_ms;
-}
 
 /* ---- Keeping the list of the other voters ---- */
 
@@ -137,11 +135,11 @@ enum inquiry_verdict inquiry_judge(const struct inquiries *inquiries, struct inq
     }
     const bool is_grace_over =
         inquiry->majority_ms != 0 &&
-        now_ms >= later(inquiry->majority_ms, inquiries->listens_ms) + GRACE_MS;
+        now_ms >= number_max(inquiry->majority_ms, inquiries->listens_ms) + GRACE_MS;
     for (size_t i = 0; i < inquiries->n_seats; i++) {
         const struct inquiry_seat *seat = &inquiries->seats[i];
         const uint64_t heard_ms =
-            later(seat->answered_ms, later(inquiry->opened_ms, inquiries->listens_ms));
+            number_max(seat->answered_ms, number_max(inquiry->opened_ms, inquiries->listens_ms));
         if (vote_is_open(inquiry, i) && !seat_is_down(inquiries, i) &&
             now_ms < heard_ms + SILENCE_MS && (!is_grace_over || seat->raft_id == inquiry->voter)) {
             return INQUIRY_PENDING;
@@ -202,11 +200,8 @@ static void seat_ask(struct inquiries *inquiries, size_t seat, const char *host)
     }
     operation->asked = inquiries->seats[seat].raft_id;
     operation->is_about_checks = true;
-    operation->reply = inquiries->inbox;
-    inquiries->seats[seat].is_asked = replica_submit(inquiries->replica, operation) == 0;
-    if (!inquiries->seats[seat].is_asked) {
-        replica_operation_free(operation);
-    }
+    inquiries->seats[seat].is_asked =
+        report_submit(inquiries->replica, operation, inquiries->inbox, NULL);
 done:
     free(text);
     json_decref(question);

@@ -50,17 +50,17 @@ struct replica_operation *report_result(const struct catalog_item *check,
     return operation_new(NULL, CATALOG_RESULT, &result);
 }
 
-bool report_submit(struct replica *replica, struct replica_operation *write, struct inbox *inbox,
-                   void *owner)
+bool report_submit(struct replica *replica, struct replica_operation *operation,
+                   struct inbox *inbox, void *owner)
 {
-    if (write == NULL) {
+    if (operation == NULL) {
         return false;
     }
-    write->reply = inbox;
-    write->owner = owner;
-    const bool is_taken = replica_submit(replica, write) == 0;
+    operation->reply = inbox;
+    operation->owner = owner;
+    const bool is_taken = replica_submit(replica, operation) == 0;
     if (!is_taken) {
-        replica_operation_free(write);
+        replica_operation_free(operation);
     }
     return is_taken;
 }

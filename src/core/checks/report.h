@@ -25,10 +25,10 @@ struct replica_operation *report_members(const struct catalog *catalog,
                                          const struct replica_status *status, uint64_t listened_ms,
                                          uint64_t down_ms);
 
-/* Submits `write` to the replica, which posts it to `inbox` when it completes. Returns false if
- * `write` is NULL, or if the replica rejects it; a rejected write is freed. */
-bool report_submit(struct replica *replica, struct replica_operation *write, struct inbox *inbox,
-                   void *owner);
+/* Submits an operation to the replica, which posts it to `inbox` when it completes. Returns false
+ * if it is NULL, or if the replica rejects it; a rejected operation is freed. */
+bool report_submit(struct replica *replica, struct replica_operation *operation,
+                   struct inbox *inbox, void *owner);
 /* Submits the notes that wait (notes.h), in writes with `forward` set and without an owner. Returns
  * false if there was nothing to write. */
 bool report_notes(struct replica *replica, struct inbox *inbox);

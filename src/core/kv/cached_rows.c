@@ -183,10 +183,7 @@ static bool question_make(struct kv_call *call, const struct kv_span *span)
     if (question == NULL) {
         return false;
     }
-    char *to = mempcpy(mempcpy(question, numbers, sizeof(numbers)), span->from.at, span->from.n);
-    if (span->to.n > 0) {
-        memcpy(to, span->to.at, span->to.n);
-    }
+    (void)span_copy(span, mempcpy(question, numbers, sizeof(numbers)));
     call->question = (struct kv_bytes){question, n};
     return true;
 }

@@ -54,11 +54,7 @@ void list_sizes_free(struct list_sizes *sizes)
  * its next bytes. This keeps the order: a key that shares more bytes with the bound sorts later. */
 struct list_mark list_mark_of(struct kv_bytes key, struct kv_bytes to)
 {
-    size_t shared = 0;
-
-    while (shared < key.n && shared < to.n && key.at[shared] == to.at[shared]) {
-        shared++;
-    }
+    const size_t shared = key_shared(key.at, to.at, number_min(key.n, to.n));
     struct list_mark mark = {{(unsigned char)(shared >> 8), (unsigned char)shared}};
     if (shared < key.n) {
         memcpy(mark.bytes + 2, key.at + shared, number_min(key.n - shared, sizeof(mark) - 2));

@@ -13,16 +13,6 @@
  * of the memory budget is less, that is the limit. */
 #define BYTES_ENOUGH ((size_t)1 << 20)
 
-static const void *bound_copy(char **buffer, struct kv_bytes bound)
-{
-    const void *copy = *buffer;
-
-    if (bound.n > 0) {
-        *buffer = mempcpy(*buffer, bound.at, bound.n);
-    }
-    return copy;
-}
-
 /* Builds the history query. The query gets copies of the view's bounds, because it may outlive the
  * client's request. Returns NULL if out of memory. */
 static struct replica_operation *operation_new(const struct kv_revisions *asked,
@@ -49,10 +39,9 @@ static struct replica_operation *operation_new(const struct kv_revisions *asked,
                                        .n_spans = view->n};
     char *buffer = (char *)&back->spans[view->n];
     for (size_t i = 0; i < view->n; i++) {
-        const struct kv_span *part = &view->parts[i];
-        const void *from = bound_copy(&buffer, part->from);
-        back->spans[i] =
-            (struct history_span){from, bound_copy(&buffer, part->to), part->from.n, part->to.n};
+        const struct kv_span part = span_copy(&view->parts[i], buffer);
+        back->spans[i] = (struct history_span){part.from.at, part.to.at, part.from.n, part.to.n};
+        buffer += part.from.n + part.to.n;
     }
     operation->changes->kind = HISTORY_REVISIONS;
     operation->changes->back = back;

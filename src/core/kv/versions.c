@@ -3,6 +3,7 @@
  * so that version is added from there. */
 #include "core/kv/versions.h"
 
+#include "base/array.h"
 #include "core/kv/secret.h"
 
 #include <assert.h>
@@ -57,11 +58,9 @@ static bool present_add(struct kv_versions *versions, const struct kv_row *row)
 {
     struct history_versions *found = &versions->found;
     const size_t value_len = versions->values ? row->value.n : 0;
-    struct history_version *all = malloc((found->n + 1) * sizeof(*all));
     void *value = malloc(value_len + 1);
 
-    if (all == NULL || value == NULL) {
-        free(all);
+    if (value == NULL || !array_resize(&found->versions, found->n + 1)) {
         free(value);
         return false;
     }
@@ -70,9 +69,8 @@ static bool present_add(struct kv_versions *versions, const struct kv_row *row)
         free(found->versions[--found->n].value);
         found->more = true;
     }
-    for (size_t i = 0; i < found->n; i++) {
-        all[i + 1] = found->versions[i];
-    }
+    struct history_version *all = found->versions;
+    memmove(all + 1, all, found->n * sizeof(*all));
     all[0] = (struct history_version){.revision = row->mod_revision,
                                       .created = row->create_revision,
                                       .version = row->version,
@@ -88,8 +86,6 @@ static bool present_add(struct kv_versions *versions, const struct kv_row *row)
         all[0].time_ms = found->later.time_ms;
         all[0].authorship = found->later.authorship;
     }
-    free(found->versions);
-    found->versions = all;
     found->n++;
     return true;
 }

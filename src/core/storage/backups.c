@@ -115,9 +115,7 @@ struct backups {
 /* Makes the stream's eventfd readable. The caller holds the mutex. */
 static void stream_wake(const struct backup_stream *stream)
 {
-    const uint64_t one = 1;
-    ssize_t n = write(stream->event_fd, &one, sizeof(one));
-    (void)n; /* The write can fail only if the eventfd is already readable */
+    (void)eventfd_write(stream->event_fd, 1); /* Fails only if the eventfd is already readable */
 }
 
 /* Fails the stream with this error, and detaches it from its snapshot. The caller holds the mutex.
@@ -373,7 +371,6 @@ static int snapshot_take(struct snapshot *snapshot)
     struct tiers *tiers = snapshot->backups->options.tiers;
     struct tiers_stats stats;
     struct tiers_position position;
-    struct timespec now;
     int error = snapshot_checkpoint_open(snapshot);
     if (error != 0) {
         return error;
@@ -392,10 +389,9 @@ static int snapshot_take(struct snapshot *snapshot)
     }
     tiers_checkpoint_position(snapshot->checkpoint, &position);
     tiers_stats(tiers, &stats);
-    clock_gettime(CLOCK_REALTIME, &now);
     snapshot->head.index = position.index;
     snapshot->head.revision = position.revision;
-    snapshot->head.time_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    snapshot->head.time_ms = clock_wall_ms();
     snapshot->head.expected_bytes = stats.warm_used_bytes + stats.cold_bytes;
     return 0;
 }
@@ -781,11 +777,12 @@ enum backup_piece backup_stream_next(struct backup_stream *stream, const void **
 {
     struct backups *backups = stream->backups;
     enum backup_piece piece = BACKUP_PIECE_LATER;
-    uint64_t events;
+    eventfd_t events;
     pthread_mutex_lock(&backups->mutex);
     /* NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): the eventfd is nonblocking */
-    ssize_t n = read(stream->event_fd, &events, sizeof(events));
-    (void)n; /* The read only resets the eventfd, and fails harmlessly if it was not set */
+    (void)eventfd_read(
+        stream->event_fd,
+        &events); /* The read only resets the eventfd, and fails harmlessly if it was not set */
     free(stream->taken);
     stream->taken = stream->ready;
     stream->ready = NULL;

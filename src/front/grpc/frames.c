@@ -159,11 +159,7 @@ static int on_begin_headers(nghttp2_session *, const nghttp2_frame *frame, void 
     return 0;
 }
 
-static bool is(const uint8_t *bytes, size_t n, const char *text, size_t length)
-{
-    return n == length && memcmp(bytes, text, n) == 0;
-}
-#define IS(bytes, n, literal) is(bytes, n, literal, sizeof(literal) - 1)
+#define IS(bytes, n, literal) h2o_memis(bytes, n, H2O_STRLIT(literal))
 
 static void text_keep(char *out, size_t size, const uint8_t *value, size_t n)
 {

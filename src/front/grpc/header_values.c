@@ -1,6 +1,8 @@
 /* Parses and encodes the values of the gRPC headers content-type, grpc-timeout and grpc-message. */
 #include "front/grpc/header_values.h"
 
+#include "document/json/text.h"
+
 #include <string.h>
 
 /* The gRPC specification limits grpc-timeout to 8 digits. Such a number cannot overflow when it is
@@ -25,14 +27,9 @@ bool header_values_timeout(const char *value, size_t length, uint64_t *ret_ms)
                  {'m', 1000000},       {'u', 1000},        {'n', 1}};
     uint64_t number = 0;
 
-    if (length < 2 || length > TIMEOUT_DIGITS_MAX + 1) {
+    if (length < 2 || length > TIMEOUT_DIGITS_MAX + 1 ||
+        !json_number_read(value, length - 1, &number)) {
         return false;
-    }
-    for (size_t i = 0; i < length - 1; i++) {
-        if (value[i] < '0' || value[i] > '9') {
-            return false;
-        }
-        number = number * 10 + (uint64_t)(value[i] - '0');
     }
     for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
         if (units[i].unit == value[length - 1]) {

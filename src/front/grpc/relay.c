@@ -57,15 +57,9 @@ static void fail(struct grpc_stream *stream, int status, const char *text)
 /* Whether this is a hop-by-hop header, which applies to one connection only and is not relayed. */
 static bool is_hop_by_hop(h2o_iovec_t name)
 {
-    static const char *const names[] = {"connection", "keep-alive", "transfer-encoding",
-                                        "upgrade",    "expect",     "te"};
-
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (h2o_memis(name.base, name.len, names[i], strlen(names[i]))) {
-            return true;
-        }
-    }
-    return false;
+    return h2o_contains_token(
+        H2O_STRLIT("connection,keep-alive,transfer-encoding,upgrade,expect,te"), name.base,
+        name.len, ',');
 }
 
 static void window_open(struct grpc_stream *stream)

@@ -120,7 +120,6 @@ static void conflict_refuse(h2o_req_t *req, struct loop *loop, h2o_iovec_t name)
  * are still served on such a connection. */
 static bool is_surplus(const h2o_req_t *req, const struct loop *loop)
 {
-    static const char *const health[] = {"/health", "/leader", "/status", "/metrics"};
     const struct front_server *server = loop->server;
     size_t length = parts_path(req).len;
 
@@ -129,13 +128,10 @@ static bool is_surplus(const h2o_req_t *req, const struct loop *loop)
         return false;
     }
     if (probe_checks_is_livez(req->path.base, length) ||
-        probe_checks_is_readyz(req->path.base, length)) {
+        probe_checks_is_readyz(req->path.base, length) ||
+        h2o_contains_token(H2O_STRLIT("/health,/leader,/status,/metrics"), req->path.base, length,
+                           ',')) {
         return false;
-    }
-    for (size_t i = 0; i < sizeof(health) / sizeof(health[0]); i++) {
-        if (h2o_memis(req->path.base, length, health[i], strlen(health[i]))) {
-            return false;
-        }
     }
     return connection_of(req)->surplus;
 }

@@ -10,17 +10,12 @@
 /* Whether the server reads one value of this header. Other headers are lists, or are not read. */
 static bool is_single(const h2o_iovec_t *name)
 {
-    static const char *const names[] = {
-        "authorization",   "content-type",      "grpc-metadata-token",
-        "idempotency-key", "last-event-id",     "origin",
-        "sec-fetch-site",  "sec-websocket-key", "sec-websocket-version"};
+    static const char names[] = "authorization,content-type,grpc-metadata-token,idempotency-key,"
+                                "last-event-id,origin,sec-fetch-site,sec-websocket-key,"
+                                "sec-websocket-version";
 
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (h2o_memis(name->base, name->len, names[i], strlen(names[i]))) {
-            return true;
-        }
-    }
-    return text_begins(name->base, name->len, "tierkv-") ||
+    return h2o_contains_token(H2O_STRLIT(names), name->base, name->len, ',') ||
+           text_begins(name->base, name->len, "tierkv-") ||
            text_begins(name->base, name->len, "x-consul-");
 }
 

@@ -173,10 +173,10 @@ struct cached_range *range_cache_begin(struct range_cache *cache, uint64_t hash,
     }
     *entry = (struct cached_range){
         .hash = hash, .client = client % SHARES, .bytes = bytes, .question_len = question.n};
-    unsigned char *bounds = mempcpy(entry->question, question.at, question.n);
-    memcpy(bounds, from.n > 0 ? from.at : "", from.n);
-    memcpy(bounds + from.n, to.n > 0 ? to.at : "", to.n);
-    entry->range.keys = (struct range_keys){bounds, bounds + from.n, from.n, to.n};
+    const struct kv_span bounds =
+        span_copy(&call->span, mempcpy(entry->question, question.at, question.n));
+    entry->range.keys = (struct range_keys){(const unsigned char *)bounds.from.at,
+                                            (const unsigned char *)bounds.to.at, from.n, to.n};
     pthread_mutex_lock(&cache->tracked_mutex);
     ranges_add(&cache->tracked, &entry->range);
     cache->n_tracked++;

@@ -80,9 +80,8 @@ static int on_bio_write(BIO *bio, const char *bytes, size_t n, size_t *ret_n)
     return !buffers->output.failed;
 }
 
-static long on_bio_control(BIO *bio, int command, long number, void *pointer)
+static long on_bio_control(BIO *, int command, long, void *)
 {
-    (void)bio, (void)number, (void)pointer;
     return command == BIO_CTRL_FLUSH;
 }
 

@@ -60,11 +60,6 @@ struct node_set {
     bool receiving, answering, waiting;
 };
 
-static size_t subtract_or_zero(size_t whole, size_t part)
-{
-    return whole > part ? whole - part : 0;
-}
-
 /* ---- Measuring the memory that each connection holds ---- */
 
 /* Returns the full size of the response, or 0 if it is unknown. The size includes the bytes that
@@ -208,11 +203,11 @@ static void held_publish(struct loop *loop)
         }
     }
     const size_t before = loop->buffers.standing_bytes, now = standing + other;
-    budget_force(server->budget, subtract_or_zero(now, before));
-    budget_give(server->budget, subtract_or_zero(before, now));
+    budget_force(server->budget, number_minus(now, before));
+    budget_give(server->budget, number_minus(before, now));
     server->reservations.standing += now - before;
-    budget_force(server->budget, subtract_or_zero(answers, loop->buffers.answer_bytes));
-    budget_give(server->budget, subtract_or_zero(loop->buffers.answer_bytes, answers));
+    budget_force(server->budget, number_minus(answers, loop->buffers.answer_bytes));
+    budget_give(server->budget, number_minus(loop->buffers.answer_bytes, answers));
     server->reservations.granted += small - loop->buffers.small_bytes;
     server->buffers.held_bytes += standing + answers - loop->buffers.held_bytes;
     server->buffers.request_bytes += standing - loop->buffers.request_bytes;
@@ -252,11 +247,10 @@ void connection_monitor_look(struct loop *loop, uint64_t now)
     config->http2.callbacks.foreach_request(&loop->context, measure_request, NULL);
     measure_frames(&loop->context);
     for (connection = loop->connections; connection != NULL; connection = connection->next) {
-        connection->held_bytes =
-            subtract_or_zero(connection->held_bytes, connection->granted_bytes);
+        connection->held_bytes = number_minus(connection->held_bytes, connection->granted_bytes);
         if (connection->grpc == NULL) {
             connection->answer_bytes =
-                subtract_or_zero(connection->answer_bytes, connection->pinned_bytes);
+                number_minus(connection->answer_bytes, connection->pinned_bytes);
         }
         /* Do not blame a client for sending slowly while its body waits for the server's memory. */
         connection->receiving &= connection->n_bodies_waiting == 0;
@@ -317,7 +311,7 @@ static void update_slowness(struct loop_connection *connection, uint64_t now)
 
     connection->sends_slowly = slow.sends && connection->granted_bytes > 0;
     connection->reads_slowly = slow.reads && taken < due;
-    connection->lead_bytes = number_min(subtract_or_zero(taken, due), LEAD_BYTES_MAX);
+    connection->lead_bytes = number_min(number_minus(taken, due), LEAD_BYTES_MAX);
     if (connection->answering && !connection->reads_slowly) {
         connection->reading_ms = now;
     }
@@ -394,7 +388,7 @@ static void stuck_cut(struct loop *loop)
 {
     const struct front_server *server = loop->server;
     const size_t excess =
-        subtract_or_zero(server->buffers.socket_bytes, server->buffers.socket_bytes_max);
+        number_minus(server->buffers.socket_bytes, server->buffers.socket_bytes_max);
     size_t freed = 0;
 
     for (struct loop_connection *connection = loop->connections, *next;
@@ -448,7 +442,7 @@ static bool is_overdrawn(const struct front_server *server, size_t ignored_bytes
     const size_t most = buffers_held_bytes_max(server);
 
     return server->buffers.held_bytes > most / 2 &&
-           subtract_or_zero(budget_used(server->budget), ignored_bytes) > most + most / 4;
+           number_minus(budget_used(server->budget), ignored_bytes) > most + most / 4;
 }
 
 /* Returns which kind of memory is far over its limit: that of requests, that of responses, or

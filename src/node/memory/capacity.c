@@ -40,11 +40,6 @@ uint64_t capacity_cores(const char *root)
     return number_min((uint64_t)n, control_groups_cores(root));
 }
 
-static uint64_t without(uint64_t whole, uint64_t part)
-{
-    return whole - number_min(whole, part);
-}
-
 static uint64_t loops_default(const struct capacity_limits *limits, uint64_t descriptors)
 {
     const uint64_t by_memory =
@@ -67,20 +62,21 @@ int capacity_compute(const struct config *config, const struct capacity_limits *
             (unsigned long long)limits->descriptors, is_default ? "a node" : "connections_max",
             (unsigned long long)needed);
     }
-    const uint64_t for_loops = number_max(without(limits->descriptors, wanted),
+    const uint64_t for_loops = number_max(number_minus(limits->descriptors, wanted),
                                           is_default ? limits->descriptors / LOOPS_DIVISOR : 0);
     const uint64_t loops =
         config->http_loops != 0 ? config->http_loops : loops_default(limits, for_loops);
-    const uint64_t further = without(loops, LOOPS_RESERVED),
+    const uint64_t further = number_minus(loops, LOOPS_RESERVED),
                    rest = limits->descriptors - DESCRIPTORS_RESERVED;
-    const uint64_t left = without(rest, further * LOOP_DESCRIPTORS);
-    const uint64_t for_clients = is_default ? left : without(rest, further * LOOP_DESCRIPTORS_IDLE);
+    const uint64_t left = number_minus(rest, further * LOOP_DESCRIPTORS);
+    const uint64_t for_clients =
+        is_default ? left : number_minus(rest, further * LOOP_DESCRIPTORS_IDLE);
     const uint64_t connections =
         number_min(config->connections_max, number_max(for_clients, CONNECTIONS_MIN));
     *ret_capacity =
         (struct capacity){.loops = (unsigned)loops,
                           .connections_max = (uint32_t)connections,
-                          .check_runs_max = CHECK_RUNS_RESERVED +
-                                            without(left, connections) / CHECKER_RUN_DESCRIPTORS};
+                          .check_runs_max = CHECK_RUNS_RESERVED + number_minus(left, connections) /
+                                                                      CHECKER_RUN_DESCRIPTORS};
     return 0;
 }

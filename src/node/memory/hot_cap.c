@@ -16,11 +16,6 @@
 #define FLOOR_DIVISOR 16
 #define FLOOR_BYTES   (8u << 20)
 
-static uint64_t without(uint64_t whole, uint64_t part)
-{
-    return whole > part ? whole - part : 0;
-}
-
 /* Returns memory_bytes, or what the settings need if the user has set more than fits. */
 static uint64_t planned_bytes(const struct hot_cap_plan *plan, const struct hot_cap_sample *sample)
 {
@@ -35,13 +30,13 @@ uint64_t hot_cap_memory_bytes(const struct hot_cap_plan *plan, const struct hot_
 uint64_t hot_cap_room_bytes(const struct hot_cap_plan *plan, const struct hot_cap_sample *sample)
 {
     const uint64_t kept_free =
-        without(plan->buffers_bytes, sample->buffers_bytes) + plan->operations_bytes;
+        number_minus(plan->buffers_bytes, sample->buffers_bytes) + plan->operations_bytes;
     /* If the plan exceeds the physical memory, its shares cannot all be kept free. The real use
      * must still fit. */
-    const uint64_t ceiling = number_min(without(planned_bytes(plan, sample) / 8 * 7, kept_free),
-                                        plan->physical_bytes / 8 * 7);
+    const uint64_t ceiling = number_min(
+        number_minus(planned_bytes(plan, sample) / 8 * 7, kept_free), plan->physical_bytes / 8 * 7);
 
-    return without(sample->hot.used_bytes + ceiling, sample->used_bytes);
+    return number_minus(sample->hot.used_bytes + ceiling, sample->used_bytes);
 }
 
 /* Returns the limit for a hot tier that has `room_bytes`. */
@@ -51,7 +46,7 @@ static uint64_t limit_for(const struct tiers_hot_memory *hot, uint64_t room_byte
         return hot->budget_bytes;
     }
     const uint64_t least = number_max(hot->budget_bytes / FLOOR_DIVISOR, FLOOR_BYTES);
-    const uint64_t limit = without(room_bytes, hot->budget_bytes / MARGIN_DIVISOR);
+    const uint64_t limit = number_minus(room_bytes, hot->budget_bytes / MARGIN_DIVISOR);
     return number_min(number_max(limit, least), hot->budget_bytes);
 }
 
@@ -77,10 +72,10 @@ uint64_t hot_cap_step(struct hot_cap *cap, const struct hot_cap_plan *plan,
 uint64_t hot_cap_socket_bytes_max(const struct hot_cap_plan *plan,
                                   const struct hot_cap_sample *sample)
 {
-    const uint64_t evictable = without(sample->hot.used_bytes, limit_for(&sample->hot, 0));
-    const uint64_t others = without(sample->used_bytes, sample->socket_bytes + evictable);
+    const uint64_t evictable = number_minus(sample->hot.used_bytes, limit_for(&sample->hot, 0));
+    const uint64_t others = number_minus(sample->used_bytes, sample->socket_bytes + evictable);
 
-    return number_max(without(hot_cap_memory_bytes(plan, sample) / 8 * 7, others),
+    return number_max(number_minus(hot_cap_memory_bytes(plan, sample) / 8 * 7, others),
                       plan->buffers_bytes);
 }
 

@@ -131,12 +131,10 @@ static bool entry_keep(struct arena *arena, struct undo_entry *entry)
         return false;
     }
     if (entry->overwriter != NULL) {
-        struct history_writer *copy = arena_take(arena, sizeof(*copy));
-        if (copy == NULL) {
+        entry->overwriter = arena_copy(arena, entry->overwriter, sizeof(*entry->overwriter));
+        if (entry->overwriter == NULL) {
             return false;
         }
-        *copy = *entry->overwriter;
-        entry->overwriter = copy;
     }
     entry->now.key = entry->then.key = entry->key;
     return bytes_keep(arena, &entry->now.value) && bytes_keep(arena, &entry->then.value);

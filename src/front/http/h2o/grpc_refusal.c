@@ -2,6 +2,7 @@
 #include "front/http/h2o/grpc_refusal.h"
 
 #include "base/text.h"
+#include "front/http/parts.h"
 
 #define MESSAGE "this port serves no gRPC: start the node with etcd-listen, and use that port"
 static_assert(sizeof(MESSAGE) - 1 == 0x4c, "the length in grpc_refusal_fields()");
@@ -24,11 +25,7 @@ bool grpc_refusal_is_due(const h2o_req_t *req)
         !names_service(req->input.path)) {
         return false;
     }
-    const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_CONTENT_TYPE, -1);
-    if (at == -1) {
-        return false;
-    }
-    const h2o_iovec_t type = req->headers.entries[at].value;
+    const h2o_iovec_t type = parts_header(req, "content-type");
     return text_begins(type.base, type.len, "application/grpc");
 }
 

@@ -9,6 +9,7 @@
 #include "front/http/h2o/hpack_encoder.h"
 
 #include "base/bytes.h"
+#include "document/json/text.h"
 #include "front/http/connection.h"
 #include "front/loop/loop.h"
 
@@ -35,7 +36,6 @@
 /* The most bytes that an encoded header needs beside its name and value: the first byte and three
  * integers. */
 #define FIELD_BYTES_MAX (1 + 3 * 10)
-#define DIGITS_MAX      20
 
 static char term_name[] = "tierkv-term", leader_name[] = "tierkv-leader";
 static char type_options_name[] = "x-content-type-options";
@@ -212,14 +212,9 @@ __attribute__((always_inline)) static inline uint8_t *field_write(struct hpack_e
     return field_write_slow(fields, kept, out, name, value);
 }
 
-static h2o_iovec_t decimal_of(uint64_t number, char digits[DIGITS_MAX])
+static h2o_iovec_t decimal_of(uint64_t number, char digits[JSON_NUMBER_BYTES])
 {
-    size_t n = 0;
-    do {
-        digits[DIGITS_MAX - ++n] = (char)('0' + number % 10);
-        number /= 10;
-    } while (number > 0);
-    return h2o_iovec_init(digits + DIGITS_MAX - n, n);
+    return h2o_iovec_init(digits, (size_t)(json_number_write(digits, number) - digits));
 }
 
 static uint8_t *status_write(uint8_t *out, int status)
@@ -230,7 +225,7 @@ static uint8_t *status_write(uint8_t *out, int status)
             return number_write(out, INDEXED, INDEXED_BITS, STATIC_STATUS + i);
         }
     }
-    char digits[DIGITS_MAX];
+    char digits[JSON_NUMBER_BYTES];
     const h2o_iovec_t text = decimal_of((uint64_t)status, digits);
     return text_write(number_write(out, LITERAL, LITERAL_BITS, STATIC_STATUS), text.base, text.len);
 }
@@ -309,7 +304,7 @@ void h2o_hpack_flatten_response(h2o_buffer_t **buf, h2o_hpack_header_table_t *he
     out = field_write(fields, &fields->kept[KEPT_SERVER], out, &H2O_TOKEN_SERVER->buf, server_name);
     out = field_write(fields, &fields->kept[KEPT_DATE], out, &H2O_TOKEN_DATE->buf, &date);
     if (content_length != SIZE_MAX) {
-        char digits[DIGITS_MAX];
+        char digits[JSON_NUMBER_BYTES];
         const h2o_iovec_t length = decimal_of(content_length, digits);
         out = field_write(fields, &fields->kept[KEPT_CONTENT_LENGTH], out,
                           &H2O_TOKEN_CONTENT_LENGTH->buf, &length);
