@@ -22,16 +22,6 @@ struct member_change {
     uint64_t id;
 };
 
-static const struct replica_member *member_of(const struct replica_status *status, uint64_t id)
-{
-    for (size_t i = 0; i < status->n_members; i++) {
-        if (status->members[i].raft_id == id) {
-            return &status->members[i];
-        }
-    }
-    return NULL;
-}
-
 void cluster_state(struct loop *loop, struct cluster_state *ret_state)
 {
     struct tiers *tiers = loop->server->options.tiers;
@@ -49,7 +39,8 @@ void cluster_state(struct loop *loop, struct cluster_state *ret_state)
     ret_state->error = ret_state->replica.leader_id == 0 ? etcd_error_text(ETCD_NO_LEADER) : NULL;
     ret_state->compacted = floor > 0 ? (int64_t)floor : -1;
     ret_state->alarm = ret_state->replica.no_space;
-    const struct replica_member *self = member_of(&ret_state->replica, ret_state->header.member_id);
+    const struct replica_member *self =
+        replica_member_find(&ret_state->replica, ret_state->header.member_id);
     ret_state->is_learner = self != NULL && self->role != REPLICA_MEMBER_VOTER;
 }
 
@@ -180,7 +171,7 @@ static enum kv_step change_begin(struct kv_call *call)
     struct replica_status status;
 
     replica_status(call->replica, &status);
-    const struct replica_member *member = member_of(&status, change->id);
+    const struct replica_member *member = replica_member_find(&status, change->id);
     const enum etcd_error error = change_check(&status, member, change->type);
     if ((error != ETCD_OK || status.role != REPLICA_LEADER) && error != ETCD_NO_LEADER &&
         !call->is_confirmed) {

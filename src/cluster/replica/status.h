@@ -271,6 +271,18 @@ enum replica_obstacle {
         REPLICA_OBSTACLES_N
 };
 
+/* Returns the member with this Raft id, or NULL. Its name is empty until it is known. */
+static inline const struct replica_member *replica_member_find(const struct replica_status *status,
+                                                               uint64_t raft_id)
+{
+    for (size_t i = 0; i < status->n_members; i++) {
+        if (status->members[i].raft_id == raft_id) {
+            return &status->members[i];
+        }
+    }
+    return NULL;
+}
+
 /* Whether this obstacle keeps the node from being ready. Any thread may call this. */
 bool replica_is_held_up(const struct replica_status *status, enum replica_obstacle obstacle);
 const char *replica_obstacle_name(enum replica_obstacle obstacle);

@@ -41,12 +41,9 @@ struct monitor {
 
 const struct replica_member *monitor_member(const struct replica_status *status, uint64_t raft_id)
 {
-    for (size_t i = 0; i < status->n_members; i++) {
-        if (status->members[i].raft_id == raft_id && *status->members[i].name != '\0') {
-            return &status->members[i];
-        }
-    }
-    return NULL;
+    const struct replica_member *member = replica_member_find(status, raft_id);
+
+    return member != NULL && *member->name != '\0' ? member : NULL;
 }
 
 /* ---- Detecting changes, and recording them as events ---- */

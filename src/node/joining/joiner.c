@@ -103,13 +103,7 @@ static const struct replica_status *status_read(struct joiner *joiner)
 /* Returns this node's entry in its own member list, or NULL. Calls status_read(). */
 static const struct replica_member *own_entry(struct joiner *joiner)
 {
-    const struct replica_status *status = status_read(joiner);
-    for (size_t i = 0; i < status->n_members; i++) {
-        if (status->members[i].raft_id == replica_raft_id(joiner->joining->replica)) {
-            return &status->members[i];
-        }
-    }
-    return NULL;
+    return replica_member_find(status_read(joiner), replica_raft_id(joiner->joining->replica));
 }
 
 /* Whether this node's entry in the member table has outdated addresses or an outdated version. A node

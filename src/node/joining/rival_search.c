@@ -275,13 +275,9 @@ static void rival_search_run(void *argument)
 
 static bool is_voter(const struct rival_search *rival_search)
 {
-    const struct replica_status *status = &rival_search->status;
-    for (size_t i = 0; i < status->n_members; i++) {
-        if (status->members[i].raft_id == replica_raft_id(rival_search->options.replica)) {
-            return status->members[i].role == REPLICA_MEMBER_VOTER;
-        }
-    }
-    return false;
+    const struct replica_member *own =
+        replica_member_find(&rival_search->status, replica_raft_id(rival_search->options.replica));
+    return own != NULL && own->role == REPLICA_MEMBER_VOTER;
 }
 
 /* Waits until a sole voter has applied its log, or the replay stalls. After a crash, the address of
