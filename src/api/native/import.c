@@ -80,7 +80,6 @@ static bool key_read(struct body_reader *reader, const struct body_object *objec
         {0}};
     struct step *step = context;
     struct kv_import_key key = {0};
-    void *keys = step->import.keys;
 
     if (!body_fields_read(reader, fields, object, &key)) {
         return false;
@@ -102,11 +101,10 @@ static bool key_read(struct body_reader *reader, const struct body_object *objec
     if (step->import.n_keys == COMMAND_OPS_MAX) {
         return body_reader_refuse(reader, "a step has at most %d keys", COMMAND_OPS_MAX);
     }
-    if (!arena_reserve(&step->arena, &keys, step->import.n_keys, &step->keys_capacity,
+    if (!arena_reserve(&step->arena, &step->import.keys, step->import.n_keys, &step->keys_capacity,
                        sizeof(key))) {
         return body_refuse(reader->error, 503, "out_of_memory", "out of memory");
     }
-    step->import.keys = keys;
     step->import.keys[step->import.n_keys++] = key;
     return true;
 }

@@ -114,7 +114,7 @@ void *arena_copy(struct arena *arena, const void *bytes, size_t n)
     return memcpy(piece, bytes, n);
 }
 
-bool arena_reserve(struct arena *arena, void **items, size_t n, size_t *capacity, size_t size)
+bool arena_reserve(struct arena *arena, void *items, size_t n, size_t *capacity, size_t size)
 {
     if (n < *capacity) {
         return true;
@@ -124,18 +124,20 @@ bool arena_reserve(struct arena *arena, void **items, size_t n, size_t *capacity
     if (grown == NULL) {
         return false;
     }
+    void *old;
+    memcpy(&old, items, sizeof(old));
     if (n > 0) {
-        memcpy(grown, *items, n * size);
+        memcpy(grown, old, n * size);
     }
     /* Free the old array if it is large and has a block of its own. */
     for (struct arena_block **link = &arena->blocks;
          n * size > BLOCK_BYTES_MAX / 16 && *link != NULL; link = &(*link)->before) {
-        if ((*link)->bytes == *items && (*link)->n == piece_size(n * size)) {
+        if ((*link)->bytes == old && (*link)->n == piece_size(n * size)) {
             block_free(arena, link);
             break;
         }
     }
-    *items = grown;
+    memcpy(items, &grown, sizeof(grown));
     *capacity = wanted;
     return true;
 }

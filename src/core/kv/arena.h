@@ -24,9 +24,10 @@ void *arena_take(struct arena *arena, size_t n);
 /* Like arena_take(), for a zero-filled array of `count` elements. */
 void *arena_take_zeros(struct arena *arena, size_t count, size_t size);
 void *arena_copy(struct arena *arena, const void *bytes, size_t n);
-/* Makes room for one more item in an array that holds `n` items. The array may move, and its old
- * memory may be freed. Returns false if arena_take() fails. */
-bool arena_reserve(struct arena *arena, void **items, size_t n, size_t *capacity, size_t size);
+/* Makes room for one more item in an array that holds `n` items. `items` is the address of the
+ * pointer to it. The array may move, and its old memory may be freed. Returns false
+ * if arena_take() fails. */
+bool arena_reserve(struct arena *arena, void *items, size_t n, size_t *capacity, size_t size);
 /* Frees the blocks that are older than the block of the allocation `piece`. So any earlier
  * allocation may become invalid. Does nothing if `piece` is not from this arena. */
 void arena_trim(struct arena *arena, const void *piece);

@@ -366,7 +366,6 @@ static bool options_complete(struct kv_call *call)
     const size_t n_ops = (size_t)(branching->end - branching->ops);
     bool is_serializable = n_ops > 1;
     size_t capacity = 0;
-    void *uses = NULL;
 
     for (const struct branch_op *op = branching->ops + 1; op < branching->end; op++) {
         const struct kv_op *request = op->request;
@@ -375,11 +374,10 @@ static bool options_complete(struct kv_call *call)
         if (request->type != KV_PUT || request->put.lease == 0) {
             continue;
         }
-        if (!arena_reserve(&call->arena, &uses, options->n_uses, &capacity,
+        if (!arena_reserve(&call->arena, &options->uses, options->n_uses, &capacity,
                            sizeof(*options->uses))) {
             return false;
         }
-        options->uses = uses;
         options->uses[options->n_uses++] =
             (struct kv_lease_use){.lease = (uint64_t)request->put.lease, .key = request->put.key};
     }

@@ -23,10 +23,7 @@ void kv_call_open(struct kv_call *call)
 
 void kv_attempt(struct kv_call *call, kv_resume *again)
 {
-    if (call->record != NULL) {
-        tiers_record_release(call->record);
-        call->record = NULL;
-    }
+    kv_record_drop(call);
     blob_release(call->page.blob);
     blob_release(call->page.keys);
     call->page = (struct kv_page){0};

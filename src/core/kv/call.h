@@ -17,7 +17,6 @@
 struct access_lane;
 struct count_cache;
 struct order_cache;
-struct rules;
 
 /* Synchronous callbacks that the runner provides to a call. */
 struct kv_host {
@@ -185,6 +184,18 @@ static inline enum kv_step kv_go(struct kv_call *call, kv_resume *resume, enum k
     call->resume = resume;
     return step;
 }
+
+/* Releases call->record, if there is one. */
+static inline void kv_record_drop(struct kv_call *call)
+{
+    if (call->record != NULL) {
+        tiers_record_release(call->record);
+        call->record = NULL;
+    }
+}
+
+/* Ends the call after a submitted operation: with its error, or at its revision. */
+enum kv_step kv_operated(struct kv_call *call);
 
 /* Ends the call with `error`. Exception: if the memory budget has refused an allocation, a call
  * that can restart waits for memory and tries again. */

@@ -254,8 +254,7 @@ static enum kv_step key_answer(struct kv_call *call)
         !call->listing->needs_value(call, tiers_record_meta(record)->mod_revision)) {
         return KV_STEP_DONE;
     }
-    tiers_record_release(record);
-    call->record = NULL;
+    kv_record_drop(call);
     return key_fetch(call, true);
 }
 

@@ -53,12 +53,10 @@ bool row_keep(struct arena *arena, struct kv_row *row)
 
 bool kv_rows_add(struct arena *arena, struct kv_rows *rows, struct kv_row row)
 {
-    void *items = rows->rows;
 
-    if (!arena_reserve(arena, &items, rows->n, &rows->capacity, sizeof(row))) {
+    if (!arena_reserve(arena, &rows->rows, rows->n, &rows->capacity, sizeof(row))) {
         return false;
     }
-    rows->rows = items;
     rows->rows[rows->n++] = row;
     return true;
 }

@@ -87,11 +87,7 @@ static enum kv_step settle_replied(struct kv_call *call)
             (struct kv_written){.guard = call->reply->refused_at, .present = call->reply->present};
         return kv_fail_with(call, KV_REFUSED, call->status);
     }
-    if (call->status != 0) {
-        return kv_fail_with(call, KV_REPLICA, call->status);
-    }
-    call->revision = call->reply->revision;
-    return KV_STEP_DONE;
+    return kv_operated(call);
 }
 
 static enum kv_step settle_begin(struct kv_call *call)

@@ -22,7 +22,7 @@ void kv_catch_up(struct kv_call *call)
 
 /* ---- kv_operate() ---- */
 
-static enum kv_step operated(struct kv_call *call)
+enum kv_step kv_operated(struct kv_call *call)
 {
     if (call->status != 0) {
         return kv_fail_with(call, KV_REPLICA, call->status);
@@ -33,7 +33,7 @@ static enum kv_step operated(struct kv_call *call)
 
 static enum kv_step operate_begin(struct kv_call *call)
 {
-    return kv_submit(call, call->operation, operated);
+    return kv_submit(call, call->operation, kv_operated);
 }
 
 void kv_operate(struct kv_call *call, struct replica_operation *operation)
@@ -58,7 +58,7 @@ static enum kv_step write_replied(struct kv_call *call)
     if (call->status == 0 && call->reply->counts != NULL) {
         written->deleted = call->reply->counts[written->first_change];
     }
-    return operated(call);
+    return kv_operated(call);
 }
 
 static enum kv_step write_begin(struct kv_call *call)

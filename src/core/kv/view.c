@@ -51,7 +51,7 @@ bool view_make_for(struct arena *arena, const struct grants *grants,
                         scope;
     struct grants_held_rights held;
     struct grant_walk walk = {.held = &held, .rights = rights};
-    void *parts = NULL;
+    struct kv_span *parts = NULL;
     size_t n = 0, capacity = 0;
 
     const bool may_have_parts = !span->empty && grants_identity_rights(grants, identity, &held);
@@ -64,7 +64,7 @@ bool view_make_for(struct arena *arena, const struct grants *grants,
         }
         if ((part.from.n > 0 || scope.from_len == 0) &&
             (part.to.n == 0 || kv_bytes_compare(part.from, part.to) < 0)) {
-            ((struct kv_span *)parts)[n++] = part;
+            parts[n++] = part;
         }
     }
     *ret_view = (struct kv_view){parts, n};

@@ -18,7 +18,6 @@ struct feed;
 struct grpc_api;
 struct catalog_registry;
 struct replica;
-struct tiers;
 struct tls;
 
 /* The number of connections that are accepted beyond connections_max. They serve health checks, and

@@ -307,8 +307,7 @@ static enum kv_step key_found(struct kv_call *call)
         return rows_continue(call);
     }
     const bool has_room = fetch_row_add(call, row);
-    tiers_record_release(record);
-    call->record = NULL;
+    kv_record_drop(call);
     if (!has_room) {
         return kv_fail_memory(call);
     }

@@ -27,10 +27,7 @@ static enum kv_step key_end(struct kv_call *call, bool is_lost)
 
 static void record_drop(struct kv_call *call)
 {
-    if (call->record != NULL) {
-        tiers_record_release(call->record);
-        call->record = NULL;
-    }
+    kv_record_drop(call);
     call->fetch.is_unreadable = false;
 }
 

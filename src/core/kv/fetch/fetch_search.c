@@ -131,8 +131,7 @@ static enum kv_step best_found(struct kv_call *call)
         return fetch_end(call, true);
     }
     const bool has_room = fetch_row_add(call, row_of_record(record));
-    tiers_record_release(record);
-    call->record = NULL;
+    kv_record_drop(call);
     if (!has_room) {
         return kv_fail_memory(call);
     }

@@ -173,15 +173,6 @@ void kv_lease_find(struct kv_call *call, uint64_t id)
 
 /* ---- Grant and revoke ---- */
 
-static enum kv_step written(struct kv_call *call)
-{
-    if (call->status != 0) {
-        return kv_fail_with(call, KV_REPLICA, call->status);
-    }
-    call->revision = call->reply->revision;
-    return KV_STEP_DONE;
-}
-
 static enum kv_step grant_send(struct kv_call *call)
 {
     const struct kv_grant *grant = &call->leasing->grant;
@@ -217,7 +208,7 @@ static enum kv_step grant_send(struct kv_call *call)
                           ? 0
                           : COMMAND_LEASE_SESSION | (grant->deletes ? COMMAND_LEASE_DELETES : 0) |
                                 grant->delay_ms << COMMAND_LEASE_DELAY_SHIFT};
-    return kv_submit(call, replica_command_new(COMMAND_LEASE_SET, &op, 1), written);
+    return kv_submit(call, replica_command_new(COMMAND_LEASE_SET, &op, 1), kv_operated);
 }
 
 uint64_t kv_lease_id_new(void)
@@ -257,7 +248,7 @@ static enum kv_step use_permit(struct kv_call *call, kv_resume *then)
 
 static enum kv_step revoke_send(struct kv_call *call)
 {
-    return kv_submit(call, replica_lease_end_new(call->lease.id), written);
+    return kv_submit(call, replica_lease_end_new(call->lease.id), kv_operated);
 }
 
 static enum kv_step revoke_confirmed(struct kv_call *call)
@@ -339,7 +330,6 @@ static enum kv_step key_take(struct kv_call *call, const struct tiers_row *row)
     struct kv_leasing *leasing = call->leasing;
     struct kv_lease *lease = &call->lease;
     const struct grants_scope scope = grants_scope_key(row->value, row->value_len);
-    void *keys = lease->keys;
 
     if (leasing->skips_hidden) {
         if (!kv_has(call, GRANTS_RIGHT_READ, scope)) {
@@ -355,10 +345,9 @@ static enum kv_step key_take(struct kv_call *call, const struct tiers_row *row)
     const struct kv_bytes key = {arena_copy(&call->work, row->value, row->value_len),
                                  row->value_len};
     if (key.at == NULL ||
-        !arena_reserve(&call->work, &keys, lease->n_keys, &leasing->capacity, sizeof(key))) {
+        !arena_reserve(&call->work, &lease->keys, lease->n_keys, &leasing->capacity, sizeof(key))) {
         return kv_fail_memory(call);
     }
-    lease->keys = keys;
     lease->keys[lease->n_keys++] = key;
     return KV_STEP_AGAIN;
 }
@@ -445,7 +434,6 @@ static enum kv_step foreign_find(struct kv_call *call)
 
 static enum kv_step listed_take(struct kv_call *call, const struct tiers_row *row)
 {
-    void *leases = call->leases;
 
     if (row->key_len != REPLICA_LEASE_KEY_BYTES) {
         return KV_STEP_AGAIN;
@@ -454,11 +442,10 @@ static enum kv_step listed_take(struct kv_call *call, const struct tiers_row *ro
     if (catalog_is_timer(lease.id) || !lease_rule_lists(call, &lease)) {
         return KV_STEP_AGAIN;
     }
-    if (!text_keep(call, &lease) || !arena_reserve(&call->work, &leases, call->n_leases,
+    if (!text_keep(call, &lease) || !arena_reserve(&call->work, &call->leases, call->n_leases,
                                                    &call->leasing->capacity, sizeof(lease))) {
         return kv_fail_memory(call);
     }
-    call->leases = leases;
     call->leases[call->n_leases++] = lease;
     return KV_STEP_AGAIN;
 }

@@ -195,8 +195,7 @@ static enum kv_step value_taken(struct kv_call *call)
     if (!row_keep(&call->work, row)) {
         return kv_fail_memory(call);
     }
-    tiers_record_release(call->record);
-    call->record = NULL;
+    kv_record_drop(call);
     locks->value_bytes += row->value.n;
     if (row->claims.holder != 0 && is_shown(call, row)) {
         *holder = (struct kv_lease){.id = row->claims.holder, .exists = true};

@@ -24,11 +24,6 @@
 static enum kv_step attempt(struct kv_call *call);
 static enum kv_step begin(struct kv_call *call);
 
-static size_t changes_of(const struct kv_undo *undo)
-{
-    return undo->findings.counts[UNDO_PUT] + undo->findings.counts[UNDO_DELETE];
-}
-
 static bool is_only_step(const struct kv_undo *undo)
 {
     return !undo->is_continued && undo->findings.next.n == 0;
@@ -41,7 +36,7 @@ static enum kv_step step_end(struct kv_call *call)
 
     undo->next.until = undo->until;
     undo->next.from = undo->findings.next;
-    undo->next.n_changes += changes_of(undo);
+    undo->next.n_changes += undo_changes_count(&undo->findings);
     undo->next.bytes += undo->findings.bytes;
     undo->has_next =
         undo->findings.next.n > 0 || undo->is_checking || undo->cursor.pass == UNDO_SHRINKING;
@@ -134,13 +129,14 @@ static enum kv_step command_send(struct kv_call *call)
             undo_search_hold(&undo->findings, entry, "changed");
         }
     }
-    if (changes_of(undo) == 0 && writes(undo) && undo->written == 0) {
+    if (undo_changes_count(&undo->findings) == 0 && writes(undo) && undo->written == 0) {
         return kv_saved_result_recall(call, empty_step_end);
     }
-    if (changes_of(undo) == 0 || !asks_leader || undo->written != 0) {
+    if (undo_changes_count(&undo->findings) == 0 || !asks_leader || undo->written != 0) {
         return step_end(call);
     }
-    struct command_op *ops = arena_take(&call->work, (2 + 2 * changes_of(undo)) * sizeof(*ops));
+    struct command_op *ops =
+        arena_take(&call->work, (2 + 2 * undo_changes_count(&undo->findings)) * sizeof(*ops));
     if (ops == NULL) {
         return kv_fail_memory(call);
     }
@@ -192,7 +188,7 @@ static enum kv_step step_found(struct kv_call *call)
 {
     struct kv_undo *undo = call->context;
     const struct undo_cursor *cursor = &undo->cursor;
-    const uint64_t n_changes = cursor->n_changes + changes_of(undo);
+    const uint64_t n_changes = cursor->n_changes + undo_changes_count(&undo->findings);
 
     if (!undo->in_steps && undo->written == 0 &&
         (n_changes > UNDO_KEYS_MAX ||
@@ -200,7 +196,7 @@ static enum kv_step step_found(struct kv_call *call)
         return kv_fail(call, KV_TOO_MANY_OPS);
     }
     undo->findings_memory = call->kept.bytes;
-    undo->is_unchecked = undo->right == UNDO_WRITES_NONE && changes_of(undo) > 0;
+    undo->is_unchecked = undo->right == UNDO_WRITES_NONE && undo_changes_count(&undo->findings) > 0;
     if (undo->is_unchecked && !undo->is_dry &&
         !kv_permit_span(call, GRANTS_RIGHT_WRITE, &undo->span)) {
         return KV_STEP_DONE;

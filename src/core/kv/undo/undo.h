@@ -64,6 +64,11 @@ struct undo_findings {
     struct kv_bytes next; /* The first key that was not looked at; empty if none is left */
 };
 
+static inline size_t undo_changes_count(const struct undo_findings *findings)
+{
+    return findings->counts[UNDO_PUT] + findings->counts[UNDO_DELETE];
+}
+
 /* A search for the keys of a range that have chosen changes. Private to the files of the undo. */
 struct undo_search {
     struct kv_span span; /* The range that remains; for each page it is cut to a readable part */

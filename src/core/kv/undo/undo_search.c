@@ -58,11 +58,6 @@ static enum kv_step search_end(struct kv_call *call, struct kv_bytes next)
 
 /* ---- Judging the keys of a page ---- */
 
-static size_t changes_of(const struct undo_findings *findings)
-{
-    return findings->counts[UNDO_PUT] + findings->counts[UNDO_DELETE];
-}
-
 static bool has_form_rule(struct kv_call *call, struct kv_bytes key)
 {
     const struct rule *matches[RULES_MAX];
@@ -153,7 +148,7 @@ static bool finding_add(struct kv_call *call, struct undo_entry entry)
     const struct kv_undo *undo = call->context;
     struct undo_findings *findings = undo->search.findings;
     const bool has_named_enough =
-        !undo->search.may_pause && findings->n - changes_of(findings) >= UNDO_KEYS_MAX;
+        !undo->search.may_pause && findings->n - undo_changes_count(findings) >= UNDO_KEYS_MAX;
 
     findings->counts[entry.action]++;
     findings->bytes += change_bytes(&entry);
@@ -170,7 +165,7 @@ static bool finding_add(struct kv_call *call, struct undo_entry entry)
         entry.now.value.n = 0;
     }
     if (!entry_keep(&call->kept, &entry) ||
-        !arena_reserve(&call->kept, (void **)&findings->entries, findings->n, &findings->capacity,
+        !arena_reserve(&call->kept, &findings->entries, findings->n, &findings->capacity,
                        sizeof(entry))) {
         return false;
     }
@@ -201,8 +196,9 @@ static bool change_fits(const struct kv_undo *undo, const struct undo_entry *ent
     if (undo->written != 0 && findings == &undo->findings) {
         return !search->may_pause || search->n_judged < search->written_end;
     }
-    return changes_of(findings) == 0 || (changes_of(findings) < UNDO_KEYS_MAX &&
-                                         findings->bytes + change_bytes(entry) <= undo->bytes_max);
+    return undo_changes_count(findings) == 0 ||
+           (undo_changes_count(findings) < UNDO_KEYS_MAX &&
+            findings->bytes + change_bytes(entry) <= undo->bytes_max);
 }
 
 /* Goes on with the next page, or ends the search. A step that is half full ends, because much of

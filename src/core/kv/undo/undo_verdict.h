@@ -13,8 +13,6 @@
 
 #include "core/kv/write.h"
 
-struct history_writer;
-
 enum undo_action {
     UNDO_NOTHING, /* The key is already as wanted */
     UNDO_PUT,

@@ -32,7 +32,7 @@ static bool refuses(struct budget_account *account)
 REFUSING(void *, arena_take, (struct arena *a, size_t n), (a, n), BY_ARENA)
 REFUSING(void *, arena_take_zeros, (struct arena *a, size_t n, size_t size), (a, n, size), BY_ARENA)
 REFUSING(void *, arena_copy, (struct arena *a, const void *at, size_t n), (a, at, n), BY_ARENA)
-REFUSING(bool, arena_reserve, (struct arena *a, void **items, size_t n, size_t *most, size_t size),
+REFUSING(bool, arena_reserve, (struct arena *a, void *items, size_t n, size_t *most, size_t size),
          (a, items, n, most, size), BY_ARENA)
 REFUSING(bool, budget_account_reserve, (struct budget_account *a, size_t n), (a, n), refuses(a))
 /* clang-format on */
