@@ -5,16 +5,6 @@
 #include <assert.h>
 #include <string.h>
 
-void erased_open(struct erased *erased)
-{
-    pthread_mutex_init(&erased->mutex, NULL);
-}
-
-void erased_close(struct erased *erased)
-{
-    pthread_mutex_destroy(&erased->mutex);
-}
-
 void erased_add(struct erased *erased, uint64_t revision, const struct range_keys *keys)
 {
     pthread_mutex_lock(&erased->mutex);

@@ -20,6 +20,7 @@
  */
 #define ERASED_MAX 32
 
+/* Initialize it with zeros, and the mutex with PTHREAD_MUTEX_INITIALIZER. */
 struct erased {
     /* Revision of the latest erasure, or 0. May be read without the mutex. */
     _Atomic uint64_t revision;
@@ -32,10 +33,6 @@ struct erased {
         unsigned char from[TIERS_LONG_KEY_BYTES_MAX], to[TIERS_LONG_KEY_BYTES_MAX + 1];
     } ring[ERASED_MAX];
 };
-
-/* Initialises `erased`, which must be zeroed. */
-void erased_open(struct erased *erased);
-void erased_close(struct erased *erased);
 
 /* Records an erasure of all versions of `keys` that were replaced or deleted up to `revision`.
  * `revision` must not decrease from call to call. */

@@ -215,11 +215,6 @@ size_t feed_changes_find(const struct feed_changes *changes, const struct range_
     return n;
 }
 
-static void changes_retain(struct feed_changes *changes)
-{
-    atomic_fetch_add_explicit(&changes->references, 1, memory_order_relaxed);
-}
-
 void feed_changes_release(struct feed_changes *changes)
 {
     if (atomic_fetch_sub_explicit(&changes->references, 1, memory_order_acq_rel) > 1) {
@@ -242,7 +237,7 @@ struct feed *feed_new(size_t n_ports)
     if (feed == NULL) {
         return NULL;
     }
-    erased_open(&feed->erased);
+    feed->erased.mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
     for (; feed->n_ports < n_ports; feed->n_ports++) {
         feed->ports[feed->n_ports].inbox = inbox_new();
         if (feed->ports[feed->n_ports].inbox == NULL) {
@@ -266,7 +261,6 @@ void feed_free(struct feed *feed)
         }
         inbox_free(feed->ports[i].inbox);
     }
-    erased_close(&feed->erased);
     free(feed);
 }
 
@@ -304,7 +298,7 @@ static bool port_wants(const struct port *port, const struct feed_changes *chang
 static void port_put(struct port *port, struct delivery *delivery, struct feed_changes *changes)
 {
     delivery->changes = changes;
-    changes_retain(changes);
+    atomic_fetch_add_explicit(&changes->references, 1, memory_order_relaxed);
     atomic_fetch_add_explicit(&port->n, 1, memory_order_relaxed);
     atomic_fetch_add_explicit(&port->bytes, changes->bytes, memory_order_relaxed);
     const bool was_empty = inbox_put_quietly(port->inbox, &delivery->item);

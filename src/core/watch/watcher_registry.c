@@ -314,17 +314,27 @@ static void seats_visit(const struct seats *seats, const struct range_keys *keys
     }
 }
 
+static void
+rows_visit(struct watcher_registry *registry, const struct range_keys *keys, bool have_left,
+           void (*visit)(void *context, const struct watcher_description *, uint64_t revision),
+           void *context)
+{
+    for (struct row *row = registry->rows; row < registry->rows + ROWS; row++) {
+        pthread_mutex_lock(&row->mutex);
+        if (!have_left) {
+            seats_visit(&row->taken, keys, false, visit, context);
+        }
+        seats_visit(&row->vacant, keys, have_left, visit, context);
+        pthread_mutex_unlock(&row->mutex);
+    }
+}
+
 void watcher_registry_visit(struct watcher_registry *registry, const struct range_keys *keys,
                             void (*visit)(void *context, const struct watcher_description *,
                                           uint64_t revision),
                             void *context)
 {
-    for (struct row *row = registry->rows; row < registry->rows + ROWS; row++) {
-        pthread_mutex_lock(&row->mutex);
-        seats_visit(&row->taken, keys, false, visit, context);
-        seats_visit(&row->vacant, keys, false, visit, context);
-        pthread_mutex_unlock(&row->mutex);
-    }
+    rows_visit(registry, keys, false, visit, context);
 }
 
 void watcher_registry_visit_left(struct watcher_registry *registry, const struct range_keys *keys,
@@ -332,9 +342,5 @@ void watcher_registry_visit_left(struct watcher_registry *registry, const struct
                                                uint64_t revision),
                                  void *context)
 {
-    for (struct row *row = registry->rows; row < registry->rows + ROWS; row++) {
-        pthread_mutex_lock(&row->mutex);
-        seats_visit(&row->vacant, keys, true, visit, context);
-        pthread_mutex_unlock(&row->mutex);
-    }
+    rows_visit(registry, keys, true, visit, context);
 }

@@ -81,7 +81,7 @@ void watching_quiet_read(struct watching *watching, struct hub_reading *reading,
 {
     static const struct caller nobody;
 
-    if (reading->watcher == NULL || !watching_crosses_gaps(reading->watcher)) {
+    if (reading->watcher == NULL || !watching_subscriber_of(reading->watcher)->crosses_gaps) {
         hub_read_failed(reading, HUB_COMPACTED, oldest);
         return;
     }

@@ -297,7 +297,7 @@ static void reading_done(struct query *query, int status, const struct history_c
 
 void watching_history_read(struct watching *watching, struct hub_reading *reading)
 {
-    const bool with_previous = watching_wants_previous(reading->watcher);
+    const bool with_previous = watching_subscriber_of(reading->watcher)->wants_previous;
     struct reading_question *question = malloc(sizeof(*question));
 
     metrics_add(METRIC_WATCH_HISTORY_READS, 1);

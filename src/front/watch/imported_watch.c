@@ -26,7 +26,7 @@ static void answered(struct watching *watching, struct watching_question *questi
 /* Asks the replica for the version that the watched key had at the end of the import. */
 static void kept_ask(struct watching *watching, struct hub_reading *reading, bool is_repeated)
 {
-    const uint64_t kept = watching_kept(reading->watcher);
+    const uint64_t kept = watching_subscriber_of(reading->watcher)->kept;
     struct kept_question *question = malloc(sizeof(*question));
     struct replica_operation *operation =
         replica_history_new(reading->keys->from, reading->keys->from_len, kept + 1, 1, 0);
@@ -87,7 +87,7 @@ static void answered(struct watching *watching, struct watching_question *questi
 
 bool watching_kept_read(struct watching *watching, struct hub_reading *reading)
 {
-    const bool is_before = reading->after < watching_kept(reading->watcher);
+    const bool is_before = reading->after < watching_subscriber_of(reading->watcher)->kept;
 
     if (is_before) {
         kept_ask(watching, reading, false);

@@ -169,24 +169,6 @@ static void failed(struct watcher *watcher, int reason, uint64_t oldest)
 
 static const struct watcher_type watcher_type = {.deliver = delivered, .failed = failed};
 
-bool watching_wants_previous(const struct watcher *watcher)
-{
-    return watcher->type == &watcher_type &&
-           container_of(watcher, struct subscriber, watcher)->wants_previous;
-}
-
-bool watching_crosses_gaps(const struct watcher *watcher)
-{
-    return watcher->type == &watcher_type &&
-           container_of(watcher, struct subscriber, watcher)->crosses_gaps;
-}
-
-uint64_t watching_kept(const struct watcher *watcher)
-{
-    return watcher->type == &watcher_type ? container_of(watcher, struct subscriber, watcher)->kept
-                                          : 0;
-}
-
 static void ignore_reply(struct watching *, struct watching_question *,
                          const struct replica_operation *)
 {

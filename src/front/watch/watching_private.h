@@ -4,9 +4,16 @@
 #ifndef TIERKV_FRONT_WATCH_WATCHING_PRIVATE_H
 #define TIERKV_FRONT_WATCH_WATCHING_PRIVATE_H
 
+#include "front/watch/subscriber.h"
 #include "front/watch/watching.h"
 
 #define WATCHING_SLOTS 64
+
+/* Every watcher of a loop's hub is a subscriber. */
+static inline const struct subscriber *watching_subscriber_of(const struct watcher *watcher)
+{
+    return container_of(watcher, struct subscriber, watcher);
+}
 
 /* A pending query to the replica, sent with watching_ask(). */
 struct watching_question {
@@ -74,9 +81,6 @@ void watching_clients_look(struct watching *watching, uint64_t now);
 /* Ends all waiting clients, except those that must first finish some work. */
 void watching_clients_end(struct watching *watching, enum waiting_end end);
 
-/* Returns whether the watcher is a subscriber that wants the key's previous version with each
- * event. */
-bool watching_wants_previous(const struct watcher *watcher);
 /* Delivers a batch of events (`page`) to the protocol code of one watch, after hiding the earlier
  * values of secret keys. If there is no memory to encode the events, they are delivered later. */
 void watching_deliver(struct subscriber *subscriber, struct watch_page *page,
@@ -89,16 +93,10 @@ void watching_catch_ups_look(struct watching *watching);
  * cluster's import from another store ended (subscriber.kept). Returns false, and does nothing, for
  * any other query. */
 bool watching_kept_read(struct watching *watching, struct hub_reading *reading);
-/* Returns subscriber.kept: the revision at which an import ended, for a watch that started before
- * it. Returns 0 if that field is not set, or if the watcher is not a subscriber. */
-uint64_t watching_kept(const struct watcher *watcher);
 
 /* Handles a query of the hub that starts before `oldest`, the first revision of the history. The
  * watch continues only if it has provably missed nothing. */
 void watching_quiet_read(struct watching *watching, struct hub_reading *reading, uint64_t oldest);
-/* Returns whether the watch may start at a revision older than the history
- * (subscriber.crosses_gaps). Returns false if the watcher is not a subscriber. */
-bool watching_crosses_gaps(const struct watcher *watcher);
 
 /* Answers a query of the hub by reading changes from the history. */
 void watching_history_read(struct watching *watching, struct hub_reading *reading);

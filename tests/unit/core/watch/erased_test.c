@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-static struct erased erased;
+static struct erased erased = {.mutex = PTHREAD_MUTEX_INITIALIZER};
 
 static struct range_keys keys_of(const char *from, const char *to)
 {
@@ -22,7 +22,6 @@ static bool touches(const char *from, const char *to, uint64_t after)
 TEST(only_those_behind_it_who_watch_its_keys_until_it_leaves_the_ring)
 {
     const struct range_keys keys = keys_of("c", "e"), others = keys_of("x", "");
-    erased_open(&erased);
     assert_false(touches("", "", 0));
     erased_add(&erased, 10, &keys);
     assert_true(touches("", "", 9) && touches("a", "d", 9) && touches("d", "f", 0));
@@ -36,5 +35,4 @@ TEST(only_those_behind_it_who_watch_its_keys_until_it_leaves_the_ring)
     erased_add(&erased, 20, &others);
     assert_true(touches("c", "d", 9) && touches("a", "c", 9));
     assert_false(touches("c", "d", 10));
-    erased_close(&erased);
 }
