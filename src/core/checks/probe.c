@@ -330,7 +330,7 @@ bool probe_follow(struct probe *probe)
 void probe_close(struct probe *probe)
 {
     transfer_free(probe);
-    redirect_free(&probe->redirect);
+    curl_free(probe->redirect.url);
 }
 
 /* ---- Results, and the output text that describes them ---- */

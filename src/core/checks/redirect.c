@@ -84,8 +84,3 @@ bool redirect_keeps_header(const struct redirect *redirect, const char *line)
     return !(redirect->drops_host && has_name(line, "Host")) &&
            !(redirect->is_get && has_name(line, "Content-Length"));
 }
-
-void redirect_free(struct redirect *redirect)
-{
-    curl_free(redirect->url);
-}

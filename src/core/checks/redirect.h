@@ -7,7 +7,7 @@
 #ifndef TIERKV_CORE_CHECKS_REDIRECT_H
 #define TIERKV_CORE_CHECKS_REDIRECT_H
 
-/* The state of a chain of redirects. Initialise it with zeros. */
+/* The state of a chain of redirects. Initialise it with zeros, and free `url` with curl_free(). */
 struct redirect {
     char *url; /* URL of the next request; NULL before the first redirect */
     unsigned n;
@@ -26,6 +26,5 @@ bool redirect_follow(struct redirect *redirect, const char *first_url, long stat
 /* Returns whether the next request still sends a header from the check's definition. `line` begins
  * with the header's name. */
 bool redirect_keeps_header(const struct redirect *redirect, const char *line);
-void redirect_free(struct redirect *redirect);
 
 #endif

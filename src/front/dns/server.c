@@ -25,7 +25,7 @@ struct dns_server {
     struct dns_watch changes;
     struct listeners udp_listeners, tcp_listeners;
     const struct dns_names *names;
-    struct dns_udp udp;
+    struct dns_udp_socket udp[LISTENERS_MAX];
     struct dns_tcp tcp;
     struct thread thread;
 };
@@ -89,7 +89,7 @@ static int loop_open(struct dns_server *server)
         dns_watch_set(server->epoll, EPOLL_CTL_ADD, &server->changes, EPOLLIN) != 0) {
         return -1;
     }
-    if (dns_udp_open(&server->udp, server->epoll, &server->udp_listeners, server->names) != 0) {
+    if (dns_udp_open(server->udp, server->epoll, &server->udp_listeners, server->names) != 0) {
         return -1;
     }
     return dns_tcp_open(&server->tcp, server->epoll, &server->tcp_listeners, server->names);

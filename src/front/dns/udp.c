@@ -69,8 +69,7 @@ static bool datagram_answer(const struct dns_udp_socket *socket)
     }
     metrics_add(METRIC_DNS_QUERIES_UDP, 1);
     part.iov_base = response;
-    part.iov_len =
-        dns_answer(socket->udp->names, query, (size_t)n, true, is_local(&message), response);
+    part.iov_len = dns_answer(socket->names, query, (size_t)n, true, is_local(&message), response);
     if (part.iov_len > 0) {
         sender_set(&message);
         sendmsg(socket->watch.fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -101,13 +100,13 @@ static int enable_packet_info(int fd)
     return setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on));
 }
 
-int dns_udp_open(struct dns_udp *udp, int epoll, const struct listeners *listeners,
-                 const struct dns_names *names)
+int dns_udp_open(struct dns_udp_socket sockets[LISTENERS_MAX], int epoll,
+                 const struct listeners *listeners, const struct dns_names *names)
 {
-    udp->names = names;
     for (size_t i = 0; i < listeners->n; i++) {
-        struct dns_udp_socket *socket = &udp->sockets[i];
-        *socket = (struct dns_udp_socket){.watch = {listeners->fds[i], on_readable}, .udp = udp};
+        struct dns_udp_socket *socket = &sockets[i];
+        *socket =
+            (struct dns_udp_socket){.watch = {listeners->fds[i], on_readable}, .names = names};
         if (enable_packet_info(listeners->fds[i]) != 0 ||
             dns_watch_set(epoll, EPOLL_CTL_ADD, &socket->watch, EPOLLIN) != 0) {
             return -1;

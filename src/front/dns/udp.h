@@ -8,16 +8,11 @@
 
 struct dns_udp_socket {
     struct dns_watch watch;
-    struct dns_udp *udp;
-};
-
-struct dns_udp {
     const struct dns_names *names;
-    struct dns_udp_socket sockets[LISTENERS_MAX];
 };
 
 /* Adds the sockets to `epoll`. The caller still owns them. Returns 0, or -1 with errno. */
-int dns_udp_open(struct dns_udp *udp, int epoll, const struct listeners *listeners,
-                 const struct dns_names *names);
+int dns_udp_open(struct dns_udp_socket sockets[LISTENERS_MAX], int epoll,
+                 const struct listeners *listeners, const struct dns_names *names);
 
 #endif

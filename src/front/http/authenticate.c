@@ -8,6 +8,7 @@
 #include "front/http/authenticate.h"
 
 #include "front/http/api.h"
+#include "front/http/host.h"
 #include "front/http/origin.h"
 #include "front/http/parts.h"
 #include "front/http/respond.h"
@@ -37,7 +38,8 @@ static void route(h2o_req_t *req, struct loop *loop, const struct passing *passi
         return;
     }
     if (caller_of(req)->identity.kind == GRANTS_IDENTITY_NONE &&
-        row->rights != ROUTE_RIGHTS_PUBLIC && !origin_admit_anonymous(req, loop)) {
+        row->rights != ROUTE_RIGHTS_PUBLIC && !origin_was_allowed(req) &&
+        !host_admit_anonymous(req, loop)) {
         return;
     }
     const h2o_iovec_t path = parts_path(req);

@@ -142,8 +142,3 @@ bool origin_admit(h2o_req_t *req, struct loop *loop)
     }
     return true;
 }
-
-bool origin_admit_anonymous(h2o_req_t *req, struct loop *loop)
-{
-    return origin_was_allowed(req) || host_admit_anonymous(req, loop);
-}

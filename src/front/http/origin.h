@@ -14,9 +14,6 @@
 /* Checks the origin of a request before it is routed. Returns false if the request is already
  * answered, because it was refused or was a CORS preflight request. */
 bool origin_admit(h2o_req_t *req, struct loop *loop);
-/* The further check of a request that turns out to have no credentials. Returns false if it has
- * refused the request. */
-bool origin_admit_anonymous(h2o_req_t *req, struct loop *loop);
 /* Whether origin_admit() found the request's origin in the setting http-allowed-origins. */
 bool origin_was_allowed(const h2o_req_t *req);
 
