@@ -137,7 +137,6 @@ static bool answer_begin(struct dns_answer *answer, const uint8_t *query, size_t
     answer->by_udp = by_udp;
     answer->instances_max = number_min(size / ADDRESS_RECORD_BYTES_MIN, DNS_INSTANCES_MAX);
     answer->question = (struct dns_question){.subject = DNS_SUBJECT_NOTHING};
-    answer->aliases = 0;
     answer->serial = (uint32_t)time(NULL);
     answer->rcode = rcode;
     if (rcode != ns_r_noerror) {

@@ -159,12 +159,12 @@ void grpc_look(struct loop_connection *connection, uint64_t now_ms)
     const uint32_t idle_ms_max = session->n_streams == 0 ? front_server_keepalive_ms(server)
                                                          : server->options.idle_timeout_ms;
 
-    connection->answer_bytes = session->unsent_bytes + session->rest_bytes;
+    connection->answer_bytes = session->unsent_bytes + session->rest.n;
     connection->held_bytes =
         SESSION_BYTES + session->held_bytes - session->unsent_bytes + session->socket->input->size;
     connection->receiving = session->n_receiving > 0;
-    connection->answering = session->rest != NULL || session->unsent_bytes > 0;
-    if (!h2o_linklist_is_empty(&session->emptied) && session->rest == NULL) {
+    connection->answering = session->rest.n > 0 || session->unsent_bytes > 0;
+    if (!h2o_linklist_is_empty(&session->emptied) && session->rest.n == 0) {
         /* The streams in `emptied` wait to send more, perhaps only because memory was short. Let
          * them try again. */
         grpc_session_wake(session);
@@ -256,7 +256,7 @@ bool grpc_is_busy(const struct loop *loop)
     for (const struct loop_connection *connection = loop->connections; connection != NULL;
          connection = connection->next) {
         if (connection->grpc != NULL &&
-            (connection->grpc->n_streams > 0 || connection->grpc->rest != NULL)) {
+            (connection->grpc->n_streams > 0 || connection->grpc->rest.n > 0)) {
             return true;
         }
     }

@@ -50,7 +50,7 @@ static void session_close(struct grpc_session *session)
     }
     connection->grpc = NULL;
     h2o_socket_close(session->socket); /* Frees the connection */
-    free(session->rest);
+    free(session->rest.bytes);
     free(session);
 }
 
@@ -114,29 +114,18 @@ static ssize_t bytes_send(const struct grpc_session *session, const void *bytes,
 
 static bool rest_send(struct grpc_session *session)
 {
-    const ssize_t sent = bytes_send(session, session->rest + session->rest_sent,
-                                    session->rest_bytes - session->rest_sent);
+    const ssize_t sent = bytes_send(session, session->rest.bytes + session->rest_sent,
+                                    session->rest.n - session->rest_sent);
 
     if (sent < 0) {
         return false;
     }
     session->rest_sent += (size_t)sent;
-    if (session->rest_sent == session->rest_bytes) {
-        free(session->rest);
-        session->rest = NULL;
-        session->rest_bytes = session->rest_sent = 0;
+    if (session->rest_sent == session->rest.n) {
+        free(session->rest.bytes);
+        session->rest = (struct text){0};
+        session->rest_sent = 0;
     }
-    return true;
-}
-
-static bool rest_keep(struct grpc_session *session, const uint8_t *bytes, size_t n)
-{
-    session->rest = malloc(n);
-    if (session->rest == NULL) {
-        return false;
-    }
-    memcpy(session->rest, bytes, n);
-    session->rest_bytes = n;
     return true;
 }
 
@@ -171,7 +160,7 @@ static bool output_send(struct grpc_session *session)
     const struct grpc_front *front = session->front;
 
     for (int i = 0; i < WRITES_MAX; i++) {
-        if (session->rest == NULL) {
+        if (session->rest.n == 0) {
             if (!output_gather(session)) {
                 return false;
             }
@@ -179,18 +168,23 @@ static bool output_send(struct grpc_session *session)
                 return true;
             }
             const ssize_t sent = bytes_send(session, front->output.bytes, front->output.n);
-            if (sent < 0 ||
-                ((size_t)sent < front->output.n &&
-                 !rest_keep(session, front->output.bytes + sent, front->output.n - (size_t)sent))) {
+            if (sent < 0) {
                 return false;
             }
-            if (session->rest == NULL && !front->output.full) {
+            if ((size_t)sent < front->output.n) {
+                text_add(&session->rest, (const char *)front->output.bytes + sent,
+                         front->output.n - (size_t)sent);
+            }
+            if (session->rest.failed) {
+                return false;
+            }
+            if (session->rest.n == 0 && !front->output.full) {
                 return true;
             }
         } else if (!rest_send(session)) {
             return false;
         }
-        if (session->rest != NULL) {
+        if (session->rest.n > 0) {
             if (session->socket->_cb.write == NULL) {
                 h2o_socket_notify_write(session->socket, on_writable);
             }
@@ -261,7 +255,7 @@ void grpc_session_serve(struct grpc_session *session)
         session_close(session);
         return;
     }
-    if (session->rest != NULL) {
+    if (session->rest.n > 0) {
         return;
     }
     notify_drained_streams(session);

@@ -82,8 +82,8 @@ struct grpc_session {
     size_t held_bytes, unsent_bytes; /* Memory and unsent output of all streams */
     /* Bytes of messages decompressed since the current read of the socket began. */
     size_t inflated_bytes;
-    char *rest; /* Output that the socket has not yet accepted, or NULL */
-    size_t rest_bytes, rest_sent;
+    struct text rest; /* Output that the socket has not yet accepted; empty if there is none */
+    size_t rest_sent;
     struct session_request_head head;
     bool heard; /* Input has arrived since the last periodic check by grpc_look() */
     /* When grpc_look() last noticed input, or else when the session was opened. */

@@ -227,29 +227,25 @@ static struct answer answer_parse(const char *text, size_t n)
 }
 
 /* Reads the result of a question. Returns false if the question failed on this node. */
-static bool answer_read(const struct replica_operation *operation, struct answer *ret_answer)
+static struct answer answer_read(const struct replica_operation *operation)
 {
     switch (operation->status) {
     case 0:
-        *ret_answer = answer_parse(operation->message, operation->message_bytes);
-        return true;
+        return answer_parse(operation->message, operation->message_bytes);
     case REPLICA_NO_MEMBER:
-        *ret_answer = answer_error(404, "no_such_member", "node must be the id of one of /members");
-        return true;
+        return answer_error(404, "no_such_member", "node must be the id of one of /members");
     case REPLICA_UNREACHABLE:
-        *ret_answer =
-            answer_error(503, "node_unreachable", "that member does not answer this node");
-        return true;
+        return answer_error(503, "node_unreachable", "that member does not answer this node");
     default:
-        return false;
+        return (struct answer){0};
     }
 }
 
 static void member_answered(struct request *request, const struct replica_operation *operation)
 {
-    struct answer answer;
+    const struct answer answer = answer_read(operation);
 
-    if (answer_read(operation, &answer)) {
+    if (answer.status != 0) {
         report_end(request->own, answer.status, answer.code, answer.rest);
     } else {
         respond_replica_error(request, operation->status, false);
@@ -365,9 +361,9 @@ static void round_answered(struct request *request, const struct replica_operati
 {
     struct report_round *round = request->own;
     struct report_question *question = round->questions;
-    struct answer answer;
+    const struct answer answer = answer_read(operation);
 
-    if (!answer_read(operation, &answer)) {
+    if (answer.status == 0) {
         round_end(request, operation->status);
         return;
     }

@@ -55,11 +55,6 @@
 #define TLS_BYTES     16384
 #define WAITER_BYTES  512
 
-struct node_set {
-    size_t bytes, answer_bytes;
-    bool receiving, answering, waiting;
-};
-
 /* ---- Measuring the memory that each connection holds ---- */
 
 /* Returns the full size of the response, or 0 if it is unknown. The size includes the bytes that
@@ -82,60 +77,52 @@ static size_t fields_bytes(const h2o_headers_t *fields)
     return bytes;
 }
 
-static struct node_set held_http2(h2o_req_t *req)
+static void measure_http2(struct loop_connection *connection, h2o_req_t *req)
 {
     const h2o_http2_stream_t *stream = container_of(req, h2o_http2_stream_t, req);
-    struct node_set held = {.bytes = REQUEST_BYTES + fields_bytes(&req->headers),
-                            .receiving = stream->state == H2O_HTTP2_STREAM_STATE_RECV_HEADERS ||
-                                         stream->state == H2O_HTTP2_STREAM_STATE_RECV_BODY,
-                            .answering = stream->_data.size > 0};
+    size_t unsent_bytes = 0;
 
+    connection->held_bytes += REQUEST_BYTES + fields_bytes(&req->headers);
     if (stream->_req_body != NULL) {
-        held.bytes += stream->_req_body->size;
+        connection->held_bytes += stream->_req_body->size;
     }
     for (size_t i = 0; i < stream->_data.size; i++) {
-        held.answer_bytes += stream->_data.entries[i].len;
+        unsent_bytes += stream->_data.entries[i].len;
     }
-    if (answer_bytes(req) > 0) {
-        held.answer_bytes = answer_bytes(req);
-    }
-    return held;
+    connection->answer_bytes += answer_bytes(req) > 0 ? answer_bytes(req) : unsent_bytes;
+    connection->receiving |= stream->state == H2O_HTTP2_STREAM_STATE_RECV_HEADERS ||
+                             stream->state == H2O_HTTP2_STREAM_STATE_RECV_BODY;
+    connection->answering |= stream->_data.size > 0;
 }
 
 /* Measures the single request of an HTTP/1 connection. Its body is counted with the receive buffer,
  * where it stays. */
-static struct node_set held_http1(const h2o_req_t *req, const h2o_socket_t *socket)
+static void measure_http1(struct loop_connection *connection, const h2o_req_t *req)
 {
-    const struct loop_connection *connection = socket->on_close.data;
-    bool handled = req->processed_at.at.tv_sec != 0;
+    const h2o_buffer_t *input = connection->socket->input;
+    const bool handled = req->processed_at.at.tv_sec != 0;
 
-    return (struct node_set){.bytes = REQUEST_BYTES +
-                                      (socket->input->size > 0 ? socket->input->capacity : 0),
-                             .answer_bytes = answer_bytes(req),
-                             .receiving = !handled && socket->input->size > 0,
-                             .answering = handled && req->res.status != 0 && !connection->quiet,
-                             .waiting = !handled && socket->input->size == 0};
+    connection->held_bytes += REQUEST_BYTES + (input->size > 0 ? input->capacity : 0);
+    connection->answer_bytes += answer_bytes(req);
+    connection->receiving |= !handled && input->size > 0;
+    connection->answering |= handled && req->res.status != 0 && !connection->quiet;
+    connection->waiting |= !handled && input->size == 0;
 }
 
 static int measure_request(h2o_req_t *req, void *)
 {
     h2o_socket_t *socket = req->conn->callbacks->get_socket(req->conn);
-    bool is_http2 = req->version >= 0x200;
-    struct loop_connection *connection;
-    struct node_set held;
 
     if (socket == NULL) {
         /* The request is being upgraded to HTTP/2, and is still counted with its HTTP/1 connection.
          */
         return 0;
     }
-    connection = socket->on_close.data;
-    held = is_http2 ? held_http2(req) : held_http1(req, socket);
-    connection->held_bytes += held.bytes;
-    connection->answer_bytes += held.answer_bytes;
-    connection->receiving |= held.receiving;
-    connection->answering |= held.answering;
-    connection->waiting |= held.waiting;
+    if (req->version >= 0x200) {
+        measure_http2(socket->on_close.data, req);
+    } else {
+        measure_http1(socket->on_close.data, req);
+    }
     return 0;
 }
 
