@@ -170,14 +170,10 @@ void run_stop(struct runs *runs, struct run *run)
 
 void run_forget(struct runs *runs, struct run *run)
 {
-    struct run_place *place = run->place;
-    run->place = NULL;
-    run->is_under_way = false;
-    if (place != NULL) {
-        place->run = NULL;
-        if (!place->probe.is_resolving) {
-            place_free(runs, place);
-        }
+    run_stop(runs, run);
+    if (run->place != NULL) {
+        run->place->run = NULL;
+        run->place = NULL;
     }
 }
 

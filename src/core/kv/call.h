@@ -194,6 +194,12 @@ static inline void kv_record_drop(struct kv_call *call)
     }
 }
 
+/* Ends the call. */
+static inline enum kv_step kv_done(struct kv_call *)
+{
+    return KV_STEP_DONE;
+}
+
 /* Ends the call after a submitted operation: with its error, or at its revision. */
 enum kv_step kv_operated(struct kv_call *call);
 

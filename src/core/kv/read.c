@@ -49,6 +49,7 @@ struct listing {
     struct kv_view view;  /* The parts of `rest` that the caller may read */
     uint64_t fingerprint; /* Hash of `view` if it omits forbidden keys; otherwise 0 */
     bool has_view;
+    bool has_other_view;     /* The last rights_check() has found that the caller sees other keys */
     uint64_t least;          /* Lowest revision that the response may have */
     size_t encoded, counted; /* Numbers of rows encoded, and reported to the tiers, so far */
     /* is_folder: the list counts as an access of each key, which may move values to a faster tier.
@@ -66,7 +67,7 @@ static enum kv_step read_begin(struct kv_call *call);
 
 /* ---- Checking which keys the client may read ---- */
 
-static bool view_renew(struct kv_call *call, bool *ret_changed)
+static bool view_renew(struct kv_call *call)
 {
     struct listing *listing = call->listing;
     const struct grants *grants = call->host->grants(call);
@@ -74,8 +75,8 @@ static bool view_renew(struct kv_call *call, bool *ret_changed)
     const bool is_whole = !listing->list.skips_hidden || kv_has(call, GRANTS_RIGHT_READ, all);
     const uint64_t fingerprint = is_whole ? 0 : view_fingerprint(grants, call->identity, all) | 1;
 
-    *ret_changed = listing->has_view && fingerprint != listing->fingerprint;
-    if (listing->has_view && !*ret_changed) {
+    listing->has_other_view = listing->has_view && fingerprint != listing->fingerprint;
+    if (listing->has_view && !listing->has_other_view) {
         return true;
     }
     listing->has_view = true;
@@ -118,13 +119,13 @@ static bool view_permit(struct kv_call *call)
 /* Updates the view and checks the caller's rights, unless users and roles are unchanged since the
  * last check. *ret_changed says whether the set of readable keys has changed. Returns false and
  * sets call->error on failure. */
-static bool rights_check(struct kv_call *call, bool *ret_changed)
+static bool rights_check(struct kv_call *call)
 {
-    *ret_changed = false;
+    call->listing->has_other_view = false;
     if (!kv_grants_changed(call)) {
         return true;
     }
-    if (!view_renew(call, ret_changed)) {
+    if (!view_renew(call)) {
         (void)kv_fail_memory(call);
         return false;
     }
@@ -169,16 +170,15 @@ static enum kv_step watch_widen(struct kv_call *call)
 static enum kv_step watch_ended(struct kv_call *call)
 {
     struct listing *listing = call->listing;
-    bool view_changed = false;
 
     switch (call->watch.end) {
     case KV_WATCH_FAILED:
         return KV_STEP_DONE;
     case KV_WATCH_RIGHTS:
-        if (!rights_check(call, &view_changed)) {
+        if (!rights_check(call)) {
             return KV_STEP_DONE;
         }
-        if (!view_changed && listing->wide.n == 0) {
+        if (!listing->has_other_view && listing->wide.n == 0) {
             return watch_begin(call, call->watch.after);
         }
         break;
@@ -266,9 +266,8 @@ static enum kv_step key_end(struct kv_call *call)
     const uint64_t after = listing->wait.after;
     const uint64_t revision =
         call->record != NULL ? tiers_record_meta(call->record)->mod_revision : 0;
-    bool view_changed;
 
-    if (!rights_check(call, &view_changed)) {
+    if (!rights_check(call)) {
         return KV_STEP_DONE;
     }
     if (call->fetch.is_lost) {
@@ -330,14 +329,13 @@ static enum kv_step key_read(struct kv_call *call)
  * caller lost its right to read them. Repeats the read if the view has changed. */
 static enum kv_step page_finish(struct kv_call *call)
 {
-    bool view_changed;
 
-    if (!rights_check(call, &view_changed)) {
+    if (!rights_check(call)) {
         return KV_STEP_DONE;
     }
     call->revision = call->page.present;
     call->page.may_hide = call->listing->fingerprint != 0;
-    if (view_changed) {
+    if (call->listing->has_other_view) {
         return read_begin(call);
     }
     return KV_STEP_DONE;
@@ -621,9 +619,8 @@ static enum kv_step read_begin(struct kv_call *call)
 static enum kv_step read_or_wait(struct kv_call *call)
 {
     struct listing *listing = call->listing;
-    bool view_changed;
 
-    if (!rights_check(call, &view_changed)) {
+    if (!rights_check(call)) {
         return KV_STEP_DONE;
     }
     if (call->freshness.confirms_future && listing->range.revision > (int64_t)kv_applied(call) &&
@@ -662,7 +659,6 @@ static enum kv_step listing_begin(struct kv_call *call)
 {
     struct listing *listing = call->listing;
     const struct kv_range *range = &listing->range;
-    bool view_changed;
 
     if (range->key.n == 0 && !range->is_prefix) {
         return kv_fail(call, KV_EMPTY_KEY);
@@ -680,7 +676,7 @@ static enum kv_step listing_begin(struct kv_call *call)
     listing->rest.from = listing->list.from.n > 0 ? listing->list.from : listing->span.from;
     call->grants_version = call->losses = 0;
     call->is_over = false;
-    if (!rights_check(call, &view_changed)) {
+    if (!rights_check(call)) {
         return KV_STEP_DONE;
     }
     return kv_fresh(call, read_or_wait);

@@ -95,7 +95,7 @@ static bool is_plain(const struct command_op *op)
  * simplest command type that can express them. */
 static struct replica_operation *operation_new(const struct kv_write *write,
                                                const struct kv_change *changes, size_t n_changes,
-                                               bool is_catalog)
+                                               enum command_type type)
 {
     struct command_op few[OPS_FEW];
     size_t n = kv_write_first(&write->origin);
@@ -120,10 +120,8 @@ static struct replica_operation *operation_new(const struct kv_write *write,
         ops[n] = write_change(&changes[i]);
         are_plain = are_plain && is_plain(&ops[n]);
     }
-    struct replica_operation *operation = replica_command_new(is_catalog  ? COMMAND_CATALOG
-                                                              : are_plain ? COMMAND_WRITE
-                                                                          : COMMAND_TXN,
-                                                              ops, n);
+    struct replica_operation *operation =
+        replica_command_new(type == COMMAND_TXN && are_plain ? COMMAND_WRITE : type, ops, n);
     if (ops != few) {
         free(ops);
     }
@@ -134,23 +132,20 @@ struct replica_operation *kv_write_operation(const struct kv_write *write,
                                              const struct kv_change *changes, size_t n)
 {
     assert(write->n_guards <= KV_WRITE_GUARDS_MAX);
-    return operation_new(write, changes, n, false);
+    return operation_new(write, changes, n, COMMAND_TXN);
 }
 
 struct replica_operation *kv_catalog_operation(const struct kv_change *steps, size_t n)
 {
-    return operation_new(&(struct kv_write){0}, steps, n, true);
+    return operation_new(&(struct kv_write){0}, steps, n, COMMAND_CATALOG);
 }
 
 struct replica_operation *kv_erase_operation(const struct kv_origin *origin,
                                              const struct kv_change *keys)
 {
-    struct command_op ops[3];
-    const size_t first = kv_write_first(origin);
+    struct replica_operation *operation =
+        operation_new(&(struct kv_write){.origin = *origin}, keys, 1, COMMAND_ERASE);
 
-    write_origin(origin, ops);
-    ops[first] = write_change(keys);
-    struct replica_operation *operation = replica_command_new(COMMAND_ERASE, ops, first + 1);
     if (operation != NULL) {
         operation->forward = operation->everywhere = true;
     }

@@ -30,11 +30,6 @@ static void begin(struct kv_call *call, uint64_t id, kv_resume *resume)
     call->resume = kv_leasing_open(call) ? resume : kv_fail_memory;
 }
 
-static enum kv_step done(struct kv_call *)
-{
-    return KV_STEP_DONE;
-}
-
 bool lease_id_permit(struct kv_call *call, uint64_t id)
 {
     return !catalog_is_timer(id) || kv_permit(call, GRANTS_RIGHT_ADMIN, (struct grants_scope){0});
@@ -158,7 +153,7 @@ enum kv_step lease_find(struct kv_call *call, uint64_t id, kv_resume *then)
 static enum kv_step find_read(struct kv_call *call)
 {
     kv_attempt(call, find_read);
-    return lease_find(call, call->lease.id, done);
+    return lease_find(call, call->lease.id, kv_done);
 }
 
 static enum kv_step find_begin(struct kv_call *call)
@@ -301,7 +296,7 @@ static enum kv_step handle_leader_reply(struct kv_call *call, kv_resume *then)
 
 static enum kv_step renewed(struct kv_call *call)
 {
-    return handle_leader_reply(call, done);
+    return handle_leader_reply(call, kv_done);
 }
 
 static enum kv_step renew_send(struct kv_call *call)
@@ -357,7 +352,7 @@ static enum kv_step keys_read(struct kv_call *call)
     kv_attempt(call, keys_read);
     call->lease.keys = NULL;
     call->lease.n_keys = call->leasing->capacity = 0;
-    return lease_rows_read(call, LEASE_ROW_KEYS, call->lease.id, PAGE_ROWS, key_take, done);
+    return lease_rows_read(call, LEASE_ROW_KEYS, call->lease.id, PAGE_ROWS, key_take, kv_done);
 }
 
 static enum kv_step keys_confirm(struct kv_call *call)
@@ -367,7 +362,7 @@ static enum kv_step keys_confirm(struct kv_call *call)
 
 static enum kv_step looked(struct kv_call *call)
 {
-    return handle_leader_reply(call, call->leasing->keys_max > 0 ? keys_confirm : done);
+    return handle_leader_reply(call, call->leasing->keys_max > 0 ? keys_confirm : kv_done);
 }
 
 static enum kv_step look_begin(struct kv_call *call)

@@ -246,14 +246,9 @@ enum kv_step lease_permit(struct kv_call *call, struct kv_lease_use *uses, size_
     return use_begin(call);
 }
 
-static enum kv_step permitted(struct kv_call *)
-{
-    return KV_STEP_DONE;
-}
-
 static enum kv_step permit_begin(struct kv_call *call)
 {
-    return lease_permit(call, &call->leasing->one, call->leasing->one.lease != 0, permitted);
+    return lease_permit(call, &call->leasing->one, call->leasing->one.lease != 0, kv_done);
 }
 
 void kv_lease_permit(struct kv_call *call, struct kv_lease_use use)

@@ -10,11 +10,6 @@
 
 #define PAGE_KEYS_MAX 256
 
-static enum kv_step checked(struct kv_call *)
-{
-    return KV_STEP_DONE;
-}
-
 /* ---- Reading the present sizes ---- */
 
 static enum kv_step sizes_ask(struct kv_call *call);
@@ -46,7 +41,7 @@ static enum kv_step sizes_ask(struct kv_call *call)
     arena_clear(&call->work);
     arena_clear(&call->read);
     if (undo->given.n_sized == findings->n) {
-        return undo_quotas_check(call, checked);
+        return undo_quotas_check(call, kv_done);
     }
     call->fetch =
         (struct fetch){.span.from = findings->entries[undo->given.n_sized].key,
@@ -99,7 +94,7 @@ static enum kv_step attempt(struct kv_call *call)
         findings->entries[findings->n] = entry_of(change);
     }
     if (!undo->given.is_for_quotas) {
-        return undo_schemas_check(call, checked);
+        return undo_schemas_check(call, kv_done);
     }
     if (undo->given.has_more && changes->n > 0) {
         findings->next = changes->rows[changes->n - 1].key;
