@@ -97,18 +97,30 @@ static int on_send_data(nghttp2_session *, nghttp2_frame *, const uint8_t *head,
     return 0;
 }
 
-/* Submits the response headers. If the call has already ended without a message, the gRPC status
- * goes into the same frame, and no body follows. */
-static int submit_answer(struct grpc_stream *stream)
+/* Submits `fields` as the response headers, or resets the stream if that fails. */
+static void headers_submit(struct grpc_stream *stream, const nghttp2_nv *fields, size_t n,
+                           bool has_body)
 {
-    static const nghttp2_nv status_200 = FIELD(":status", "200");
     nghttp2_session *http2 = stream->session->http2;
     const nghttp2_data_provider body = {.source.ptr = stream, .read_callback = on_read_data};
+
+    stream->answering = true;
+    if (nghttp2_submit_response(http2, stream->id, fields, n, has_body ? &body : NULL) != 0) {
+        nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_INTERNAL_ERROR);
+    }
+}
+
+/* Submits the response headers. If the call has already ended without a message, the gRPC status
+ * goes into the same frame, and no body follows. */
+static void submit_answer(struct grpc_stream *stream)
+{
+    static const nghttp2_nv status_200 = FIELD(":status", "200");
     nghttp2_nv fields[5] = {status_200, content_type};
     char status[4];
 
     if (!stream->ended || grpc_stream_unsent(stream) > 0) {
-        return nghttp2_submit_response(http2, stream->id, fields, 2, &body);
+        headers_submit(stream, fields, 2, true);
+        return;
     }
     if (stream->http_status != 200 || stream->is_http) {
         snprintf(status, sizeof(status), "%d",
@@ -116,34 +128,22 @@ static int submit_answer(struct grpc_stream *stream)
         fields[0].value = LITERAL(status);
         fields[0].flags = NGHTTP2_NV_FLAG_NO_COPY_NAME;
     }
-    return nghttp2_submit_response(http2, stream->id, fields, 2 + status_fields(stream, fields + 2),
-                                   NULL);
+    headers_submit(stream, fields, 2 + status_fields(stream, fields + 2), false);
 }
 
 void frames_answer(struct grpc_stream *stream)
 {
-    nghttp2_session *http2 = stream->session->http2;
-
     if (stream->answering) {
         /* This call fails harmlessly if the stream is already sending. */
-        nghttp2_session_resume_data(http2, stream->id);
-        return;
-    }
-    stream->answering = true;
-    if (submit_answer(stream) != 0) {
-        nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_INTERNAL_ERROR);
+        nghttp2_session_resume_data(stream->session->http2, stream->id);
+    } else {
+        submit_answer(stream);
     }
 }
 
 void frames_answer_with(struct grpc_stream *stream, const nghttp2_nv *fields, size_t n)
 {
-    nghttp2_session *http2 = stream->session->http2;
-    const nghttp2_data_provider body = {.source.ptr = stream, .read_callback = on_read_data};
-
-    stream->answering = true;
-    if (nghttp2_submit_response(http2, stream->id, fields, n, &body) != 0) {
-        nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_INTERNAL_ERROR);
-    }
+    headers_submit(stream, fields, n, true);
     grpc_session_wake(stream->session);
 }
 

@@ -226,7 +226,7 @@ static struct answer answer_parse(const char *text, size_t n)
     return answer_error(503, "node_unreachable", "that member could not write its answer");
 }
 
-/* Reads the result of a question. Returns false if the question failed on this node. */
+/* Reads the result of a question. The status is 0 if the question failed on this node. */
 static struct answer answer_read(const struct replica_operation *operation)
 {
     switch (operation->status) {
