@@ -98,16 +98,6 @@ static void link_remove(struct watcher_link *link)
     }
 }
 
-static struct watcher *of_queue(struct watcher_link *link)
-{
-    return container_of(link, struct watcher, queue);
-}
-
-static struct watcher *of_fellows(struct watcher_link *link)
-{
-    return container_of(link, struct watcher, fellows);
-}
-
 /* Adds the watcher to hub->due if it is ready and behind, unless it is already queued or waits for
  * the history. */
 static void watcher_queue(struct hub *hub, struct watcher *watcher)
@@ -476,7 +466,7 @@ void hub_run(struct hub *hub)
         delayed_queue(hub); /* Retry the watchers that were delayed for lack of memory */
     }
     while (hub->due.newer != &hub->due) {
-        struct watcher *watcher = of_queue(hub->due.newer);
+        struct watcher *watcher = container_of(hub->due.newer, struct watcher, queue);
         link_remove(&watcher->queue);
         watcher_advance(hub, watcher);
     }
@@ -505,7 +495,7 @@ static void subject_fall_behind(struct hub *hub, struct subject *subject, uint64
 {
     for (struct watcher_link *link = subject->watchers.newer; link != &subject->watchers;
          link = link->newer) {
-        watcher_fall_behind(hub, of_fellows(link), position);
+        watcher_fall_behind(hub, container_of(link, struct watcher, fellows), position);
     }
 }
 

@@ -179,15 +179,8 @@ static void ignore_reply(struct watching *, struct watching_question *,
 static void enable_previous_versions(struct watching *watching)
 {
     static struct watching_question question = {ignore_reply};
-    struct replica_operation *operation = replica_changes_new(NULL, 0, NULL, 0, UINT64_MAX, 0);
 
-    if (operation == NULL) {
-        return;
-    }
-    operation->changes->with_previous = true;
-    if (watching_ask(watching, operation, &question) != 0) {
-        replica_operation_free(operation);
-    }
+    (void)watching_ask_revision(watching, true, &question);
 }
 
 /* Returns the size of a watch's bounds, which the hub and the list of watchers each copy. */
@@ -342,17 +335,15 @@ struct catch_up *subscriber_catch_up_new(struct loop *loop,
                                          bool (*look)(void *owner, uint64_t revision), void *owner)
 {
     struct catch_up *catch_up = malloc(sizeof(*catch_up));
-    struct replica_operation *operation = replica_changes_new(NULL, 0, NULL, 0, UINT64_MAX, 0);
 
-    if (catch_up != NULL && operation != NULL) {
+    if (catch_up != NULL) {
         *catch_up =
             (struct catch_up){.question = {catch_up_answered}, .look = look, .owner = owner};
-        if (watching_ask(loop->watching, operation, &catch_up->question) == 0) {
+        if (watching_ask_revision(loop->watching, false, &catch_up->question)) {
             return catch_up;
         }
     }
     free(catch_up);
-    replica_operation_free(operation);
     return NULL;
 }
 

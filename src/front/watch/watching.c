@@ -59,18 +59,27 @@ static void begin_answered(struct watching *watching, struct watching_question *
     }
 }
 
-/* Asks the replica for its applied revision, which is where the feed begins. A query for the
- * changes after UINT64_MAX returns just that revision. */
-static void begin_ask(struct watching *watching)
+bool watching_ask_revision(struct watching *watching, bool with_previous,
+                           struct watching_question *question)
 {
+    /* A query for the changes after UINT64_MAX returns just the applied revision. */
     struct replica_operation *operation = replica_changes_new(NULL, 0, NULL, 0, UINT64_MAX, 0);
 
-    watching->begin.answered = begin_answered;
-    watching->asking =
-        operation != NULL && watching_ask(watching, operation, &watching->begin) == 0;
-    if (!watching->asking) {
-        replica_operation_free(operation);
+    if (operation != NULL) {
+        operation->changes->with_previous = with_previous;
+        if (watching_ask(watching, operation, question) == 0) {
+            return true;
+        }
     }
+    replica_operation_free(operation);
+    return false;
+}
+
+/* Asks the replica for its applied revision, which is where the feed begins. */
+static void begin_ask(struct watching *watching)
+{
+    watching->begin.answered = begin_answered;
+    watching->asking = watching_ask_revision(watching, false, &watching->begin);
     watching->begin_ms = watching->asking ? 0 : clock_now_ms() + BEGIN_AGAIN_MS;
 }
 

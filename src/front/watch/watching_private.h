@@ -75,6 +75,10 @@ void watching_subscribe(struct watching *watching);
  * operation and the question. */
 int watching_ask(struct watching *watching, struct replica_operation *operation,
                  struct watching_question *question);
+/* Asks the replica for its applied revision, with an empty query for changes. Returns false if the
+ * query could not be sent. */
+bool watching_ask_revision(struct watching *watching, bool with_previous,
+                           struct watching_question *question);
 
 /* Calls the `look` callback of each waiting client whose check is due. */
 void watching_clients_look(struct watching *watching, uint64_t now);
