@@ -39,11 +39,6 @@ struct relay {
     struct text lines; /* Collects the response headers, or a chunk's size line */
 };
 
-static struct grpc_stream *stream_of(struct grpc_call *call)
-{
-    return container_of(call, struct grpc_stream, call);
-}
-
 /* Ends the request with this HTTP status. If the response has already begun, the stream is reset
  * instead. */
 static void fail(struct grpc_stream *stream, int status, const char *text)
@@ -64,8 +59,7 @@ static bool is_hop_by_hop(h2o_iovec_t name)
 
 static void window_open(struct grpc_stream *stream)
 {
-    nghttp2_session_consume_stream(stream->session->http2, stream->id, stream->withheld);
-    stream->withheld = 0;
+    grpc_stream_window_open(stream);
     grpc_session_wake(stream->session);
 }
 
@@ -196,13 +190,13 @@ static void on_readable(h2o_socket_t *socket, const char *)
 static void on_sent(struct grpc_call *call)
 {
     if (grpc_has_room(call)) {
-        h2o_socket_read_start(stream_of(call)->relay->socket, on_readable);
+        h2o_socket_read_start(grpc_stream_of(call)->relay->socket, on_readable);
     }
 }
 
 static void on_closed(struct grpc_call *call)
 {
-    struct relay *relay = stream_of(call)->relay;
+    struct relay *relay = grpc_stream_of(call)->relay;
 
     h2o_socket_close(relay->socket);
     atomic_fetch_sub_explicit(&call->loop->server->connections, 1, memory_order_relaxed);

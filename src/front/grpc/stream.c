@@ -155,11 +155,6 @@ void grpc_stream_count(struct grpc_stream *stream)
 
 /* ---- Functions with which the handler of a method responds and ends the call ---- */
 
-static struct grpc_stream *stream_of(struct grpc_call *call)
-{
-    return container_of(call, struct grpc_stream, call);
-}
-
 /* Queues the stream, so that its session submits the new output or the status to libnghttp2. */
 static void stream_ready(struct grpc_stream *stream)
 {
@@ -204,7 +199,7 @@ void grpc_stream_put(struct grpc_stream *stream, const char *bytes, size_t n)
 
 struct text *grpc_message_begin(struct grpc_call *call)
 {
-    struct grpc_stream *stream = stream_of(call);
+    struct grpc_stream *stream = grpc_stream_of(call);
     struct text *out = &stream->out;
 
     if (stream->ended) {
@@ -221,7 +216,7 @@ struct text *grpc_message_begin(struct grpc_call *call)
 
 void grpc_message_add_blob(struct grpc_call *call, struct blob *blob)
 {
-    struct grpc_stream *stream = stream_of(call);
+    struct grpc_stream *stream = grpc_stream_of(call);
 
     if (stream->ended) {
         return;
@@ -239,7 +234,7 @@ void grpc_message_add_blob(struct grpc_call *call, struct blob *blob)
 
 void grpc_message_end(struct grpc_call *call)
 {
-    struct grpc_stream *stream = stream_of(call);
+    struct grpc_stream *stream = grpc_stream_of(call);
     struct text *out = &stream->out;
 
     if (stream->ended) {
@@ -279,7 +274,7 @@ static void queue_if_drained(struct grpc_stream *stream)
 
 bool grpc_has_room(struct grpc_call *call)
 {
-    struct grpc_stream *stream = stream_of(call);
+    struct grpc_stream *stream = grpc_stream_of(call);
 
     if (!stream->ended && grpc_stream_unsent(stream) < STREAM_UNSENT_BYTES_MAX &&
         stream->session->unsent_bytes < SESSION_UNSENT_BYTES_MAX &&
@@ -310,12 +305,12 @@ static void result_count(const struct grpc_stream *stream)
 
 const struct loop_connection *grpc_connection(struct grpc_call *call)
 {
-    return stream_of(call)->session->connection;
+    return grpc_stream_of(call)->session->connection;
 }
 
 void grpc_end(struct grpc_call *call, int code, const char *text)
 {
-    struct grpc_stream *stream = stream_of(call);
+    struct grpc_stream *stream = grpc_stream_of(call);
 
     /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): `call` is part of a stream */
     if (stream->ended) {
@@ -341,7 +336,7 @@ void grpc_reject(struct grpc_call *call)
     /* The Go client repeats a write or a login only after this code with this exact text. */
     grpc_end(call, GRPC_UNAVAILABLE, "there is no connection available");
     if (unfit_is(call->loop)) {
-        stream_of(call)->session->leave = true;
+        grpc_stream_of(call)->session->leave = true;
     }
 }
 
@@ -586,7 +581,7 @@ static bool message_handle(struct grpc_stream *stream, enum envelope_event event
     return false;
 }
 
-static void window_open(struct grpc_stream *stream)
+void grpc_stream_window_open(struct grpc_stream *stream)
 {
     nghttp2_session_consume_stream(stream->session->http2, stream->id, stream->withheld);
     stream->withheld = 0;
@@ -611,7 +606,7 @@ static void message_wait_ended(struct reservation *reservation, bool is_granted)
         nghttp2_session_set_local_window_size(stream->session->http2, NGHTTP2_FLAG_NONE, stream->id,
                                               WIDE_WINDOW_BYTES);
     }
-    window_open(stream);
+    grpc_stream_window_open(stream);
     grpc_session_wake(stream->session);
 }
 
@@ -634,7 +629,7 @@ static void window_update(struct grpc_stream *stream, size_t came)
             message_wait_ended(reservation, true);
         }
     } else {
-        window_open(stream);
+        grpc_stream_window_open(stream);
     }
 }
 

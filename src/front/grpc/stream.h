@@ -4,6 +4,7 @@
 #ifndef TIERKV_FRONT_GRPC_STREAM_H
 #define TIERKV_FRONT_GRPC_STREAM_H
 
+#include "base/container.h"
 #include "front/grpc/envelope.h"
 #include "front/grpc/session.h"
 
@@ -90,6 +91,13 @@ void grpc_stream_count(struct grpc_stream *stream);
 /* Moves the next `n` unsent bytes to `out`. */
 void grpc_stream_take(struct grpc_stream *stream, uint8_t *out, size_t n);
 size_t grpc_stream_unsent(const struct grpc_stream *stream);
+/* Lets the client send as many more bytes as the stream has withheld from its window. */
+void grpc_stream_window_open(struct grpc_stream *stream);
+
+static inline struct grpc_stream *grpc_stream_of(struct grpc_call *call)
+{
+    return container_of(call, struct grpc_stream, call);
+}
 void grpc_stream_time_over(struct deadline *deadline);
 void grpc_stream_spares_free(struct grpc_front *front);
 
