@@ -24,9 +24,9 @@ static void dictionary_check(const struct command_op *op)
     if (tiers_shared_load(op->value, op->value_len, &shared) != 0) {
         return;
     }
-    unsigned char room[sizeof(content)], value[sizeof(content)];
+    unsigned char buffer[sizeof(content)], value[sizeof(content)];
     struct tiers_frame frame;
-    if (tiers_frame_make(shared, content, sizeof(content), room, &frame)) {
+    if (tiers_frame_make(shared, content, sizeof(content), buffer, &frame)) {
         const int error = tiers_frame_open(&frame, value);
         assert(error == 0 && memcmp(value, content, sizeof(content)) == 0);
     }

@@ -25,9 +25,9 @@ static void encode_again(const struct raft_message *message)
     assert(head != NULL);
     message_head_write(message, head);
     for (size_t at = 0; at < bytes; at += head_bytes) {
-        unsigned char *room = message_decoder_buffer(&decoder, &head_bytes);
+        unsigned char *buffer = message_decoder_buffer(&decoder, &head_bytes);
         int error;
-        memcpy(room, head + at, head_bytes);
+        memcpy(buffer, head + at, head_bytes);
         checksums_forge(&decoder, head_bytes);
         error = message_decoder_filled(&decoder, head_bytes, &complete, &again);
         assert(error == 0);
@@ -55,11 +55,11 @@ static size_t decode(const uint8_t *data, size_t size, size_t piece_max, bool fo
     for (size_t at = 0; at < size && error == 0;) {
         struct raft_message message;
         size_t piece;
-        unsigned char *room = slices_decoder_buffer(&decoder, &piece);
+        unsigned char *buffer = slices_decoder_buffer(&decoder, &piece);
         bool complete;
         piece = piece < piece_max ? piece : piece_max;
         piece = piece < size - at ? piece : size - at;
-        memcpy(room, data + at, piece);
+        memcpy(buffer, data + at, piece);
         at += piece;
         if (forges) {
             checksums_forge(decoder.left_bytes > 0 ? &decoder.sliced : &decoder.whole, piece);

@@ -60,22 +60,22 @@ static void fuzz_query(const char *text, size_t n)
 {
     struct uri_query query;
     char error[URI_ERROR_BYTES] = "";
-    char *room = malloc(n + 1);
+    char *buffer = malloc(n + 1);
 
-    assert(room != NULL);
-    if (uri_key_query_parse(text, n, room, &query, error)) {
+    assert(buffer != NULL);
+    if (uri_key_query_parse(text, n, buffer, &query, error)) {
         assert(query.level == URI_LEVEL_DEFAULT || query.level == URI_LEVEL_CONSISTENT ||
                query.level == URI_LEVEL_STALE);
     } else {
         assert(error[0] != '\0' && memchr(error, '\0', sizeof(error)) != NULL);
     }
     error[0] = '\0';
-    if (uri_history_query_parse(text, n, room, &query, error)) {
+    if (uri_history_query_parse(text, n, buffer, &query, error)) {
         assert(query.limit <= URI_LIMIT_MAX);
     } else {
         assert(error[0] != '\0' && memchr(error, '\0', sizeof(error)) != NULL);
     }
-    free(room);
+    free(buffer);
 }
 
 static void fuzz_puts(const char *bytes, size_t n)

@@ -1,9 +1,9 @@
 /* Runs health checks at the leader's request, and answers with the results. witness.h describes the
  * messages.
  *
- * An "errand" is one requested run, identified by the leader's ticket number. Each question
- * replaces the list of errands: known tickets are kept, new ones are added, and the rest are
- * cancelled. witness_work() starts the errands as slots become free.
+ * A "task" is one requested run, identified by the leader's ticket number. Each question
+ * replaces the list of tasks: known tickets are kept, new ones are added, and the rest are
+ * cancelled. witness_work() starts the tasks as slots become free.
  */
 #include "core/checks/witness.h"
 
@@ -17,12 +17,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* All errands are dropped after this long without a question. The leader repeats a lost question
+/* All tasks are dropped after this long without a question. The leader repeats a lost question
  * sooner. */
 #define FORGET_MS       4000
 #define CAUSE_BYTES_MAX 255
 
-struct witness_errand {
+struct witness_task {
     struct run run;
     json_int_t ticket;
     const struct catalog_item *check;
@@ -33,28 +33,28 @@ struct witness_errand {
 
 /* ---- Creating, starting and freeing the requested runs ---- */
 
-static void errand_ended(struct run *run, enum probe_result result, const char *cause)
+static void task_ended(struct run *run, enum probe_result result, const char *cause)
 {
     static const enum witness_vote votes[] = {[PROBE_PASSING] = WITNESS_PASSING,
                                               [PROBE_WARNING] = WITNESS_WARNING,
                                               [PROBE_CRITICAL] = WITNESS_CRITICAL,
                                               [PROBE_REFUSED] = WITNESS_ABSTAINS,
                                               [PROBE_VOID] = WITNESS_ABSTAINS};
-    struct witness_errand *errand = container_of(run, struct witness_errand, run);
-    errand->vote = votes[result];
+    struct witness_task *task = container_of(run, struct witness_task, run);
+    task->vote = votes[result];
     metrics_add(METRIC_CHECKS_WITNESSED, 1);
     /* Send the text that explains the result only if the leader may have to store it: the result
      * differs from the check's status, or the check has no output text yet. */
-    if (probe_status_of(result) != errand->check->status || *errand->check->output == '\0') {
-        snprintf(errand->cause, sizeof(errand->cause), "%s", cause);
-        utf8_repair(errand->cause, strlen(errand->cause));
+    if (probe_status_of(result) != task->check->status || *task->check->output == '\0') {
+        snprintf(task->cause, sizeof(task->cause), "%s", cause);
+        utf8_repair(task->cause, strlen(task->cause));
     }
 }
 
-/* Creates an errand for one entry of a question. Returns NULL if the local catalog has no check
+/* Creates a task for one entry of a question. Returns NULL if the local catalog has no check
  * with that name and definition, or if out of memory. */
-static struct witness_errand *errand_new(struct witness *witness, json_t *entry,
-                                         const struct catalog *catalog)
+static struct witness_task *task_new(struct witness *witness, json_t *entry,
+                                     const struct catalog *catalog)
 {
     json_int_t ticket, fingerprint;
     int is_urgent;
@@ -67,71 +67,69 @@ static struct witness_errand *errand_new(struct witness *witness, json_t *entry,
         check_fingerprint(check) != fingerprint) {
         return NULL;
     }
-    struct witness_errand *errand = malloc(sizeof(*errand));
-    if (errand != NULL) {
-        *errand = (struct witness_errand){.run.ended = errand_ended,
-                                          .ticket = ticket,
-                                          .check = catalog_shared_retain(check),
-                                          .is_urgent = is_urgent != 0,
-                                          .waits = true,
-                                          .vote = WITNESS_TAKEN};
+    struct witness_task *task = malloc(sizeof(*task));
+    if (task != NULL) {
+        *task = (struct witness_task){.run.ended = task_ended,
+                                      .ticket = ticket,
+                                      .check = catalog_shared_retain(check),
+                                      .is_urgent = is_urgent != 0,
+                                      .waits = true,
+                                      .vote = WITNESS_TAKEN};
         witness->n_waiting++;
     }
-    return errand;
+    return task;
 }
 
-static void errand_free(struct witness *witness, struct witness_errand *errand)
+static void task_free(struct witness *witness, struct witness_task *task)
 {
-    witness->n_waiting -= errand->waits;
-    run_forget(witness->runs, &errand->run);
-    catalog_shared_release(errand->check);
-    free(errand);
+    witness->n_waiting -= task->waits;
+    run_forget(witness->runs, &task->run);
+    catalog_shared_release(task->check);
+    free(task);
 }
 
-/* Returns the errand with this ticket, or NULL. Advances *at through the old list, and frees the
- * errands that it skips, which the leader no longer asks for. */
-static struct witness_errand *advance_to_errand(struct witness *witness, size_t *at,
-                                                json_int_t ticket)
+/* Returns the task with this ticket, or NULL. Advances *at through the old list, and frees the
+ * tasks that it skips, which the leader no longer asks for. */
+static struct witness_task *advance_to_task(struct witness *witness, size_t *at, json_int_t ticket)
 {
-    while (*at < witness->n_errands && witness->errands[*at]->ticket <= ticket) {
-        struct witness_errand *errand = witness->errands[(*at)++];
-        if (errand->ticket == ticket) {
-            return errand;
+    while (*at < witness->n_tasks && witness->tasks[*at]->ticket <= ticket) {
+        struct witness_task *task = witness->tasks[(*at)++];
+        if (task->ticket == ticket) {
+            return task;
         }
-        errand_free(witness, errand);
+        task_free(witness, task);
     }
     return NULL;
 }
 
-/* Frees the old errands from index `at` on, and takes ownership of the new list `errands`. */
-static void errands_replace(struct witness *witness, size_t at, struct witness_errand **errands,
-                            size_t n)
+/* Frees the old tasks from index `at` on, and takes ownership of the new list `tasks`. */
+static void tasks_replace(struct witness *witness, size_t at, struct witness_task **tasks, size_t n)
 {
-    while (at < witness->n_errands) {
-        errand_free(witness, witness->errands[at++]);
+    while (at < witness->n_tasks) {
+        task_free(witness, witness->tasks[at++]);
     }
-    free(witness->errands);
-    witness->errands = errands;
-    witness->n_errands = n;
+    free(witness->tasks);
+    witness->tasks = tasks;
+    witness->n_tasks = n;
 }
 
 void witness_clear(struct witness *witness)
 {
-    errands_replace(witness, 0, NULL, 0);
+    tasks_replace(witness, 0, NULL, 0);
 }
 
 void witness_work(struct witness *witness)
 {
-    if (witness->n_errands > 0 && clock_now_ms() >= witness->asked_ms + FORGET_MS) {
+    if (witness->n_tasks > 0 && clock_now_ms() >= witness->asked_ms + FORGET_MS) {
         witness_clear(witness);
     }
-    for (size_t i = 0; i < witness->n_errands && witness->n_waiting > 0; i++) {
-        struct witness_errand *errand = witness->errands[i];
-        if (errand->waits && runs_have_place(witness->runs, 0, !errand->is_urgent)) {
-            errand->waits = false;
+    for (size_t i = 0; i < witness->n_tasks && witness->n_waiting > 0; i++) {
+        struct witness_task *task = witness->tasks[i];
+        if (task->waits && runs_have_place(witness->runs, 0, !task->is_urgent)) {
+            task->waits = false;
             witness->n_waiting--;
-            if (!run_begin(witness->runs, &errand->run, errand->check, witness->leader_host)) {
-                errand->vote = WITNESS_ABSTAINS;
+            if (!run_begin(witness->runs, &task->run, task->check, witness->leader_host)) {
+                task->vote = WITNESS_ABSTAINS;
             }
         }
     }
@@ -153,15 +151,15 @@ static void note_asking_leader(struct witness *witness, json_int_t run, const ch
     witness->asked_ms = now_ms;
 }
 
-/* Replaces the errands by those in `checks`, and appends their votes to `answer`. If memory runs
+/* Replaces the tasks by those in `checks`, and appends their votes to `answer`. If memory runs
  * out, votes are omitted, and the leader asks again. */
 static void checks_take(struct witness *witness, const json_t *checks, json_t *answer)
 {
     struct catalog catalog;
     size_t n = 0, at = 0, bytes = 0;
-    struct witness_errand **errands =
-        malloc((json_array_size(checks) + 1) * sizeof(struct witness_errand *));
-    if (errands == NULL) {
+    struct witness_task **tasks =
+        malloc((json_array_size(checks) + 1) * sizeof(struct witness_task *));
+    if (tasks == NULL) {
         return;
     }
     catalog_registry_read(replica_catalog(witness->replica), &catalog);
@@ -169,23 +167,22 @@ static void checks_take(struct witness *witness, const json_t *checks, json_t *a
         json_t *entry = json_array_get(checks, i);
         const bool is_named = json_is_array(entry);
         const json_int_t ticket = json_integer_value(is_named ? json_array_get(entry, 0) : entry);
-        struct witness_errand *errand = advance_to_errand(witness, &at, ticket);
-        if (errand == NULL) {
-            errand = errand_new(witness, entry, &catalog);
+        struct witness_task *task = advance_to_task(witness, &at, ticket);
+        if (task == NULL) {
+            task = task_new(witness, entry, &catalog);
         }
-        if (errand == NULL) {
+        if (task == NULL) {
             json_array_append_new(answer, json_pack("[Iis]", ticket, WITNESS_UNKNOWN, ""));
             continue;
         }
-        errands[n++] = errand;
-        if ((is_named || errand->vote != WITNESS_TAKEN) && bytes < WITNESS_TEXT_BYTES) {
-            json_array_append_new(answer,
-                                  json_pack("[Iis]", ticket, (int)errand->vote, errand->cause));
-            bytes += strlen(errand->cause);
+        tasks[n++] = task;
+        if ((is_named || task->vote != WITNESS_TAKEN) && bytes < WITNESS_TEXT_BYTES) {
+            json_array_append_new(answer, json_pack("[Iis]", ticket, (int)task->vote, task->cause));
+            bytes += strlen(task->cause);
         }
     }
     catalog_free(&catalog);
-    errands_replace(witness, at, errands, n);
+    tasks_replace(witness, at, tasks, n);
 }
 
 /* Handles one question, and returns the answer as JSON, which the caller frees. Returns NULL if the

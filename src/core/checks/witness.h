@@ -46,8 +46,8 @@ struct witness {
     json_int_t leader_run;
     char leader_host[256];
     uint64_t asked_ms;
-    struct witness_errand **errands; /* The requested runs, sorted by ticket */
-    size_t n_errands, n_waiting;     /* `n_waiting` of the errands have not started yet */
+    struct witness_task **tasks; /* The requested runs, sorted by ticket */
+    size_t n_tasks, n_waiting;   /* `n_waiting` of the tasks have not started yet */
 };
 
 /* Answers all questions that wait in the inbox replica_check_questions(). */

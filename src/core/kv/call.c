@@ -12,7 +12,7 @@
 /* A conflict means that a concurrent write made the call's command fail. After this many conflicts
  * in a row, the call asks the leader to hold back other writes of its keys. Most calls end sooner:
  * on the retry they find their condition false, and write nothing. */
-#define CONFLICTS_BEFORE_RESERVING 2
+#define CONFLICTS_BEFORE_PRECEDENCE 2
 
 void kv_call_open(struct kv_call *call)
 {
@@ -154,7 +154,7 @@ enum kv_step kv_submit(struct kv_call *call, struct replica_operation *operation
         return kv_fail_with(call, KV_REPLICA, REPLICA_TOO_LARGE);
     }
     operation->forward = operation->forward || !call->redirects;
-    if (call->conflicts >= CONFLICTS_BEFORE_RESERVING && !call->gives_way &&
+    if (call->conflicts >= CONFLICTS_BEFORE_PRECEDENCE && !call->gives_way &&
         operation->type == REPLICA_WRITE) {
         if (call->contender == 0) {
             call->contender = kv_lease_id_new();

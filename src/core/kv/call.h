@@ -167,7 +167,7 @@ enum kv_step kv_next(struct kv_call *call);
  * restart; the runner must then still carry out the step. */
 bool kv_call_rewind(struct kv_call *call);
 /* After repeated conflicts, the leader may be holding back other writes of this call's keys.
- * Returns a write that ends this reservation, or NULL if none is needed. Submit the write before
+ * Returns a write that ends this precedence, or NULL if none is needed. Submit the write before
  * closing the call, and ignore its result. */
 struct replica_operation *kv_call_withdraw(struct kv_call *call);
 /* Frees the results after KV_STEP_DONE, so that a slow client does not keep them in memory. */

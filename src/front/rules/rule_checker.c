@@ -89,7 +89,7 @@ static struct document_key key_of(const struct command_op *put)
 }
 
 /* Converts a rule for document_rule_check(). The schema is left NULL; rule_check() adds it. */
-static struct document_rule form_of(const struct rule_job *job, const struct rule *rule)
+static struct document_rule document_rule_of(const struct rule_job *job, const struct rule *rule)
 {
     return (struct document_rule){.syntax = rule->syntax,
                                   .prefix = rule->prefix,
@@ -112,8 +112,8 @@ static bool rule_applies(const struct rule_job *job, const struct rule *rule,
     if (rule_has_suffix(rule, key->key, key->key_len)) {
         return rule->suffix_len > 0 || !document_key_is_marker(key);
     }
-    const struct document_rule form = form_of(job, rule);
-    const size_t at = document_rule_folder(&form, key->key, key->key_len);
+    const struct document_rule document_rule = document_rule_of(job, rule);
+    const size_t at = document_rule_folder(&document_rule, key->key, key->key_len);
     if (at >= key->key_len || document_key_is_marker(key)) {
         return false;
     }
@@ -288,23 +288,24 @@ static enum document_kind store_ask(const struct document_rule *rule,
 /* Checks one put against one rule. The check may read stored keys, to decide whether the put's key
  * is a file or a field. A first attempt skips the values in the cold tier. If it skipped any, and
  * it rejected the put or found that the key may be a file, a second attempt reads them too. */
-static enum document_result check_put_warm_first(struct slice *slice, struct document_rule form,
+static enum document_result check_put_warm_first(struct slice *slice,
+                                                 struct document_rule document_rule,
                                                  const struct command_op *put,
                                                  struct document_fault *ret_fault)
 {
     struct rule_store *store = slice->store;
     const struct document_key key = key_of(put);
 
-    form.store_ask = store_ask;
-    form.store = slice;
-    enum document_result result = document_rule_check(&form, &key, ret_fault);
+    document_rule.store_ask = store_ask;
+    document_rule.store = slice;
+    enum document_result result = document_rule_check(&document_rule, &key, ret_fault);
     if (store == NULL || !store->has_skipped) {
         return result;
     }
     store->has_skipped = false;
     if ((result == DOCUMENT_BROKEN || slice->needs_cold) && !time_limit_is_over()) {
         store->reads_cold = true;
-        result = document_rule_check(&form, &key, ret_fault);
+        result = document_rule_check(&document_rule, &key, ret_fault);
         store->reads_cold = false;
     }
     return result;
@@ -367,7 +368,7 @@ static int status_of(const struct slice *slice, const struct rule *rule,
 /* ---- Checking the changes of an undo ---- */
 
 /* Checks a put of an undo that breaks the rule, once more: the violations of the present value pass. */
-static enum document_result put_compare(struct slice *slice, struct document_rule form,
+static enum document_result put_compare(struct slice *slice, struct document_rule document_rule,
                                         const struct command_op *put,
                                         struct document_fault *ret_fault)
 {
@@ -381,17 +382,17 @@ static enum document_result put_compare(struct slice *slice, struct document_rul
     present.value = now->value;
     present.value_len = now->value_len;
     present.flags = now->flags;
-    form.known = &known;
-    (void)check_put_warm_first(slice, form, &present, ret_fault);
+    document_rule.known = &known;
+    (void)check_put_warm_first(slice, document_rule, &present, ret_fault);
     known.is_complete = true;
-    const enum document_result result = check_put_warm_first(slice, form, put, ret_fault);
+    const enum document_result result = check_put_warm_first(slice, document_rule, put, ret_fault);
     free(known.lines.bytes);
     return result;
 }
 
 /* Checks the document against the rule's whole schema, if the undo changes a field. The violations of
  * the present document pass. */
-static enum document_result document_check(struct document_rule form,
+static enum document_result document_check(struct document_rule document_rule,
                                            const struct rule_document *document,
                                            struct document_fault *ret_fault)
 {
@@ -402,7 +403,8 @@ static enum document_result document_check(struct document_rule form,
     bool changes_field = false;
 
     for (size_t i = 0; i < document->n_changed && !changes_field; i++) {
-        changes_field = form.schema != NULL && document_rule_is_setting(&form, &document->keys[i]);
+        changes_field = document_rule.schema != NULL &&
+                        document_rule_is_setting(&document_rule, &document->keys[i]);
     }
     if (!changes_field) {
         return DOCUMENT_FITS;
@@ -413,12 +415,12 @@ static enum document_result document_check(struct document_rule form,
                  "the whole schema cannot be checked: %s", document->obstacle);
         return DOCUMENT_BROKEN;
     }
-    enum document_result result = fields_check(&form, then, n_then, ret_fault);
+    enum document_result result = fields_check(&document_rule, then, n_then, ret_fault);
     if (result == DOCUMENT_BROKEN) {
-        form.known = &known;
-        (void)fields_check(&form, now, document->n_now, ret_fault);
+        document_rule.known = &known;
+        (void)fields_check(&document_rule, now, document->n_now, ret_fault);
         known.is_complete = true;
-        result = fields_check(&form, then, n_then, ret_fault);
+        result = fields_check(&document_rule, then, n_then, ret_fault);
         free(known.lines.bytes);
     }
     return result;
@@ -442,13 +444,14 @@ static int refusal_collect(struct replica_operation *operation, size_t i, int st
 
 /* Refuses each field that the undo changes in a broken document. Returns the slice's status. */
 static int fields_refuse(struct replica_operation *operation, const struct rule *rule,
-                         const struct document_rule *form, const struct document_fault *fault)
+                         const struct document_rule *document_rule,
+                         const struct document_fault *fault)
 {
     int status = 0;
 
     for (size_t i = 0; i < operation->document->n_changed && status == 0; i++) {
         const struct document_key *key = &operation->document->keys[i];
-        if (document_rule_is_setting(form, key)) {
+        if (document_rule_is_setting(document_rule, key)) {
             const struct command_op put = {.key = key->key, .key_len = key->key_len};
             status = refusal_collect(operation, i, refuse(operation, rule, &put, fault));
         }
@@ -463,11 +466,12 @@ static int fields_refuse(struct replica_operation *operation, const struct rule 
 static int rule_check(struct slice *slice, const struct rule *rule, const struct command_op *put)
 {
     struct level *level = slice->level;
-    struct document_rule form = form_of(slice->job, rule);
+    struct document_rule document_rule = document_rule_of(slice->job, rule);
     struct document_fault fault;
 
     if (level == NULL) {
-        return status_of(slice, rule, put, check_put_warm_first(slice, form, put, &fault), &fault);
+        return status_of(slice, rule, put, check_put_warm_first(slice, document_rule, put, &fault),
+                         &fault);
     }
     const struct rule_document *document = slice->job->operation->document;
     const bool is_whole = has_whole_document(slice->job);
@@ -479,9 +483,9 @@ static int rule_check(struct slice *slice, const struct rule *rule, const struct
         /* No single key is at fault, so the refusal names none. */
         return refuse_as_slow(slice, rule, &(struct command_op){.key = ""}, WRITE_TOO_SLOW);
     }
-    enum document_result result = rule->schema != NULL
-                                      ? schema_cache_get(&level->schemas, rule, &form.schema)
-                                      : DOCUMENT_FITS;
+    enum document_result result =
+        rule->schema != NULL ? schema_cache_get(&level->schemas, rule, &document_rule.schema)
+                             : DOCUMENT_FITS;
     if (result != DOCUMENT_FITS && schema_cache_is_slow(&level->schemas, rule)) {
         return give_up(slice, rule, put, COMPILE_TOO_SLOW);
     }
@@ -492,19 +496,19 @@ static int rule_check(struct slice *slice, const struct rule *rule, const struct
     const uint64_t began_ms = time_limit_used_ms();
     time_limit_begin(level->check_ms_max);
     if (is_whole) {
-        result = document_check(form, document, &fault);
+        result = document_check(document_rule, document, &fault);
     } else {
-        result = check_put_warm_first(slice, form, put, &fault);
+        result = check_put_warm_first(slice, document_rule, put, &fault);
     }
     if (result == DOCUMENT_BROKEN && document != NULL && !is_whole) {
-        result = put_compare(slice, form, put, &fault);
+        result = put_compare(slice, document_rule, put, &fault);
     }
     if (!time_limit_end()) {
         return give_up(slice, rule, put, TIME_LIMIT_CHECK_TEXT);
     }
     slice->job->used_ms += (uint32_t)(time_limit_used_ms() - began_ms);
     if (result == DOCUMENT_BROKEN && is_whole) {
-        return fields_refuse(slice->job->operation, rule, &form, &fault);
+        return fields_refuse(slice->job->operation, rule, &document_rule, &fault);
     }
     return status_of(slice, rule, put, result, &fault);
 }

@@ -31,11 +31,11 @@ static void made_free(void *made)
     }
 }
 
-struct page_text *page_text_find(const struct watch_page *page, const void *form)
+struct page_text *page_text_find(const struct watch_page *page, const void *format)
 {
     struct page_text *text = page->made;
 
-    while (text != NULL && text->form != form) {
+    while (text != NULL && text->format != format) {
         text = text->next;
     }
     if (text == NULL) {
@@ -58,7 +58,7 @@ size_t page_text_bytes(const struct watch_page *page, const struct watch_event *
     return bytes + bytes / 3;
 }
 
-struct page_text *page_text_new(struct budget *budget, struct watch_page *page, const void *form,
+struct page_text *page_text_new(struct budget *budget, struct watch_page *page, const void *format,
                                 struct text *text)
 {
     struct budget_account account = {.budget = budget, .forces = true};
@@ -84,7 +84,7 @@ struct page_text *page_text_new(struct budget *budget, struct watch_page *page, 
                                .n = blob->bytes,
                                .bytes = blob->n_parts > 0 ? blob->parts[0].bytes : NULL,
                                .blob = blob,
-                               .form = form};
+                               .format = format};
     if (page != NULL) {
         made->references++;
         made->next = page->made;

@@ -72,7 +72,7 @@
  *   lock          key              as put; its lease becomes the holder
  *   unlock        key              as put; its lease must be the holder
  *
- * NAMING changes the catalog of services, and may begin with a request. Its other operations are
+ * CATALOG changes the catalog of services, and may begin with a request. Its other operations are
  * steps: the key is one byte, an enum catalog_verb, and the value is an item (state/catalog/item.h). Steps
  * that may need more space are puts, the others deletes.
  *

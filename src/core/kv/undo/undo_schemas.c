@@ -377,11 +377,11 @@ static enum kv_step document_read(struct kv_call *call)
 /* A quick test, without the compiled schema. */
 static bool may_change_field(const struct undo_findings *findings, const struct rule *rule)
 {
-    const struct document_rule form = {.prefix = rule->prefix, .suffix = rule->suffix};
+    const struct document_rule document_rule = {.prefix = rule->prefix, .suffix = rule->suffix};
 
     for (size_t i = 0; i < findings->n; i++) {
         const struct document_key key = key_of(changed_row(&findings->entries[i]));
-        const size_t at = document_rule_folder(&form, key.key, key.key_len);
+        const size_t at = document_rule_folder(&document_rule, key.key, key.key_len);
         if (undo_entry_writes(&findings->entries[i]) && at < key.key_len &&
             (document_key_has_hint(&key) ||
              document_rule_may_name(rule->schema, key.key + at, key.key_len - at))) {

@@ -58,7 +58,7 @@ static enum kv_step search_end(struct kv_call *call, struct kv_bytes next)
 
 /* ---- Judging the keys of a page ---- */
 
-static bool has_form_rule(struct kv_call *call, struct kv_bytes key)
+static bool has_format_rule(struct kv_call *call, struct kv_bytes key)
 {
     const struct rule *matches[RULES_MAX];
 
@@ -161,7 +161,7 @@ static bool finding_add(struct kv_call *call, struct undo_entry entry)
     if (entry.action != UNDO_STAY) {
         entry.overwriter = NULL;
     }
-    if (!undo->shows_values && !(undo_entry_writes(&entry) && has_form_rule(call, entry.key))) {
+    if (!undo->shows_values && !(undo_entry_writes(&entry) && has_format_rule(call, entry.key))) {
         entry.now.value.n = 0;
     }
     if (!entry_keep(&call->kept, &entry) ||

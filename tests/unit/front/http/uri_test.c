@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static char room[1000];
+static char buffer[1000];
 
 static void expect_decoded(const char *text, const char *wanted, size_t wanted_len)
 {
@@ -52,7 +52,7 @@ static void expect_query(const char *text, enum uri_level level, bool raw)
     struct uri_query query = {.level = URI_LEVEL_STALE, .raw = true};
     char error[URI_ERROR_BYTES] = "";
 
-    assert_true(uri_key_query_parse(text, strlen(text), room, &query, error));
+    assert_true(uri_key_query_parse(text, strlen(text), buffer, &query, error));
     assert_int_equal(query.level, level);
     assert_int_equal(query.raw, raw);
     assert_string_equal(error, "");
@@ -78,7 +78,7 @@ static void expect_refused(const char *text, const char *part_of_error)
     struct uri_query query;
     char error[URI_ERROR_BYTES] = "";
 
-    assert_false(uri_key_query_parse(text, strlen(text), room, &query, error));
+    assert_false(uri_key_query_parse(text, strlen(text), buffer, &query, error));
     assert_non_null(strstr(error, part_of_error));
 }
 
@@ -131,7 +131,7 @@ TEST(an_unknown_level_is_refused_and_nothing_is_returned)
     struct uri_query query = {.level = URI_LEVEL_STALE, .raw = true};
     char error[URI_ERROR_BYTES] = "";
 
-    assert_false(uri_key_query_parse("level=strong", 12, room, &query, error));
+    assert_false(uri_key_query_parse("level=strong", 12, buffer, &query, error));
     assert_string_not_equal(error, "");
     assert_int_equal(query.level, URI_LEVEL_STALE);
     assert_true(query.raw);
@@ -145,12 +145,12 @@ TEST(a_flag_is_true_or_false_and_nothing_else)
 
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
         error[0] = '\0';
-        assert_false(uri_key_query_parse(wrong[i], strlen(wrong[i]), room, &query, error));
+        assert_false(uri_key_query_parse(wrong[i], strlen(wrong[i]), buffer, &query, error));
         assert_string_not_equal(error, "");
     }
-    assert_true(uri_key_query_parse("peek", 4, room, &query, error));
+    assert_true(uri_key_query_parse("peek", 4, buffer, &query, error));
     assert_true(query.peek);
-    assert_true(uri_key_query_parse("peek=false", 10, room, &query, error));
+    assert_true(uri_key_query_parse("peek=false", 10, buffer, &query, error));
     assert_false(query.peek);
 }
 
@@ -170,14 +170,14 @@ TEST(a_bound_for_stale_reads_is_a_duration)
 
     for (size_t i = 0; i < sizeof(durations) / sizeof(durations[0]); i++) {
         struct uri_query query;
-        assert_true(
-            uri_key_query_parse(durations[i].text, strlen(durations[i].text), room, &query, error));
+        assert_true(uri_key_query_parse(durations[i].text, strlen(durations[i].text), buffer,
+                                        &query, error));
         assert_true(query.stale_bounded);
         assert_int_equal(query.stale_ms_max, durations[i].ms);
     }
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
         struct uri_query query;
-        assert_false(uri_key_query_parse(wrong[i], strlen(wrong[i]), room, &query, error));
+        assert_false(uri_key_query_parse(wrong[i], strlen(wrong[i]), buffer, &query, error));
         assert_non_null(strstr(error, "max_stale"));
     }
 }
