@@ -10,7 +10,7 @@
 
 extern struct cluster *consul_cluster;
 extern size_t consul_node;       /* That is asked; 0: the leader */
-extern const char *consul_token; /* Of the requests here and in naming.h; NULL: none */
+extern const char *consul_token; /* Of the requests here and in catalog.h; NULL: none */
 
 /* Starts the cluster, and runs the cases below on each node, with no keys at first. */
 #define CONSUL_GROUPS                                                                              \

@@ -1,8 +1,8 @@
 /* The leader runs HTTP, TCP and gRPC checks that clients register at another member. All targets are servers of this
  * test, on loopback. */
 #include "core/checks/notes.h"
+#include "lib/catalog.h"
 #include "lib/certificates.h"
-#include "lib/naming.h"
 #include "lib/port.h"
 #include "lib/rights.h"
 #include "lib/temp_folder.h"
@@ -157,8 +157,8 @@ static int stop(void **state)
 static int catalog_clear(void **state)
 {
     catalog_client = NULL;
-    naming_put("/v1/catalog/deregister", "{'Node':'127.0.0.1'}");
-    naming_put("/v1/catalog/deregister", "{'Node':'127.0.0.2'}");
+    catalog_put("/v1/catalog/deregister", "{'Node':'127.0.0.1'}");
+    catalog_put("/v1/catalog/deregister", "{'Node':'127.0.0.2'}");
     return 0;
 }
 
@@ -176,14 +176,14 @@ __attribute__((format(printf, 1, 2))) static const char *text_of(const char *for
 }
 
 #define ADD(name, members, ...)                                                                    \
-    naming_put(CHECK "register", text_of("{'Name':'" name "'," EVERY "," members "}", __VA_ARGS__))
+    catalog_put(CHECK "register", text_of("{'Name':'" name "'," EVERY "," members "}", __VA_ARGS__))
 #define REFUSE(text, members, ...)                                                                 \
-    naming_put_gets(SERVICE, text_of("{'Name':'web','Check':{" members "}}", __VA_ARGS__), 400,    \
-                    text)
+    catalog_put_gets(SERVICE, text_of("{'Name':'web','Check':{" members "}}", __VA_ARGS__), 400,   \
+                     text)
 
 static const char *shown(const char *name, const char *member)
 {
-    return naming_pick("/v1/agent/checks", text_of("%s.%s", name, member));
+    return catalog_pick("/v1/agent/checks", text_of("%s.%s", name, member));
 }
 
 /* Waits for an output with this text, and expects the status beside it. */
@@ -221,21 +221,21 @@ TEST_WITH(the_status_of_http_decides_and_only_changes_are_written, NULL, catalog
     expect("c", "critical", ": 500");
     health = 503;
     expect("c", "critical", ": 503");
-    naming_put_gets(CHECK "pass/c", "", 500, "does not have associated TTL");
+    catalog_put_gets(CHECK "pass/c", "", 500, "does not have associated TTL");
 }
 
 TEST_WITH(the_first_note_shows_at_once_and_the_last_one_later, NULL, catalog_clear)
 {
-    naming_put(CHECK "register", "{'Name':'c','TTL':'10m'}");
-    naming_put(CHECK "fail/c?note=first", "");
-    assert_string_equal(naming_pick("/v1/agent/checks?consistent", "c.Output"), "first");
-    naming_put(CHECK "fail/c?note=second", "");
+    catalog_put(CHECK "register", "{'Name':'c','TTL':'10m'}");
+    catalog_put(CHECK "fail/c?note=first", "");
+    assert_string_equal(catalog_pick("/v1/agent/checks?consistent", "c.Output"), "first");
+    catalog_put(CHECK "fail/c?note=second", "");
     expect("c", "critical", "second");
 
     const uint64_t index = cluster_status_number(consul_cluster, 0, "applied_index");
     const uint64_t began_ms = clock_now_ms();
     for (int i = 0; i <= 20; i++) {
-        naming_put(text_of(CHECK "fail/c?note=%d", i), "");
+        catalog_put(text_of(CHECK "fail/c?note=%d", i), "");
     }
     while (strcmp(shown("c", "Output"), "20") != 0) {
         assert_in_range(clock_now_ms() - began_ms, 0, NOTES_PAUSE_MS + WAIT_MS_MAX);
@@ -352,11 +352,11 @@ TEST_WITH(a_silent_target_holds_up_nobody_and_loses_its_service, NULL, catalog_c
     const unsigned silent = port_free();
     const int listener = listener_open("127.0.0.1", silent);
     ADD("waits", "'HTTP':'http://127.0.0.1:%u/'", silent);
-    naming_register(text_of("{'Name':'web','Check':{'HTTP':'http://127.0.0.1:%u/','Interval':'1s',"
-                            "'Timeout':'50ms','Status':'passing',"
-                            "'DeregisterCriticalServiceAfter':'50ms'}}",
-                            silent));
-    WAIT_UNTIL(*naming_pick("/v1/agent/services", "*.ID") == '\0');
+    catalog_register(text_of("{'Name':'web','Check':{'HTTP':'http://127.0.0.1:%u/','Interval':'1s',"
+                             "'Timeout':'50ms','Status':'passing',"
+                             "'DeregisterCriticalServiceAfter':'50ms'}}",
+                             silent));
+    WAIT_UNTIL(*catalog_pick("/v1/agent/services", "*.ID") == '\0');
     assert_string_equal(shown("waits", "Output"), "");
     ADD("waits", "'HTTP':'http://127.0.0.1:%u/'", port); /* It replaces the one that runs */
     expect("waits", "passing", ": 200");
@@ -375,7 +375,7 @@ TEST_WITH(further_checks_wait_for_a_place, NULL, catalog_clear)
         end = stpcpy(end, text_of(",{'HTTP':'http://127.0.0.1:%u/'," EVERY "}", silent));
     }
     stpcpy(end, "]}");
-    naming_register(body);
+    catalog_register(body);
     for (int i = 0; i < RUNS_MAX; i++) {
         WAIT_UNTIL((connections[i] = accept(listener, NULL, NULL)) >= 0);
     }
@@ -392,12 +392,12 @@ TEST_WITH(registering_again_keeps_the_status_or_replaces_the_checks, NULL, catal
 {
     char body[256];
     snprintf(body, sizeof(body), "{'Name':'web','Check':{'TCP':'127.0.0.1:%u'," EVERY "}}", port);
-    naming_register(body);
+    catalog_register(body);
     expect("service:web", "passing", "Success");
     const uint64_t index = catalog_index_of("/v1/agent/checks");
-    naming_register(body);
+    catalog_register(body);
     assert_int_equal(catalog_index_of("/v1/agent/checks"), index);
-    naming_put(SERVICE "?replace-existing-checks", "{'Name':'web'}");
+    catalog_put(SERVICE "?replace-existing-checks", "{'Name':'web'}");
     EXPECT_PICK("/v1/agent/checks", "", "{}");
 }
 
@@ -452,8 +452,8 @@ TEST_WITH(readers_see_no_secret_of_a_check, NULL, catalog_clear)
         "'HTTP':'http://u:secret@127.0.0.1:%u/?secret','Header':{'X':['secret']},'Body':'secret!'",
         port);
     expect("c", "passing", ": 200");
-    assert_null(strstr(naming_pick("/v1/agent/checks", ""), "secret"));
-    assert_null(strstr(naming_pick("/v1/health/node/127.0.0.1", ""), "secret"));
+    assert_null(strstr(catalog_pick("/v1/agent/checks", ""), "secret"));
+    assert_null(strstr(catalog_pick("/v1/health/node/127.0.0.1", ""), "secret"));
 }
 
 /* Last, since it adds users. */
@@ -464,16 +464,16 @@ TEST_WITH(checks_and_heartbeats_from_elsewhere_need_the_right_on_their_service, 
     const char *web =
         rights_user(&rights, "web", "{'grants':[{'service':'web','allow':['write']}]}");
     consul_token = rights.root;
-    naming_register("{'Name':'web','Check':{'TTL':'2m'}}");
-    naming_register("{'Name':'db','Check':{'TTL':'2m'}}");
+    catalog_register("{'Name':'web','Check':{'TTL':'2m'}}");
+    catalog_register("{'Name':'db','Check':{'TTL':'2m'}}");
     consul_token = web;
-    naming_put_gets(CHECK "register",
-                    text_of("{'Name':'c','ServiceID':'db','TCP':'127.0.0.1:%u'," EVERY "}", port),
-                    403, "Permission denied");
+    catalog_put_gets(CHECK "register",
+                     text_of("{'Name':'c','ServiceID':'db','TCP':'127.0.0.1:%u'," EVERY "}", port),
+                     403, "Permission denied");
     ADD("c", "'ServiceID':'web','TCP':'127.0.0.1:%u','Status':'passing'", port);
     catalog_client = "127.0.0.2";
-    naming_put(CHECK "pass/service:web", "");
-    naming_put_gets(CHECK "pass/service:db", "", 403, "Permission denied");
+    catalog_put(CHECK "pass/service:web", "");
+    catalog_put_gets(CHECK "pass/service:db", "", 403, "Permission denied");
     consul_token = rights.root;
     EXPECT_PICK("/v1/health/node/127.0.0.1", "Status", "passing critical passing");
 }

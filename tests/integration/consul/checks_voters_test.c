@@ -1,7 +1,7 @@
 /* A failed check counts only if no other voter reaches its service. Three voters and the service each have a host
  * of the test's own, and a firewall drops what a blind voter sends to the service. */
+#include "lib/catalog.h"
 #include "lib/hosts.h"
-#include "lib/naming.h"
 #include "lib/wait.h"
 
 #include <netinet/in.h>
@@ -69,7 +69,7 @@ static int stop(void **state)
 
 static int clear(void **state)
 {
-    naming_put("/v1/agent/service/deregister/web", "");
+    catalog_put("/v1/agent/service/deregister/web", "");
     hosts_heal();
     servers[0].status = 200;
     return 0;
@@ -80,12 +80,12 @@ static void web_register(const char *host, const char *more)
     char body[256];
     snprintf(body, sizeof(body),
              "{'Name':'web','Check':{'HTTP':'http://%s:8080/','Interval':'1s',%s}}", host, more);
-    naming_register(body);
+    catalog_register(body);
 }
 
 static bool shows(const char *member, const char *text)
 {
-    return strstr(naming_pick("/v1/health/checks/web", member), text) != NULL;
+    return strstr(catalog_pick("/v1/health/checks/web", member), text) != NULL;
 }
 
 static uint64_t metric(size_t node, const char *name)

@@ -1,7 +1,7 @@
 /* What users of Consul's API see and change of keys, sessions and services that are not all theirs. The node
  * that is asked never leads. */
+#include "lib/catalog.h"
 #include "lib/expect.h"
-#include "lib/naming.h"
 #include "lib/rights.h"
 
 #include <stdatomic.h>
@@ -180,9 +180,9 @@ TEST(a_transaction_has_no_results_of_hidden_keys)
                 strstr(answer.body, "t/c/x"));
     assert_false(strstr(answer.body, "t/d") || strstr(answer.body, "t/b") ||
                  strstr(answer.body, "hidden"));
-    naming_put_gets("/v1/txn",
-                    "[{'KV':{'Verb':'get-tree','Key':'x'}},{'KV':{'Verb':'get-tree','Key':'y'}}]",
-                    200, "\"Results\":[]");
+    catalog_put_gets("/v1/txn",
+                     "[{'KV':{'Verb':'get-tree','Key':'x'}},{'KV':{'Verb':'get-tree','Key':'y'}}]",
+                     200, "\"Results\":[]");
 }
 
 TEST(a_write_does_not_tell_whether_it_has_guessed_the_value)
@@ -190,8 +190,8 @@ TEST(a_write_does_not_tell_whether_it_has_guessed_the_value)
     tree_put();
     as_user("ann", TWO_PARTS ",{'prefix':'t/','allow':['write']}");
     const uint64_t index = catalog_index_of("/v1/kv/t/?keys");
-    naming_put("/v1/kv/t/d", "v");
-    naming_put("/v1/txn", "[{'KV':{'Verb':'set','Key':'t/d','Value':'dg=='}}]");
+    catalog_put("/v1/kv/t/d", "v");
+    catalog_put("/v1/txn", "[{'KV':{'Verb':'set','Key':'t/d','Value':'dg=='}}]");
     assert_int_equal(catalog_index_of("/v1/kv/t/?keys"), index + 2);
 }
 
@@ -203,9 +203,9 @@ TEST(the_right_lock_alone_overwrites_no_data)
     as_user("ann", "{'prefix':'l/','allow':['lock']}");
     char *session = consul_session_new(""), *other = consul_session_new(""), text[160];
     snprintf(text, sizeof(text), "/v1/kv/l/data?acquire=%s", session);
-    naming_put_gets(text, "2", 403, "lacks the right write");
+    catalog_put_gets(text, "2", 403, "lacks the right write");
     snprintf(text, sizeof(text), "[{'KV':{'Verb':'lock','Key':'l/data','Session':'%s'}}]", session);
-    naming_put_gets("/v1/txn", text, 403, "lacks the right write");
+    catalog_put_gets("/v1/txn", text, 403, "lacks the right write");
 
     consul_expect_lock("l/new", "acquire", session, "1", "true");
     consul_expect_lock("l/new", "acquire", other, "2", "false");
@@ -226,18 +226,18 @@ TEST(a_stranger_neither_lists_nor_ends_a_session)
     as_user("bob", "{'prefix':'s/bob/','allow':['read','write','lock']}");
     const char *bob = consul_token;
     EXPECT_PICK("/v1/session/list", "Name", "");
-    naming_put_gets(path, "", 403, DENIED);
+    catalog_put_gets(path, "", 403, DENIED);
     consul_token = ann;
     consul_expect_lock("s/ann/1", "acquire", session, "", "true");
     consul_token = bob;
-    naming_put_gets(path, "", 403, DENIED);
+    catalog_put_gets(path, "", 403, DENIED);
     char renewal[96];
     snprintf(renewal, sizeof(renewal), "/v1/session/renew/%s", session);
-    naming_put_gets(renewal, "", 403, DENIED);
+    catalog_put_gets(renewal, "", 403, DENIED);
     as_root();
     consul_expect_lock("s/root/1", "acquire", session, "", "true");
     consul_token = ann; /* That takes nothing from her */
-    naming_put_gets(renewal, "", 200, "of ann");
+    catalog_put_gets(renewal, "", 200, "of ann");
     consul_token = bob;
 
     struct consul_poll poll;
@@ -259,10 +259,11 @@ TEST(a_stranger_neither_lists_nor_ends_a_session)
 static void services_register(void)
 {
     as_root();
-    naming_register("{'Name':'web'}");
-    naming_register("{'Name':'Vault','Check':{'CheckID':'v','TTL':'1h','Status':'passing'}}");
-    naming_put("/v1/catalog/register", "{'Node':'safe','ID':'11111111-1111-1111-1111-111111111111',"
-                                       "'Address':'10.0.0.1','Service':{'Service':'vault'}}");
+    catalog_register("{'Name':'web'}");
+    catalog_register("{'Name':'Vault','Check':{'CheckID':'v','TTL':'1h','Status':'passing'}}");
+    catalog_put("/v1/catalog/register",
+                "{'Node':'safe','ID':'11111111-1111-1111-1111-111111111111',"
+                "'Address':'10.0.0.1','Service':{'Service':'vault'}}");
 }
 
 TEST(nobody_takes_the_place_of_another_service)
@@ -282,18 +283,18 @@ TEST(nobody_takes_the_place_of_another_service)
          "{'Node':'10.0.0.5','Address':'10.0.0.5','Check':{'Name':'down'}}"},
     };
     services_register();
-    const char *members = naming_pick("/v1/catalog/service/consul", "Node");
+    const char *members = catalog_pick("/v1/catalog/service/consul", "Node");
     char member[160];
     snprintf(member, sizeof(member), "{'Node':'%.*s','Address':'10.6.6.6','SkipNodeUpdate':true}",
              (int)strcspn(members, " "), members);
     as_user("ann", WEB);
     for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
-        naming_put_gets(refused[i][0], refused[i][1], 403, DENIED);
+        catalog_put_gets(refused[i][0], refused[i][1], 403, DENIED);
     }
-    naming_put_gets("/v1/catalog/register", member, 403, DENIED);
-    naming_register("{'Name':'WEB','ID':'second','Check':{'TTL':'1h'}}");
-    naming_put("/v1/agent/service/deregister/second", "");
-    naming_put_gets("/v1/agent/service/deregister/second", "", 404, "Unknown service");
+    catalog_put_gets("/v1/catalog/register", member, 403, DENIED);
+    catalog_register("{'Name':'WEB','ID':'second','Check':{'TTL':'1h'}}");
+    catalog_put("/v1/agent/service/deregister/second", "");
+    catalog_put_gets("/v1/agent/service/deregister/second", "", 404, "Unknown service");
 }
 
 TEST(each_user_gets_an_answer_of_its_own)
@@ -332,7 +333,7 @@ TEST(a_hidden_check_binds_no_session)
 {
     services_register();
     as_user("ann", WEB ",{'prefix':'l/','allow':['lock']}");
-    naming_put_gets("/v1/session/create", "{'Checks':['v']}", 500, "Missing check 'v'");
+    catalog_put_gets("/v1/session/create", "{'Checks':['v']}", 500, "Missing check 'v'");
     as_user("ann", "{'service':'vault','allow':['read']},{'prefix':'l/','allow':['lock']}");
     consul_session_end(consul_session_new("{'Checks':['v']}"));
 }

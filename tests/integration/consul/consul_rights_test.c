@@ -1,7 +1,7 @@
 /* Each route of Consul's API needs its right, and tokens are taken and refused as by Consul. */
 #include "api/consul/consul.h"
+#include "lib/catalog.h"
 #include "lib/expect.h"
-#include "lib/naming.h"
 #include "lib/rights.h"
 
 #include <stdio.h>
@@ -32,18 +32,18 @@ static void session_make(struct rights *own, struct rights_probe *probe)
 
 static void services_register(struct rights *own, struct rights_probe *probe)
 {
-    naming_register(
+    catalog_register(
         "{'ID':'w1','Name':'Web','Check':{'CheckID':'c1','TTL':'1h','Status':'passing'}}");
-    naming_put("/v1/agent/check/pass/c1", "");
-    naming_put("/v1/catalog/register",
-               "{'Node':'far','Address':'10.0.0.1','Service':{'ID':'w2','Service':'Web'}}");
+    catalog_put("/v1/agent/check/pass/c1", "");
+    catalog_put("/v1/catalog/register",
+                "{'Node':'far','Address':'10.0.0.1','Service':{'ID':'w2','Service':'Web'}}");
 }
 
 static void maintenance_end(struct rights *own)
 {
-    naming_put("/v1/agent/maintenance?enable=false", "");
-    naming_put("/v1/agent/service/maintenance/w1?enable=false", "");
-    naming_put("/v1/catalog/deregister", "{'Node':'127.0.0.1','CheckID':'c2'}");
+    catalog_put("/v1/agent/maintenance?enable=false", "");
+    catalog_put("/v1/agent/service/maintenance/w1?enable=false", "");
+    catalog_put("/v1/catalog/deregister", "{'Node':'127.0.0.1','CheckID':'c2'}");
 }
 
 /* ---- Probes ---- */
@@ -184,7 +184,7 @@ TEST(each_route_needs_its_right)
 TEST(refusals_are_in_the_words_of_consul)
 {
     consul_token = NULL;
-    naming_put_gets("/v1/kv/a", "", 403, "Permission denied: anonymous token");
+    catalog_put_gets("/v1/kv/a", "", 403, "Permission denied: anonymous token");
     consul_token = "unknown";
     expect(AT_CONSUL, "PUT /v1/kv/a ", 403, "=ACL not found");
     consul_token = rights_user(&rights, "ann", "{'grants':[{'key':'b','allow':['write']}]}");
@@ -217,7 +217,7 @@ TEST(a_token_may_stand_in_the_query_and_never_comes_back)
 
     consul_token = token;
     EXPECT_PICK("/v1/acl/token/self?token=", "Roles.Name", "ann");
-    assert_null(strstr(naming_pick("/v1/acl/token/self", ""), token));
+    assert_null(strstr(catalog_pick("/v1/acl/token/self", ""), token));
     assert_int_equal(cluster_logged(consul_cluster, 0, token), 0);
 }
 
@@ -226,5 +226,5 @@ TEST(other_paths_answer_everybody_alike)
     consul_token = NULL;
     expect(AT_CONSUL, "GET /v1/event/list", 404, "=");
     expect(AT_CONSUL, "GET /v1/session/other", 404, "=");
-    naming_put_gets("/v1/acl/token", "{}", 400, "/users and /roles");
+    catalog_put_gets("/v1/acl/token", "{}", 400, "/users and /roles");
 }

@@ -1,5 +1,5 @@
 /* A real node that answers DNS queries over real sockets. */
-#include "lib/naming.h"
+#include "lib/catalog.h"
 #include "lib/rights.h"
 #include "unit/front/dns/ask.h"
 
@@ -63,24 +63,24 @@ TEST(members_are_found_by_name)
 
 TEST(only_healthy_instances_are_found)
 {
-    naming_register("{'Name':'Web','Tags':['v1'],'Port':80,'Weights':{'Passing':5,'Warning':2},"
-                    "'Check':{'TTL':'1h'}}");
+    catalog_register("{'Name':'Web','Tags':['v1'],'Port':80,'Weights':{'Passing':5,'Warning':2},"
+                     "'Check':{'TTL':'1h'}}");
     expect("web.service.consul", ns_t_a, "NXDOMAIN");
-    naming_put("/v1/agent/check/pass/service:Web", "");
+    catalog_put("/v1/agent/check/pass/service:Web", "");
     expect("v1.web.service.consul", ns_t_a, " A 127.0.0.1\n");
     expect("v2.web.service.consul", ns_t_a, "NXDOMAIN");
     expect("_web._tcp.service.consul", ns_t_srv, " SRV 1 5 80 127.0.0.1.node.east.consul\n");
-    naming_put("/v1/agent/check/warn/service:Web", "");
+    catalog_put("/v1/agent/check/warn/service:Web", "");
     expect("_web._v1.service.consul", ns_t_srv, " SRV 1 2 80 ");
-    naming_put("/v1/agent/maintenance?enable=true", "");
+    catalog_put("/v1/agent/maintenance?enable=true", "");
     expect("web.service.consul", ns_t_a, "NXDOMAIN");
     expect("127.0.0.1.node.east.consul", ns_t_a, " A 127.0.0.1\n");
 }
 
 TEST(a_node_whose_name_is_no_host_name_is_given_by_its_address)
 {
-    naming_put("/v1/catalog/register", "{'Node':'::1','Address':'::1','NodeMeta':{'a':'b'},"
-                                       "'Service':{'Service':'six'}}");
+    catalog_put("/v1/catalog/register", "{'Node':'::1','Address':'::1','NodeMeta':{'a':'b'},"
+                                        "'Service':{'Service':'six'}}");
     expect("six.service.consul", ns_t_aaaa, " AAAA ::1\n");
     expect("six.service.consul", ns_t_srv, "0001.addr.east.consul AAAA ::1\n");
     expect("::1.node.consul", ns_t_txt, " TXT a=b\n");
@@ -88,8 +88,8 @@ TEST(a_node_whose_name_is_no_host_name_is_given_by_its_address)
 
 TEST(the_ends_of_names_with_dots_exist)
 {
-    naming_put("/v1/catalog/register", "{'Node':'db.Rack.example','Address':'10.0.0.9',"
-                                       "'Service':{'Service':'db','Tags':['x','v1.2']}}");
+    catalog_put("/v1/catalog/register", "{'Node':'db.Rack.example','Address':'10.0.0.9',"
+                                        "'Service':{'Service':'db','Tags':['x','v1.2']}}");
     expect("rack.example.node.consul", ns_t_a, "NOERROR");
     expect("ack.example.node.consul", ns_t_a, "NXDOMAIN");
     expect("2.db.service.east.consul", ns_t_a, "NOERROR");
@@ -107,13 +107,13 @@ static void expect_by_both(const char *name, const char *status)
 
 TEST(queries_find_what_the_user_anonymous_may_read)
 {
-    naming_put("/v1/catalog/register",
-               "{'Node':'a','Address':'10.0.0.1','Service':{'Service':'Shop'}}");
-    naming_put("/v1/catalog/register",
-               "{'Node':'b','Address':'10.0.0.2','Service':{'Service':'vault'}}");
-    naming_put("/v1/catalog/register", "{'Node':'bare','Address':'10.0.0.3'}");
-    naming_put("/v1/catalog/register", "{'Node':'a','Address':'10.0.0.1','Service':"
-                                       "{'Service':'alias','Address':'vault.service.consul'}}");
+    catalog_put("/v1/catalog/register",
+                "{'Node':'a','Address':'10.0.0.1','Service':{'Service':'Shop'}}");
+    catalog_put("/v1/catalog/register",
+                "{'Node':'b','Address':'10.0.0.2','Service':{'Service':'vault'}}");
+    catalog_put("/v1/catalog/register", "{'Node':'bare','Address':'10.0.0.3'}");
+    catalog_put("/v1/catalog/register", "{'Node':'a','Address':'10.0.0.1','Service':"
+                                        "{'Service':'alias','Address':'vault.service.consul'}}");
     expect("alias.service.consul", ns_t_a, "10.0.0.2");
     static struct rights rights;
     rights_open(&rights, consul_address());

@@ -1,6 +1,6 @@
 /* Consul's usual layout: each machine has a member, and its programs ask localhost. */
+#include "lib/catalog.h"
 #include "lib/hosts.h"
-#include "lib/naming.h"
 #include "lib/wait.h"
 
 #include <stdio.h>
@@ -20,7 +20,7 @@ static void local_put(size_t host, const char *path, const char *body)
 
 static bool passes_on(const char *addresses)
 {
-    return strcmp(naming_pick("/v1/health/service/web?passing", "Node.Address"), addresses) == 0;
+    return strcmp(catalog_pick("/v1/health/service/web?passing", "Node.Address"), addresses) == 0;
 }
 
 TEST_WITH(each_machine_is_a_node_of_its_own, NULL, cluster_teardown)
@@ -37,7 +37,7 @@ TEST_WITH(each_machine_is_a_node_of_its_own, NULL, cluster_teardown)
     }
     snprintf(both, sizeof(both), "%s %s", hosts_address(0), hosts_address(1));
     WAIT_UNTIL(passes_on(both));
-    assert_non_null(strstr(naming_pick("/v1/health/checks/web", "Output"), hosts_address(1)));
+    assert_non_null(strstr(catalog_pick("/v1/health/checks/web", "Output"), hosts_address(1)));
     local_put(1, "/v1/agent/maintenance?enable=true", NULL);
     assert_true(passes_on(hosts_address(0)));
     local_put(1, "/v1/agent/maintenance?enable=false", NULL);

@@ -1,5 +1,5 @@
-/* See naming.h. */
-#include "lib/naming.h"
+/* See catalog.h. */
+#include "lib/catalog.h"
 
 #include "lib/expect.h"
 #include "lib/rights.h"
@@ -13,21 +13,21 @@ static char picked[4096];
 
 #define CLIENT(...) AT_CONSUL_WITH(.from = catalog_client, __VA_ARGS__)
 
-void naming_put_gets(const char *path, const char *body, long status, const char *text)
+void catalog_put_gets(const char *path, const char *body, long status, const char *text)
 {
     char *json = rights_quoted(body);
     expect(CLIENT(.body = json), "PUT %s", status, textf("~%s", text), path);
     free(json);
 }
 
-void naming_put(const char *path, const char *body)
+void catalog_put(const char *path, const char *body)
 {
-    naming_put_gets(path, body, 200, "");
+    catalog_put_gets(path, body, 200, "");
 }
 
-void naming_register(const char *body)
+void catalog_register(const char *body)
 {
-    naming_put("/v1/agent/service/register", body);
+    catalog_put("/v1/agent/service/register", body);
 }
 
 static void picked_add(const char *text)
@@ -56,7 +56,7 @@ static void value_pick(json_t *value, const char *members)
     }
 }
 
-const char *naming_pick(const char *path, const char *members)
+const char *catalog_pick(const char *path, const char *members)
 {
     ask(CLIENT(), "GET %s", path);
     json_t *root = json_loads(answer.body, JSON_DECODE_ANY, NULL);

@@ -1,5 +1,5 @@
 /* Services, their checks, timers and sessions outlast what happens to a cluster. The cases are one story. */
-#include "lib/naming.h"
+#include "lib/catalog.h"
 #include "lib/port.h"
 #include "lib/process.h"
 #include "lib/random.h"
@@ -35,8 +35,8 @@ static void doomed_register(void)
 static void only_the_kept_one_stays(void)
 {
     put_until_done("/v1/agent/check/pass/service:kept", "");
-    WAIT_UNTIL(strcmp(naming_pick("/v1/agent/services", "*.ID"), "kept") == 0);
-    WAIT_UNTIL(strcmp(naming_pick(KEPT "?stale", ""), kept) == 0);
+    WAIT_UNTIL(strcmp(catalog_pick("/v1/agent/services", "*.ID"), "kept") == 0);
+    WAIT_UNTIL(strcmp(catalog_pick(KEPT "?stale", ""), kept) == 0);
 }
 
 static void the_leader_runs_the_check(void)
@@ -68,7 +68,7 @@ static void member_is(size_t node, const char *health)
 {
     char path[32];
     snprintf(path, sizeof(path), "/v1/health/node/n%zu", node);
-    WAIT_UNTIL(strcmp(naming_pick(path, "Status"), health) == 0);
+    WAIT_UNTIL(strcmp(catalog_pick(path, "Status"), health) == 0);
 }
 
 static int start(void **state)
@@ -79,7 +79,7 @@ static int start(void **state)
     kept_register();
     put_until_done("/v1/session/create", "{\"Name\":\"bound\",\"Checks\":[\"service:kept\"]}");
     const char *answer;
-    WAIT_UNTIL(strstr(answer = naming_pick(KEPT, ""), "Success") != NULL);
+    WAIT_UNTIL(strstr(answer = catalog_pick(KEPT, ""), "Success") != NULL);
     kept = strdup(answer);
     return temp_folder_set_up(state);
 }
@@ -107,8 +107,8 @@ TEST(a_new_leader_goes_on_with_the_timers)
 TEST(the_member_that_is_down_shows_as_down)
 {
     member_is((consul_node + NODES - 1) % NODES, "critical");
-    WAIT_UNTIL(strlen(naming_pick("/v1/health/service/consul?passing", "Node.Node")) == 5);
-    WAIT_UNTIL(strchr(naming_pick("/v1/agent/members", "Status"), '4') != NULL);
+    WAIT_UNTIL(strlen(catalog_pick("/v1/health/service/consul?passing", "Node.Node")) == 5);
+    WAIT_UNTIL(strchr(catalog_pick("/v1/agent/members", "Status"), '4') != NULL);
 }
 
 TEST(a_state_transfer_brings_the_catalog)
@@ -155,9 +155,9 @@ TEST(a_backup_has_the_catalog)
     cluster_node_run(consul_cluster, 0);
     the_leader_runs_the_check();
     only_the_kept_one_stays();
-    WAIT_UNTIL(strcmp(naming_pick("/v1/catalog/service/consul", "Node"), "n0") == 0);
-    assert_string_equal(naming_pick("/v1/session/list", "Name"), "");
-    naming_put("/v1/agent/check/fail/service:kept", "");
+    WAIT_UNTIL(strcmp(catalog_pick("/v1/catalog/service/consul", "Node"), "n0") == 0);
+    assert_string_equal(catalog_pick("/v1/session/list", "Name"), "");
+    catalog_put("/v1/agent/check/fail/service:kept", "");
 
     static struct consul_poll poll; /* A node that stops answers those who wait */
     consul_poll_start(&poll, KEPT, catalog_index_of(KEPT));

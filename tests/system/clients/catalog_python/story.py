@@ -15,7 +15,7 @@ def node() -> Any:
     return next(CLIENTS)
 
 
-class Naming(unittest.TestCase):
+class Catalog(unittest.TestCase):
     def test_heartbeats_and_maintenance_decide_on_health(self) -> None:
         ttl = consul.Check.ttl("1h")
         self.assertTrue(node().agent.service.register("web", "w1", port=80, tags=["v1"], check=ttl))
