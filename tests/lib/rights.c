@@ -18,9 +18,10 @@ char *rights_quoted(const char *text)
     return copy;
 }
 
-/* Returns the answer's JSON, or NULL if it has none. */
-static json_t *root_ask(const struct rights *rights, const char *method, const char *path,
-                        const char *body)
+/* Sends a request of the administrator, which must succeed. Sets *ret_json to the answer's JSON, or to
+ * NULL if it has none. Returns false if a change has been made, but a member has not yet confirmed it. */
+static bool root_send(const struct rights *rights, const char *method, const char *path,
+                      const char *body, json_t **ret_json)
 {
     char *text = rights_quoted(body);
     struct http_answer answer;
@@ -31,11 +32,34 @@ static json_t *root_ask(const struct rights *rights, const char *method, const c
                                     .token = rights->root},
              &answer);
     free(text);
-    if (answer.status != 200) {
+    *ret_json = json_loads(answer.body, 0, NULL);
+    const bool lags =
+        answer.status == 202 && json_array_size(json_object_get(*ret_json, "lagging")) > 0;
+    if (answer.status != 200 && !lags) {
         fail_msg("%s %s: %ld %s", method, path, answer.status, answer.body);
     }
-    json_t *json = json_loads(answer.body, 0, NULL);
     http_free(&answer);
+    return !lags;
+}
+
+/* Writes the administrator as it is. A member that confirms this has all earlier changes, too. */
+static bool all_members_confirm(const struct rights *rights)
+{
+    json_t *json;
+    const bool is_confirmed = root_send(rights, "PUT", "/users/" GRANTS_ROOT, "{}", &json);
+    json_decref(json);
+    return is_confirmed;
+}
+
+/* Returns the answer's JSON, or NULL if it has none. The request is sent only once, since a second
+ * one could add another token, or find nothing to delete. */
+static json_t *root_ask(const struct rights *rights, const char *method, const char *path,
+                        const char *body)
+{
+    json_t *json;
+    if (!root_send(rights, method, path, body, &json)) {
+        WAIT_UNTIL(all_members_confirm(rights));
+    }
     return json;
 }
 

@@ -27,7 +27,8 @@ void rights_open(struct rights *rights, const char *address);
  * a user of this name with this role. Returns the user's token, which stays the same. */
 const char *rights_user(struct rights *rights, const char *name, const char *role);
 
-/* A request of the administrator, which must get 200. In `body`, which may be NULL, ' stands for ". */
+/* A request of the administrator, which must get 200. If a slow member makes it 202, this waits until all
+ * members have the change. In `body`, which may be NULL, ' stands for ". */
 void rights_do(const struct rights *rights, const char *method, const char *path, const char *body);
 
 /* ---- Probes ---- */
