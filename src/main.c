@@ -163,10 +163,8 @@ static int backups_open_for(struct node *node)
                                             .node = replica_name(node->replica),
                                             .data_directory = node->config.data_dir,
                                             .keep_ms = (uint32_t)node->config.backup_keep};
-    if (backups_open(&options, &program.backups) != 0) {
-        return node_fail("backups not prepared", "out of memory");
-    }
-    return 0;
+    program.backups = backups_open(&options);
+    return program.backups != NULL ? 0 : node_fail("backups not prepared", "out of memory");
 }
 
 static int http_open(struct node *node)

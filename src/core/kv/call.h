@@ -222,6 +222,14 @@ enum kv_step kv_fresh(struct kv_call *call, kv_resume *then);
 enum kv_step kv_submit(struct kv_call *call, struct replica_operation *operation,
                        kv_resume *replied);
 uint64_t kv_applied(const struct kv_call *call);
+
+/* Ends the call, and reports the revision that this node has applied. */
+static inline enum kv_step kv_done_at_applied(struct kv_call *call)
+{
+    call->revision = kv_applied(call);
+    return KV_STEP_DONE;
+}
+
 uint64_t kv_floor(const struct kv_call *call);
 
 /* Returns whether the caller has one of `rights` on the whole scope. If not, sets call->error. */

@@ -4,15 +4,9 @@
 
 #include "core/watch/ranges.h"
 
-static enum kv_step caught_up(struct kv_call *call)
-{
-    call->revision = kv_applied(call);
-    return KV_STEP_DONE;
-}
-
 static enum kv_step catch_up_begin(struct kv_call *call)
 {
-    return kv_fresh(call, caught_up);
+    return kv_fresh(call, kv_done_at_applied);
 }
 
 void kv_catch_up(struct kv_call *call)

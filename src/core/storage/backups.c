@@ -645,18 +645,16 @@ static int snapshot_begin(struct backups *backups, const struct backup_request *
     return 0;
 }
 
-int backups_open(const struct backups_options *options, struct backups **ret_backups)
+struct backups *backups_open(const struct backups_options *options)
 {
     struct backups *backups = calloc(1, sizeof(*backups));
-    if (backups == NULL) {
-        return -1;
+    if (backups != NULL) {
+        backups->options = *options;
+        backups->last_s = last_backup_load_s(options->data_directory);
+        pthread_mutex_init(&backups->mutex, NULL);
+        pthread_mutex_init(&backups->last_mutex, NULL);
     }
-    backups->options = *options;
-    backups->last_s = last_backup_load_s(options->data_directory);
-    pthread_mutex_init(&backups->mutex, NULL);
-    pthread_mutex_init(&backups->last_mutex, NULL);
-    *ret_backups = backups;
-    return 0;
+    return backups;
 }
 
 void backups_close(struct backups *backups)

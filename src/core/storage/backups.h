@@ -38,8 +38,8 @@ struct backups_options {
     uint32_t keep_ms;           /* How long the snapshot of an interrupted backup is kept */
 };
 
-/* Creates the backup service. Returns 0, or -1 if out of memory. */
-int backups_open(const struct backups_options *options, struct backups **ret_backups);
+/* Creates the backup service. Returns NULL if out of memory. */
+struct backups *backups_open(const struct backups_options *options);
 /* Stops all backup threads and frees `backups`, which may be NULL. Every stream must already be
  * closed. */
 void backups_close(struct backups *backups);

@@ -271,19 +271,13 @@ void kv_lease_revoke(struct kv_call *call, uint64_t id)
 
 /* ---- Renewals and time queries, which go to the leader ---- */
 
-static enum kv_step over_confirmed(struct kv_call *call)
-{
-    call->revision = kv_applied(call);
-    return KV_STEP_DONE;
-}
-
 static enum kv_step handle_leader_reply(struct kv_call *call, kv_resume *then)
 {
     call->lease = (struct kv_lease){.id = call->lease.id, .exists = call->status == 0};
     if (call->status == REPLICA_NO_LEASE) {
         /* Wait until this node has caught up with the leader, so that the reported revision
          * includes the end of the lease. */
-        return kv_confirm(call, over_confirmed);
+        return kv_confirm(call, kv_done_at_applied);
     }
     if (call->status != 0) {
         return kv_fail_with(call, KV_REPLICA, call->status);
