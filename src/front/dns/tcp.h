@@ -25,7 +25,7 @@ struct dns_tcp {
     struct dns_tcp_listener listeners[LISTENERS_MAX];
     size_t n_listeners;
     /* The list of connections, ordered by the time of their last response. */
-    TAILQ_HEAD(, dns_connection) connections;
+    TAILQ_HEAD(dns_connections, dns_connection) connections;
     size_t n_connections;
     /* When to accept connections again after running out of descriptors or memory; 0 if not paused.
      */
