@@ -155,9 +155,9 @@ struct replica_operation {
              * and charges nothing. */
             bool is_dry;
             /* The dry run ends once its values have passed the rules, and never reaches the replica. */
-            bool ends_after_forms;
-            bool skips_forms; /* An earlier dry run has judged the values, so the rules do not */
-            /* With `ends_after_forms`: what an undo asks of the rules, or NULL. Freed with this
+            bool ends_after_formats;
+            bool skips_formats; /* An earlier dry run has judged the values, so the rules do not */
+            /* With `ends_after_formats`: what an undo asks of the rules, or NULL. Freed with this
              * operation. */
             struct rule_document *document;
             /* The write has a client's request id, and is proposed only to fetch the result of an

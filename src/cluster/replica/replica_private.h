@@ -73,7 +73,7 @@ struct replica {
 
     /* write/ and quota/: a write's way into the log */
     struct locks *locks;           /* Writes that wait for a lock */
-    struct precedence *precedence; /* Writes whose key is reserved for another writer */
+    struct precedence *precedence; /* Writes whose key is booked for another writer */
     struct quotas *quotas;         /* Enforces the quotas of key prefixes */
     struct pacer *pacer;           /* Paces large deletes */
     struct batcher *batcher;       /* Gathers writes in log entries */

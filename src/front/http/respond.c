@@ -427,7 +427,7 @@ static void refusal_write(struct text *text, const char *code, const char *messa
 static void respond_refusal(h2o_req_t *req, struct loop *loop, const struct rule_refusal *refusal)
 {
     const struct http_api *api = loop->server->options.api;
-    const int status = refusal->cause == RULE_BREAKS_FORM ? 422 : 429;
+    const int status = refusal->cause == RULE_BREAKS_FORMAT ? 422 : 429;
     const char *code = status == 422 ? "rule_violated" : "quota_exceeded";
     char message[REFUSAL_TEXT_BYTES];
     struct text text = {0};

@@ -54,7 +54,7 @@ void refusal_describe(const struct rule_refusal *refusal, char ret_text[static R
     }
     snprintf(ret_text, REFUSAL_TEXT_BYTES, "key \"%s\" %s rule \"%s\"%s: %s",
              show(refusal->key, refusal->key_len, key),
-             refusal->cause == RULE_BREAKS_FORM ? "breaks" : "exceeds the quota of",
+             refusal->cause == RULE_BREAKS_FORMAT ? "breaks" : "exceeds the quota of",
              show(refusal->rule, strlen(refusal->rule), rule), place,
              show(fault->message, strlen(fault->message), more));
 }

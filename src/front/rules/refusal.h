@@ -19,7 +19,7 @@ static inline const struct rule_refusal *refusal_of(const struct request *reques
  * refusal names no key, and its rule is the one that was to be checked next. */
 static inline bool refusal_is_of_request(const struct rule_refusal *refusal)
 {
-    return refusal->cause == RULE_BREAKS_FORM && refusal->key_len == 0;
+    return refusal->cause == RULE_BREAKS_FORMAT && refusal->key_len == 0;
 }
 
 /* Writes one line of UTF-8 that names the key, the rule and the position of the error. A long key

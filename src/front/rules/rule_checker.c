@@ -126,7 +126,7 @@ static bool rule_applies(const struct rule_job *job, const struct rule *rule,
 static size_t rules_of(const struct rule_job *job, const struct command_op *put, bool is_survey,
                        const struct rule *ret_rules[static RULES_MAX])
 {
-    const unsigned kinds = RULE_FORM | RULE_SETTINGS;
+    const unsigned kinds = RULE_FORMAT | RULE_SETTINGS;
     const size_t n_matches = rules_match(job->rules, kinds, put->key, put->key_len, ret_rules);
     const struct document_key key = key_of(put);
     size_t n = 0;
@@ -162,7 +162,7 @@ static bool put_survey(void *context, const struct command_op *put)
     struct survey *survey = context;
     struct rule_job *job = survey->job;
     const struct rule *rules[RULES_MAX];
-    const size_t n = job->operation->skips_forms ? 0 : rules_of(job, put, true, rules);
+    const size_t n = job->operation->skips_formats ? 0 : rules_of(job, put, true, rules);
 
     if (n > 0 && job->rule == NULL) {
         job->rule = rules[n - 1];
@@ -176,7 +176,7 @@ static bool put_survey(void *context, const struct command_op *put)
                         rules[i]->syntax == DOCUMENT_JSON && rules[i]->schema == NULL;
     }
     if (job->operation->is_dry && !job->has_quota) {
-        job->has_quota = rules_match(job->rules, RULE_ROOM, put->key, put->key_len, rules) > 0;
+        job->has_quota = rules_match(job->rules, RULE_QUOTA, put->key, put->key_len, rules) > 0;
     }
     return job->is_light || job->operation->is_dry || may_change_lane(job);
 }
@@ -319,7 +319,7 @@ static int refuse(struct replica_operation *operation, const struct rule *rule,
     if (refusal == NULL) {
         return REPLICA_NO_MEMORY;
     }
-    refusal->cause = RULE_BREAKS_FORM;
+    refusal->cause = RULE_BREAKS_FORMAT;
     memcpy(refusal->rule, rule->name, strnlen(rule->name, RULE_NAME_BYTES_MAX));
     refusal->fault = *fault;
     refusal->key_len = put->key_len;

@@ -152,7 +152,7 @@ static void passage_advance(struct passage *passage)
         passage_end(request);
         replica_operation_free(operation);
         request_let_go(request);
-    } else if (operation->ends_after_forms) {
+    } else if (operation->ends_after_formats) {
         passage_end(request);
         operation->item.next = NULL;
         inbox_put_chain(request->loop->inbox, &operation->item, &operation->item);
@@ -291,7 +291,7 @@ int write_gate_submit(struct request *request, struct replica_operation *operati
         .operation = operation, .rules = loop_rules(request->loop), .is_light = true};
 
     if (!operation->only_repeats &&
-        (job.rules->kinds & (operation->is_dry ? RULE_FORM | RULE_ROOM : RULE_FORM)) != 0) {
+        (job.rules->kinds & (operation->is_dry ? RULE_FORMAT | RULE_QUOTA : RULE_FORMAT)) != 0) {
         rule_checker_survey(&job);
         if (job.rule != NULL && job.is_light) {
             operation->status = rule_checker_check_now(&job);
@@ -312,10 +312,11 @@ size_t write_gate_mark_bytes(struct loop *loop, const void *key, size_t key_len,
     const struct rule *rules[RULES_MAX];
     const size_t mark = utf8_mark_bytes(value, n);
 
-    return mark > 0 && rules_match(loop_rules(loop), RULE_FORM, key, key_len, rules) > 0 ? mark : 0;
+    return mark > 0 && rules_match(loop_rules(loop), RULE_FORMAT, key, key_len, rules) > 0 ? mark
+                                                                                           : 0;
 }
 
 bool write_gate_has_rules(struct loop *loop)
 {
-    return (loop_rules(loop)->kinds & (RULE_FORM | RULE_ROOM)) != 0;
+    return (loop_rules(loop)->kinds & (RULE_FORMAT | RULE_QUOTA)) != 0;
 }

@@ -234,7 +234,7 @@ static enum rules_refusal team_rights_check(const struct edit *edit)
     if (!is_within_grant(edit->change, added)) {
         return RULES_OUTSIDE_GRANT;
     }
-    if (added->kinds != RULE_FORM) {
+    if (added->kinds != RULE_FORMAT) {
         return RULES_NEEDS_ADMIN;
     }
     /* Otherwise a team could occupy the name that a team below it needs. */

@@ -159,7 +159,7 @@ size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, s
     while ((node = prefix_tree_next(&rules->tree, node, key, key_len)) != NULL) {
         struct rule *const *items = rules->items + node->first;
         const unsigned wanted = is_staged && node->depth < DOCUMENT_STAGE_BYTES
-                                    ? kinds & (RULE_ROOM | RULE_SECRET)
+                                    ? kinds & (RULE_QUOTA | RULE_SECRET)
                                     : kinds;
         for (size_t i = 0; i < node->n; i++) {
             if ((items[i]->kinds & wanted) != 0 &&

@@ -56,15 +56,15 @@ struct rule {
     struct rule_team team; /* Who has set the rule last */
 };
 
-/* What a rule enforces: a format (RULE_FORM), a quota (RULE_ROOM), or secrecy of earlier values
- * (RULE_SECRET). RULE_SETTINGS is only an option for rules_match(), together with RULE_FORM: a rule
+/* What a rule enforces: a format (RULE_FORMAT), a quota (RULE_QUOTA), or secrecy of earlier values
+ * (RULE_SECRET). RULE_SETTINGS is only an option for rules_match(), together with RULE_FORMAT: a rule
  * with a schema then matches regardless of its suffix. */
-enum rule_kind { RULE_FORM = 1, RULE_ROOM = 2, RULE_SECRET = 4, RULE_SETTINGS = 8 };
+enum rule_kind { RULE_FORMAT = 1, RULE_QUOTA = 2, RULE_SECRET = 4, RULE_SETTINGS = 8 };
 
 static inline unsigned rule_kinds(const struct rule *rule)
 {
-    const bool has_room = (rule->bytes_max | rule->keys_max | rule->write_bytes_per_second) != 0;
-    return (rule->syntax != DOCUMENT_NONE ? RULE_FORM : 0u) | (has_room ? RULE_ROOM : 0u) |
+    const bool has_quota = (rule->bytes_max | rule->keys_max | rule->write_bytes_per_second) != 0;
+    return (rule->syntax != DOCUMENT_NONE ? RULE_FORMAT : 0u) | (has_quota ? RULE_QUOTA : 0u) |
            (rule->is_secret ? RULE_SECRET : 0u);
 }
 
@@ -159,7 +159,7 @@ void rules_document_free(struct rule_document *document);
 
 /* Why a write was refused. */
 struct rule_refusal {
-    enum { RULE_BREAKS_FORM, RULE_OVER_BYTES, RULE_OVER_KEYS, RULE_OVER_RATE } cause;
+    enum { RULE_BREAKS_FORMAT, RULE_OVER_BYTES, RULE_OVER_KEYS, RULE_OVER_RATE } cause;
     char rule[RULE_NAME_BYTES_MAX + 1];
     struct document_fault fault; /* Details of the refusal. fault.message is set for every cause. */
     uint64_t retry_after_ms;     /* How long to wait before a retry; only set for RULE_OVER_RATE. */

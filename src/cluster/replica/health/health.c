@@ -175,7 +175,7 @@ static void defragment_if_short(struct replica *replica)
 
 /* Takes disk space for a write, or returns false. When space runs low, it asks for a flush, and
  * writes wait for that: only then is it known how much space is left. */
-static bool reservation_take(struct replica *replica, uint64_t bytes)
+static bool disk_space_take(struct replica *replica, uint64_t bytes)
 {
     struct disk_room *room = &replica->health->room;
     /* Measure again well before the space is used up, because values that move to the cold tier
@@ -203,7 +203,7 @@ bool health_reserve(struct replica *replica, size_t bytes, bool needed)
         return false;
     }
     /* Count the bytes twice: for the log and for the warm tier. */
-    return reservation_take(replica, 2 * (uint64_t)bytes) ||
+    return disk_space_take(replica, 2 * (uint64_t)bytes) ||
            (needed && disk_room_reserve(&replica->health->room, bytes, true));
 }
 
@@ -219,8 +219,7 @@ static void record_refused_entry(struct replica *replica)
 
 bool health_log_takes(struct replica *replica, const struct raft_buffer *payload, bool former)
 {
-    if (reservation_take(replica,
-                         payload->len + command_entry_bytes(payload->base, payload->len))) {
+    if (disk_space_take(replica, payload->len + command_entry_bytes(payload->base, payload->len))) {
         return true;
     }
     struct disk_room *room = &replica->health->room;

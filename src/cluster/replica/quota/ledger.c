@@ -114,7 +114,7 @@ struct ledger *ledger_new(const struct rules *rules, const struct ledger *before
 {
     size_t n = 0;
     for (size_t i = 0; i < rules->n; i++) {
-        n += (rules->items[i]->kinds & RULE_ROOM) != 0;
+        n += (rules->items[i]->kinds & RULE_QUOTA) != 0;
     }
     struct ledger *ledger = calloc(1, sizeof(*ledger) + 2 * n * sizeof(struct quota_account));
     if (ledger == NULL) {
@@ -131,7 +131,7 @@ struct ledger *ledger_new(const struct rules *rules, const struct ledger *before
     ledger->rules = rules_retain(rules);
     ledger->has_changed = true;
     for (size_t i = 0; i < rules->n; i++) {
-        if ((rules->items[i]->kinds & RULE_ROOM) == 0) {
+        if ((rules->items[i]->kinds & RULE_QUOTA) == 0) {
             continue;
         }
         struct quota_account *account = &ledger->accounts[ledger->n];
@@ -155,7 +155,7 @@ bool ledger_adopt(struct ledger *ledger, const struct rules *rules)
     for (size_t i = 0; i < rules->n; i++) {
         if (n < ledger->n && rules->items[i] == ledger->rule_of[n]) {
             n++;
-        } else if ((rules->items[i]->kinds & RULE_ROOM) != 0) {
+        } else if ((rules->items[i]->kinds & RULE_QUOTA) != 0) {
             return false;
         }
     }
@@ -183,7 +183,7 @@ static size_t find_accounts(const struct ledger *ledger, const void *key, size_t
                             uint16_t ret_places[static RULES_MAX])
 {
     const struct rule *matches[RULES_MAX];
-    const size_t n = rules_match(ledger->rules, RULE_ROOM, key, key_len, matches);
+    const size_t n = rules_match(ledger->rules, RULE_QUOTA, key, key_len, matches);
     for (size_t i = 0; i < n; i++) {
         ret_places[i] = (uint16_t)rule_place(ledger->rule_of, ledger->n, matches[i]);
     }

@@ -1,11 +1,11 @@
-/* Reserves keys for a "contender": a conditional request that keeps losing against other writes.
+/* Books keys for a "contender": a conditional request that keeps losing against other writes.
  * See precedence.h.
  *
- * A write waits only for reservations that are older than the write, or older than its own
- * reservation if it has one. So there is no deadlock, and a stream of contenders cannot starve a
+ * A write waits only for bookings that are older than the write, or older than its own
+ * booking if it has one. So there is no deadlock, and a stream of contenders cannot starve a
  * plain write.
  *
- * Writes that were proposed before a reservation may make its contender fail once more. The
+ * Writes that were proposed before a booking may make its contender fail once more. The
  * contender's next attempt has seen those writes.
  */
 #include "cluster/replica/write/precedence.h"
@@ -20,17 +20,17 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-/* The keys reserved for one contender. A key is covered if it lies between the two bounds, and its
+/* The keys booked for one contender. A key is covered if it lies between the two bounds, and its
  * hash selects a bit that is set in `bits`. This is exact for a single key, and may cover too much
  * for several. */
-struct reservation {
+struct booking {
     uint64_t contender, arrival, until_ms;
     uint64_t bits;
     size_t first_len, last_len; /* Lengths of the bounds; last_len 0: no upper bound */
     unsigned char bounds[];     /* The first key, then the last */
 };
 
-/* The keys that one operation of a command touches, in the same form as a reservation. The
+/* The keys that one operation of a command touches, in the same form as a booking. The
  * exclusive end of a range counts as its last key. */
 struct reach {
     uint64_t bits;
@@ -51,12 +51,12 @@ static bool sorts_after(struct tiers_key key, struct tiers_key last)
     return last.len > 0 && key_compare(key.bytes, key.len, last.bytes, last.len) > 0;
 }
 
-static bool covers(const struct reservation *reservation, const struct reach *reach)
+static bool covers(const struct booking *booking, const struct reach *reach)
 {
-    const struct tiers_key first = {reservation->bounds, reservation->first_len};
-    const struct tiers_key last = {reservation->bounds + first.len, reservation->last_len};
+    const struct tiers_key first = {booking->bounds, booking->first_len};
+    const struct tiers_key last = {booking->bounds + first.len, booking->last_len};
 
-    return (reservation->bits & reach->bits) != 0 && !sorts_after(reach->first, last) &&
+    return (booking->bits & reach->bits) != 0 && !sorts_after(reach->first, last) &&
            !sorts_after(first, reach->last);
 }
 
@@ -72,9 +72,9 @@ static struct command_view command_of(const struct replica_operation *operation)
                : (struct command_view){0};
 }
 
-/* ---- Holding back the writes of reserved keys ---- */
+/* ---- Holding back the writes of booked keys ---- */
 
-/* Whether the write changes a key that an older reservation covers. */
+/* Whether the write changes a key that an older booking covers. */
 static bool must_wait(const struct precedence *precedence,
                       const struct replica_operation *operation)
 {
@@ -88,9 +88,8 @@ static bool must_wait(const struct precedence *precedence,
         }
         const struct reach reach = reach_of(&op);
         for (size_t at = 0;
-             at < precedence->n && precedence->reservations[at]->arrival < operation->arrival;
-             at++) {
-            if (covers(precedence->reservations[at], &reach)) {
+             at < precedence->n && precedence->bookings[at]->arrival < operation->arrival; at++) {
+            if (covers(precedence->bookings[at], &reach)) {
                 return true;
             }
         }
@@ -98,8 +97,8 @@ static bool must_wait(const struct precedence *precedence,
     return false;
 }
 
-static int hold_if_reserved(struct precedence *precedence, struct queue *queue,
-                            struct replica_operation *write)
+static int hold_if_booked(struct precedence *precedence, struct queue *queue,
+                          struct replica_operation *write)
 {
     if (!must_wait(precedence, write)) {
         return STAGE_PASS;
@@ -108,34 +107,34 @@ static int hold_if_reserved(struct precedence *precedence, struct queue *queue,
     return STAGE_HOLD;
 }
 
-/* Removes `n` reservations from the index `at` on, and releases the writes that waited only for
+/* Removes `n` bookings from the index `at` on, and releases the writes that waited only for
  * them. */
-static void reservations_end(struct replica *replica, size_t at, size_t n)
+static void bookings_end(struct replica *replica, size_t at, size_t n)
 {
     struct precedence *precedence = replica->precedence;
 
     assert(at + n <= precedence->n);
     for (size_t i = at; i < at + n; i++) {
-        free(precedence->reservations[i]);
+        free(precedence->bookings[i]);
     }
     precedence->n -= n;
     for (size_t i = at; i < precedence->n; i++) {
-        precedence->reservations[i] = precedence->reservations[i + n];
+        precedence->bookings[i] = precedence->bookings[i + n];
     }
     for (size_t left = n > 0 ? precedence->writes.n : 0; left > 0; left--) {
         struct replica_operation *write = queue_pop(&replica->queue, &precedence->writes);
         stage_end(replica, write, WRITE_PRECEDENCE,
-                  hold_if_reserved(precedence, &replica->queue, write));
+                  hold_if_booked(precedence, &replica->queue, write));
     }
     assert(precedence->n > 0 || precedence->writes.n == 0);
 }
 
-/* Returns the index of the contender's reservation, or precedence->n if it has none. */
-static size_t find_reservation(const struct precedence *precedence, uint64_t contender)
+/* Returns the index of the contender's booking, or precedence->n if it has none. */
+static size_t find_booking(const struct precedence *precedence, uint64_t contender)
 {
     size_t at = 0;
 
-    while (at < precedence->n && precedence->reservations[at]->contender != contender) {
+    while (at < precedence->n && precedence->bookings[at]->contender != contender) {
         at++;
     }
     return at;
@@ -148,20 +147,20 @@ int precedence_take(struct precedence *precedence, struct queue *queue,
         !queue_may_hold(queue, &precedence->writes, OPERATION_WAITS_FOR_CONTENDER)) {
         return STAGE_PASS;
     }
-    const size_t at = find_reservation(precedence, operation->contender);
+    const size_t at = find_booking(precedence, operation->contender);
     if (at < precedence->n) {
-        operation->arrival = precedence->reservations[at]->arrival;
+        operation->arrival = precedence->bookings[at]->arrival;
     } else {
         operation->arrival = ++precedence->arrival;
     }
-    return hold_if_reserved(precedence, queue, operation);
+    return hold_if_booked(precedence, queue, operation);
 }
 
-/* ---- Creating and expiring reservations ---- */
+/* ---- Creating and expiring bookings ---- */
 
-/* Allocates a reservation for the keys that the write's conditions (guards) test. Returns NULL if
+/* Allocates a booking for the keys that the write's conditions (guards) test. Returns NULL if
  * it has no guards, or if memory runs out. */
-static struct reservation *reservation_new(const struct replica_operation *operation)
+static struct booking *booking_new(const struct replica_operation *operation)
 {
     struct command_view command = command_of(operation);
     struct command_op op;
@@ -183,47 +182,47 @@ static struct reservation *reservation_new(const struct replica_operation *opera
     if (all.bits == 0) {
         return NULL;
     }
-    struct reservation *reservation = malloc(sizeof(*reservation) + all.first.len + all.last.len);
-    if (reservation != NULL) {
-        *reservation = (struct reservation){.contender = operation->contender,
-                                            .bits = all.bits,
-                                            .first_len = all.first.len,
-                                            .last_len = all.last.len};
-        memcpy(reservation->bounds, all.first.bytes, all.first.len);
-        memcpy(reservation->bounds + all.first.len, all.last.bytes, all.last.len);
+    struct booking *booking = malloc(sizeof(*booking) + all.first.len + all.last.len);
+    if (booking != NULL) {
+        *booking = (struct booking){.contender = operation->contender,
+                                    .bits = all.bits,
+                                    .first_len = all.first.len,
+                                    .last_len = all.last.len};
+        memcpy(booking->bounds, all.first.bytes, all.first.len);
+        memcpy(booking->bounds + all.first.len, all.last.bytes, all.last.len);
     }
-    return reservation;
+    return booking;
 }
 
 void precedence_result(struct replica *replica, const struct replica_operation *operation,
                        int status)
 {
     struct precedence *precedence = replica->precedence;
-    const size_t at = find_reservation(precedence, operation->contender);
-    struct reservation *reservation = NULL;
+    const size_t at = find_booking(precedence, operation->contender);
+    struct booking *booking = NULL;
 
-    if (status == REPLICA_REFUSED && at < PRECEDENCE_RESERVATIONS_MAX &&
+    if (status == REPLICA_REFUSED && at < PRECEDENCE_BOOKINGS_MAX &&
         driver_is_leader(&replica->driver)) {
-        reservation = reservation_new(operation);
+        booking = booking_new(operation);
     }
-    if (reservation == NULL) {
+    if (booking == NULL) {
         if (at < precedence->n) {
-            reservations_end(replica, at, 1);
+            bookings_end(replica, at, 1);
         }
         return;
     }
     if (at < precedence->n) {
-        /* Replace the contender's reservation, because this attempt may test other keys. The new
-         * reservation inherits the old one's place in the order, and its deadline. */
-        reservation->arrival = precedence->reservations[at]->arrival;
-        reservation->until_ms = precedence->reservations[at]->until_ms;
-        free(precedence->reservations[at]);
+        /* Replace the contender's booking, because this attempt may test other keys. The new
+         * booking inherits the old one's place in the order, and its deadline. */
+        booking->arrival = precedence->bookings[at]->arrival;
+        booking->until_ms = precedence->bookings[at]->until_ms;
+        free(precedence->bookings[at]);
     } else {
-        reservation->arrival = ++precedence->arrival;
-        reservation->until_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
+        booking->arrival = ++precedence->arrival;
+        booking->until_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
         precedence->n++;
     }
-    precedence->reservations[at] = reservation;
+    precedence->bookings[at] = booking;
 }
 
 void precedence_turn(struct replica *replica)
@@ -231,13 +230,13 @@ void precedence_turn(struct replica *replica)
     const struct precedence *precedence = replica->precedence;
     size_t n = 0;
 
-    while (n < precedence->n && precedence->reservations[n]->until_ms <= replica_now_ms(replica)) {
+    while (n < precedence->n && precedence->bookings[n]->until_ms <= replica_now_ms(replica)) {
         n++;
     }
-    reservations_end(replica, 0, n);
+    bookings_end(replica, 0, n);
 }
 
 void precedence_forget(struct replica *replica)
 {
-    reservations_end(replica, 0, replica->precedence->n);
+    bookings_end(replica, 0, replica->precedence->n);
 }

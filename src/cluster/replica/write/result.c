@@ -1,4 +1,4 @@
-/* Completes a write. Reports its result to the modules that track quotas, reserved keys
+/* Completes a write. Reports its result to the modules that track quotas, booked keys
  * (precedence.h) and lock waiters, and then to its requester. */
 #include "cluster/replica/write/result.h"
 

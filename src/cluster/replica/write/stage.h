@@ -35,7 +35,7 @@ void stage_end(struct replica *replica, struct replica_operation *write, enum wr
                int answer);
 
 /* Puts a write in OPERATION_ACTIVE on the write path after the stage WRITE_PRECEDENCE, so that it
- * waits neither for a lock nor for keys reserved for another write. Used for the replica's own
+ * waits neither for a lock nor for keys booked for another write. Used for the replica's own
  * writes, and for writes that the state machine has postponed to a later entry. */
 void write_requeue(struct replica *replica, struct replica_operation *write);
 /* Proposes a command of the replica itself; nobody receives the result. Takes ownership of

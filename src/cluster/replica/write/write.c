@@ -136,7 +136,7 @@ static void stages_run(struct replica *replica, struct replica_operation *write,
 }
 
 /* Continues the writes that a stage has released, each with its next stage. Drops a write whose
- * client has gone meanwhile, unless others wait for its result: for a lock, or for reserved keys. */
+ * client has gone meanwhile, unless others wait for its result: for a lock, or for booked keys. */
 static void released_run(struct replica *replica)
 {
     while (replica->released.n > 0) {

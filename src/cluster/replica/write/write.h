@@ -5,7 +5,7 @@
  *   version      refuses a command that some member does not know (members/cluster_version.h)
  *   leader       refuses unless this node leads and the cluster has formed (members/forming.h)
  *   lock         queues the write behind others that wait for the same lock (locks.h)
- *   precedence   holds the write while its keys are reserved for another (precedence.h)
+ *   precedence   holds the write while its keys are booked for another (precedence.h)
  *   erasures     refuses an erasure if too many are unfinished (eraser.h)
  *   pace         holds a large delete until the earlier ones are flushed, and the later writes of
  *                its keys behind it (pacer.h)
@@ -30,7 +30,7 @@ void write_turn(struct replica *replica);
 /* Puts the writes that have passed all stages into log entries. Call it in each iteration of the
  * Raft loop, after write_turn(). */
 void write_pump(struct replica *replica);
-/* Call this when leadership is lost. Writes stop waiting for locks, reserved keys and the pace, and
+/* Call this when leadership is lost. Writes stop waiting for locks, booked keys and the pace, and
  * instead wait briefly until the next leader is known. */
 void write_suspend(struct replica *replica);
 /* Fails all writes when the Raft loop ends: those in the log with REPLICA_UNKNOWN, and the others

@@ -112,7 +112,7 @@ static size_t command_build(const struct kv_undo *undo, struct command_op *ret_o
 static enum kv_step command_send(struct kv_call *call)
 {
     struct kv_undo *undo = call->context;
-    const bool has_quotas = (call->host->rules(call)->kinds & RULE_ROOM) != 0;
+    const bool has_quotas = (call->host->rules(call)->kinds & RULE_QUOTA) != 0;
     const bool asks_leader =
         writes(undo) || (has_quotas && is_only_step(undo) && !undo->is_unchecked);
 
@@ -144,7 +144,7 @@ static enum kv_step command_send(struct kv_call *call)
         replica_command_new(COMMAND_TXN, ops, command_build(undo, ops));
     if (operation != NULL) {
         operation->is_dry = !writes(undo);
-        operation->skips_forms = undo->schemas != NULL;
+        operation->skips_formats = undo->schemas != NULL;
     }
     return kv_submit(call, operation, command_replied);
 }
@@ -155,7 +155,7 @@ static enum kv_step schemas_check(struct kv_call *call)
 {
     const struct kv_undo *undo = call->context;
 
-    if (undo->is_checking || (call->host->rules(call)->kinds & RULE_FORM) == 0) {
+    if (undo->is_checking || (call->host->rules(call)->kinds & RULE_FORMAT) == 0) {
         return command_send(call);
     }
     return undo_schemas_check(call, command_send);

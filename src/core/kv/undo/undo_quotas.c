@@ -101,7 +101,7 @@ enum kv_step undo_quotas_check(struct kv_call *call, kv_resume *then)
     struct kv_undo *undo = call->context;
     bool fits = true;
 
-    if ((call->host->rules(call)->kinds & RULE_ROOM) == 0) {
+    if ((call->host->rules(call)->kinds & RULE_QUOTA) == 0) {
         return then(call);
     }
     struct replica_quotas *quotas = arena_take(&call->work, sizeof(*quotas));

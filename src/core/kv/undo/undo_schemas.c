@@ -182,7 +182,7 @@ static enum kv_step document_submit(struct kv_call *call, struct rule_document *
         return kv_fail_memory(call);
     }
     operation->document = document;
-    operation->is_dry = operation->ends_after_forms = true;
+    operation->is_dry = operation->ends_after_formats = true;
     return kv_submit(call, operation, document_checked);
 }
 

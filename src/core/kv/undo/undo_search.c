@@ -62,8 +62,8 @@ static bool has_format_rule(struct kv_call *call, struct kv_bytes key)
 {
     const struct rule *matches[RULES_MAX];
 
-    return rules_match(call->host->rules(call), RULE_FORM | RULE_SETTINGS, key.at, key.n, matches) >
-           0;
+    return rules_match(call->host->rules(call), RULE_FORMAT | RULE_SETTINGS, key.at, key.n,
+                       matches) > 0;
 }
 
 /* Drops a byte-order mark from the wanted value, if a rule would refuse it. */
@@ -74,7 +74,8 @@ static void mark_drop(struct kv_call *call, struct undo_entry *entry)
     const struct rule *matches[RULES_MAX];
 
     if (mark > 0 && !document_key_has_hint(&(struct document_key){.flags = entry->then.flags}) &&
-        rules_match(call->host->rules(call), RULE_FORM, entry->key.at, entry->key.n, matches) > 0) {
+        rules_match(call->host->rules(call), RULE_FORMAT, entry->key.at, entry->key.n, matches) >
+            0) {
         *value = (struct kv_bytes){value->at + mark, value->n - mark};
         entry->drops_mark = true;
     }
