@@ -156,7 +156,7 @@ static const char rollout_details[] =
     "sync, render or exec with --follow --rollout. Other clients see the old values until the\n"
     "change is promoted.\n"
     "\n"
-    "  status    Print the step, and the hosts that have the change or have failed with it.\n"
+    "  status    Print how far the rollout is, and which hosts have the change or failed.\n"
     "  promote   Write the change for all clients, in one revision.\n"
     "  abort     Withdraw the change from all hosts.\n"
     "\n"
