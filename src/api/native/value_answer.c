@@ -18,6 +18,7 @@
 #include "api/native/keys.h"
 #include "api/native/short_path.h"
 #include "document/json/stream.h"
+#include "document/json/writer.h"
 #include "front/http/endpoint.h"
 #include "front/http/preferences.h"
 #include "front/http/respond.h"
@@ -277,16 +278,26 @@ static void send_row(h2o_req_t *req, struct loop *loop, const struct value_asked
 void value_answer_compacted(h2o_req_t *req, struct loop *loop, uint64_t oldest, const char *format,
                             ...)
 {
-    char message[160];
+    struct text *body = endpoint_text_new(req);
+    char message[256];
     va_list arguments;
 
     va_start(arguments, format);
     vsnprintf(message, sizeof(message), format, arguments);
     va_end(arguments);
-    endpoint_print(req, loop, 410,
-                   "{\"error\":{\"code\":\"compacted\",\"message\":\"%s\"},\"oldest\":%" PRIu64
-                   "}\n",
-                   message, oldest);
+    json_object_begin(body, NULL);
+    json_object_begin(body, "error");
+    json_put_string(body, "code", "compacted");
+    json_put_string(body, "message", message);
+    json_object_end(body);
+    json_put_u64(body, "oldest", oldest);
+    json_object_end(body);
+    text_add(body, "\n", 1);
+    if (body->failed) {
+        endpoint_refuse(req, loop, 503, "out_of_memory", "out of memory");
+        return;
+    }
+    endpoint_send(req, loop, 410, ENDPOINT_JSON, body->bytes, body->n);
 }
 
 static void damage_answer(h2o_req_t *req, struct loop *loop)

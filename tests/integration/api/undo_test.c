@@ -236,6 +236,8 @@ TEST(an_erased_version_in_the_last_step_refuses_the_first)
 
     assert_int_equal(steps_run(textf("prefix=f/&in_steps&to=" REVISION, good), 1, &totals), 410);
     assert_true(answered("~f/4999"));
+    assert_string_equal(json_string_value(answered_json("error.message")),
+                        "the earlier version of \"f/4999\" is too old for the history, or erased");
     assert_int_equal(totals.n_writes, 0);
 }
 
