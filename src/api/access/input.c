@@ -45,7 +45,7 @@ json_t *input_keep(h2o_req_t *req, json_t *json)
 
 char *input_text(h2o_req_t *req, struct loop *loop, char *text)
 {
-    endpoint_text_new(req)->bytes = text;
+    endpoint_text_new(req)->bytes = text; /* The request frees it */
     if (text == NULL) {
         endpoint_refuse(req, loop, 503, "out_of_memory", "out of memory");
     }

@@ -171,8 +171,10 @@ void access_whoami_endpoint(h2o_req_t *req, struct loop *loop)
     const struct grants_identity *identity = &caller_of(req)->identity;
     const struct grants *grants = loop_grants(loop);
     const struct grants_user *user = grants_identity_user(grants, identity);
-    json_t *roles =
-        json_pack("[s*]", grants_identity_is_founder(grants, identity) ? GRANTS_ROOT : NULL);
+    json_t *roles = json_array();
+    if (grants_identity_is_founder(grants, identity)) {
+        json_array_append_new(roles, json_string(GRANTS_ROOT));
+    }
     for (size_t i = 0; user != NULL && i < user->n_roles; i++) {
         json_array_append_new(roles, json_string(user->roles[i]));
     }

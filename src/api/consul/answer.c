@@ -148,11 +148,10 @@ bool answer_is_pretty(const h2o_req_t *req, size_t bytes)
 
 void answer_json(h2o_req_t *req, struct loop *loop, int status, struct text *json)
 {
-
     if (!json->failed && answer_is_pretty(req, json->n)) {
         json_indent(json);
     }
-    *endpoint_text_new(req) = *json;
+    *endpoint_text_new(req) = *json; /* The request frees the bytes */
     if (json->failed) {
         answer_text(req, loop, 500, "out of memory");
         return;

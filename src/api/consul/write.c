@@ -171,7 +171,6 @@ static enum kv_error answer(struct kv_call *call)
 
 static void session_refuse(struct runner *runner)
 {
-
     answer_refuse(request_take(runner->request), runner->loop, 500, "invalid session \"%.64s\"",
                   container_of(runner, struct put, runner)->session.base);
 }

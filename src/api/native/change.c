@@ -126,8 +126,10 @@ void change_refuse(h2o_req_t *req, struct loop *loop, bool is_lock_lost, uint64_
 void change_answer(h2o_req_t *req, struct loop *loop, uint64_t revision)
 {
     char text[sizeof("{\"revision\":}\n") + JSON_NUMBER_BYTES];
-    const char *end = stpcpy(json_number_write(stpcpy(text, "{\"revision\":"), revision), "}\n");
+    char *end = stpcpy(text, "{\"revision\":");
 
+    end = json_number_write(end, revision);
+    end = stpcpy(end, "}\n");
     respond_json(req, loop, 200, text, (size_t)(end - text));
 }
 

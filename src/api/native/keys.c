@@ -105,7 +105,6 @@ static bool is_uncompressed(h2o_iovec_t encoding)
  * response and returns false. */
 static bool body_is_whole(h2o_req_t *req, struct loop *loop)
 {
-
     for (ssize_t i = -1;
          (i = h2o_find_header(&req->headers, H2O_TOKEN_CONTENT_ENCODING, i)) != -1;) {
         h2o_iovec_t encoding = req->headers.entries[i].value;
@@ -172,9 +171,12 @@ void key_put_endpoint(const struct write_request *write)
     struct loop *loop = write->loop;
     struct change change;
 
-    if (change_read(write, &change) && body_is_whole(req, loop) && body_is_not_form(req, loop) &&
-        size_fits(req, loop, "value_too_large", "value", loop->server->options.max_value_bytes) &&
-        write_is_taken_here(req, loop)) {
+    /* Each check sends its own refusal. */
+    if (!change_read(write, &change) || !body_is_whole(req, loop) || !body_is_not_form(req, loop) ||
+        !size_fits(req, loop, "value_too_large", "value", loop->server->options.max_value_bytes)) {
+        return;
+    }
+    if (write_is_taken_here(req, loop)) {
         change_submit(
             req, loop, &change,
             (struct kv_change){.key = change.key, .value = {req->entity.base, req->entity.len}});

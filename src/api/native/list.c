@@ -314,7 +314,6 @@ void list_endpoint(h2o_req_t *req, struct loop *loop)
 
 static void deleted(struct runner *runner)
 {
-
     if (!native_call_failed(runner, true)) {
         endpoint_print(request_take(runner->request), runner->loop, 200,
                        "{\"revision\":%" PRIu64 ",\"deleted\":%" PRIu64 "}\n",

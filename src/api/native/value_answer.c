@@ -48,9 +48,10 @@ static void add_number(h2o_req_t *req, const char *name, size_t name_len, uint64
 void value_answer_add_etag(h2o_req_t *req, uint64_t revision)
 {
     char *text = h2o_mem_alloc_pool(&req->pool, ETAG_BYTES);
-    char *end = json_number_write(text + 1, revision);
 
-    *text = *end = '"';
+    text[0] = '"';
+    char *end = json_number_write(text + 1, revision);
+    *end = '"';
     respond_header(req, &H2O_TOKEN_ETAG->buf, text, (size_t)(end + 1 - text));
 }
 

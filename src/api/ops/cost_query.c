@@ -96,8 +96,7 @@ const char *cost_query_parse(const char *text, size_t n, struct cost_query *quer
             return figure == &query->hot_bytes || figure == &query->warm_bytes
                        ? "hot_bytes and warm_bytes are plain numbers of bytes, such as 2097152"
                        : "prices, latencies and quantile are decimal numbers without a unit, such "
-                         "as "
-                         "0.08";
+                         "as 0.08";
         }
         text = stop + 1;
     }

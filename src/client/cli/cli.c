@@ -119,6 +119,11 @@ char *cli_joined(const char *before, size_t before_len, const char *bytes, size_
     return text;
 }
 
+char *cli_copied(const char *bytes, size_t n)
+{
+    return cli_joined("", 0, bytes, n);
+}
+
 char *cli_folder(const char *prefix)
 {
     const bool is_open = *prefix != '\0' && !ispunct((unsigned char)prefix[strlen(prefix) - 1]);

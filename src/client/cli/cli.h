@@ -201,6 +201,8 @@ char *cli_folder(const char *prefix);
 /* Returns `before` followed by the `n` bytes and a NUL, or NULL if out of memory. The caller frees
  * the result. */
 char *cli_joined(const char *before, size_t before_len, const char *bytes, size_t n);
+/* Likewise, with nothing before the bytes. */
+char *cli_copied(const char *bytes, size_t n);
 
 /* Returns the value of an environment variable, or `otherwise` if it is unset or empty. */
 const char *cli_variable(const char *name, const char *otherwise);

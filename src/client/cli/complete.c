@@ -73,7 +73,6 @@ static bool client_open(struct cli *cli)
  * slash. */
 static void keys_print(struct cli *cli, const struct place *place)
 {
-
     struct tierkv_rows *rows = NULL;
     const struct tierkv_list_options list = {.prefix = place->word,
                                              .prefix_len = strlen(place->word),

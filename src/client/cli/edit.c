@@ -57,7 +57,6 @@ static int old_save(const struct draft *draft, const char *path)
  * exit code. */
 static int draft_open(struct draft *draft)
 {
-
     const size_t key_len = strlen(draft->key);
     char name[NAME_BYTES_MAX + 1];
 

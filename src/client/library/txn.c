@@ -301,12 +301,14 @@ static char *body_make(const struct tierkv_condition *conditions, size_t n_condi
     text_add_string(&body, "{\"if\":[");
     for (size_t i = 0; i < n_conditions; i++) {
         json_t *item = json_object();
-        item_write(&body, i, item, condition_encode(item, &conditions[i]));
+        const bool is_complete = condition_encode(item, &conditions[i]);
+        item_write(&body, i, item, is_complete);
     }
     text_add_string(&body, "],\"then\":[");
     for (size_t i = 0; i < n_operations; i++) {
         json_t *item = json_object();
-        item_write(&body, i, item, operation_encode(item, &operations[i], keeps));
+        const bool is_complete = operation_encode(item, &operations[i], keeps);
+        item_write(&body, i, item, is_complete);
     }
     text_add(&body, "]}", sizeof("]}"));
     if (body.failed) {

@@ -328,7 +328,6 @@ static enum kv_step key_read(struct kv_call *call)
  * caller lost its right to read them. Repeats the read if the view has changed. */
 static enum kv_step page_finish(struct kv_call *call)
 {
-
     if (!rights_check(call)) {
         return KV_STEP_DONE;
     }

@@ -53,7 +53,6 @@ bool row_keep(struct arena *arena, struct kv_row *row)
 
 bool kv_rows_add(struct arena *arena, struct kv_rows *rows, struct kv_row row)
 {
-
     if (!arena_reserve(arena, &rows->rows, rows->n, &rows->capacity, sizeof(row))) {
         return false;
     }

@@ -183,7 +183,6 @@ static int server_open(struct front_server *server, char *error_text, size_t err
 int front_server_start(const struct front_server_options *options, struct front_server **ret_server,
                        char *error_text, size_t error_text_size)
 {
-
     if (!guard_is_linked()) {
         return error_text_print(
             error_text, error_text_size,

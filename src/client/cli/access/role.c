@@ -95,6 +95,7 @@ static int role_show(struct cli *cli, char **arguments)
 
 /* ---- Building request bodies ---- */
 
+/* Whether the right is one of the words. "read write" would match two of them, but is no right. */
 static bool is_among(const json_t *right, const char *words)
 {
     return strchr(json_string_value(right), ' ') == NULL &&
@@ -105,7 +106,6 @@ static bool is_among(const json_t *right, const char *words)
  * `text` may be NULL. Returns an exit code. */
 static int rights_sort(const char *text, json_t *on_cluster, json_t *on_ranges)
 {
-
     json_t *all = json_array();
     bool good = text == NULL || access_list_split(all, text);
     for (size_t i = 0; i < json_array_size(all) && good; i++) {

@@ -317,7 +317,6 @@ static int token_body_fill(struct cli *cli, const char *, json_t *body)
 
 static int token_add(struct cli *cli, char **arguments)
 {
-
     return access_change(cli, (struct access_request){.method = "POST",
                                                       .kind = "users",
                                                       .name = arguments[0],

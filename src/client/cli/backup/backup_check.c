@@ -68,7 +68,6 @@ static int state_read(void *context, void *bytes, size_t n)
  * `own`. */
 static const char *temporary_folder(const char *path, char own[PATH_MAX])
 {
-
     snprintf(own, PATH_MAX, "%s", path);
     const char *const folders[] = {"/var/tmp", dirname(own), "/tmp"};
     size_t i = 0;

@@ -367,7 +367,7 @@ static bool settings_take(const struct settings *settings, struct input *input)
         *row = (struct tierkv_row){
             .key = cli_joined(folder, strlen(folder), setting->name, setting->name_len),
             .key_len = strlen(folder) + setting->name_len,
-            .value = cli_joined("", 0, setting->value, setting->value_len),
+            .value = cli_copied(setting->value, setting->value_len),
             .value_len = setting->value_len};
         good = row->key != NULL && row->value != NULL;
     }

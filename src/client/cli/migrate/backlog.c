@@ -30,8 +30,8 @@ int backlog_add(struct backlog *backlog, const struct tierkv_row *change)
     struct tierkv_row *own = &backlog->changes[at];
     row_close(own);
     *own = *change;
-    own->key = cli_joined("", 0, change->key, change->key_len);
-    own->value = cli_joined("", 0, change->value, change->value_len);
+    own->key = cli_copied(change->key, change->key_len);
+    own->value = cli_copied(change->value, change->value_len);
     backlog->n += at == backlog->n;
     backlog->bytes += change->key_len + change->value_len;
     if (own->key == NULL || own->value == NULL) {

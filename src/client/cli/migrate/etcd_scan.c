@@ -27,7 +27,7 @@ static char *range_end_make(const struct source *source)
     if (n == 0) {
         return base64_string("", 1);
     }
-    char *end = cli_joined("", 0, source->prefix, n);
+    char *end = cli_copied(source->prefix, n);
     if (end == NULL) {
         return NULL;
     }

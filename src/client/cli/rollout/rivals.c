@@ -176,8 +176,7 @@ static int rollouts_read(struct rivals *rivals)
             return cli_report(cli, status);
         }
     }
-    const int status = outlines_read(rivals);
-    return cli_report(cli, status);
+    return cli_report(cli, outlines_read(rivals));
 }
 
 int rivals_read(struct rivals *rivals)

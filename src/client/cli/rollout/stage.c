@@ -77,7 +77,6 @@ void stage_rank(const char *id, const char *host, char ret_rank[static STAGE_RAN
 
 bool stage_selects(const json_t *plan, const char *host)
 {
-
     char rank[STAGE_RANK_BYTES];
     if (row_list_has(json_object_get(plan, "hosts"), host)) {
         return true;

@@ -153,7 +153,6 @@ static void returning_mark(struct fleet *fleet, const struct rivals *rivals)
 static int hosts_await(struct cli *cli, struct fleet *fleet, const char *common, uint64_t revision,
                        const struct rivals *rivals, uint64_t timeout_ms)
 {
-
     const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + timeout_ms;
     if (revision == 0) {
         const int status = rows_revision_read(cli->client, common, TIERKV_LEVEL_DEFAULT, &revision);

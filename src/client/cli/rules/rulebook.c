@@ -44,8 +44,7 @@ int rulebook_require(struct cli *cli)
     if (cli->rules != NULL) {
         return CLI_OK;
     }
-    const int status = rules_ask(cli);
-    return cli_report(cli, status);
+    return cli_report(cli, rules_ask(cli));
 }
 
 const json_t *rulebook_read(struct cli *cli)

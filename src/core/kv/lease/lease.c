@@ -423,7 +423,6 @@ static enum kv_step foreign_find(struct kv_call *call)
 
 static enum kv_step listed_take(struct kv_call *call, const struct tiers_row *row)
 {
-
     if (row->key_len != REPLICA_LEASE_KEY_BYTES) {
         return KV_STEP_AGAIN;
     }
