@@ -82,9 +82,9 @@ struct tiers_frame {
     const struct tiers_dictionary *dictionary;
 };
 
-/* Compresses a value into `buffer`, which has value_len bytes, and proves the frame by decompressing
- * it. Returns false if the value's length is out of range, if the frame would save less than an
- * eighth, or if memory is short. */
+/* Compresses a value into `buffer`, which has value_len bytes, and proves the frame by
+ * decompressing it. Returns false if the value's length is out of range, if the frame would save
+ * less than an eighth, or if memory is short. */
 bool tiers_frame_make(const struct tiers_shared *shared, const void *value, size_t value_len,
                       void *buffer, struct tiers_frame *ret_frame);
 

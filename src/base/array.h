@@ -2,8 +2,8 @@
  * `items` is the address of that pointer. Growing may move the array; new items are not
  * initialized.
  *
- * The macros that allocate return false if that fails or the size overflows. The array is unchanged then.
- */
+ * The macros that allocate return false if that fails or the size overflows. The array is unchanged
+ * then. */
 #ifndef TIERKV_BASE_ARRAY_H
 #define TIERKV_BASE_ARRAY_H
 
@@ -25,8 +25,8 @@
 [[nodiscard]] bool array_grow_aligned(unsigned char **bytes, size_t *capacity, size_t used,
                                       size_t n);
 
-/* Returns how many of the `n` items lie before `key`, by a binary search. `is_before` must be true for
- * these items, and false for all later ones. */
+/* Returns how many of the `n` items lie before `key`, by a binary search. `is_before` must be true
+ * for these items, and false for all later ones. */
 #define array_count_before(items, n, is_before, key)                                               \
     array_count_before_sized(items, n, sizeof(*(items)), is_before, key)
 

@@ -128,8 +128,10 @@ int history_folder_publish(const char *directory, const char *draft, uint64_t *r
         return error;
     }
     *ret_number = number_max(last, marked) + 1;
-    return file_publish(draft, history_folder_period(directory, *ret_number).text) == 0 ? 0
-                                                                                        : -errno;
+    if (file_publish(draft, history_folder_period(directory, *ret_number).text) != 0) {
+        return -errno;
+    }
+    return 0;
 }
 
 int history_folder_set_aside(const char *directory)

@@ -16,6 +16,7 @@
 #include "node/triage.h"
 
 #include "base/clock.h"
+#include "base/damage_site.h"
 #include "base/number.h"
 #include "cluster/replica/transfer/rebuild.h"
 #include "core/storage/salvage.h"
@@ -549,6 +550,7 @@ static bool has_recovered(struct triage *triage)
         return false;
     }
     const enum damage_finding finding = index_check(triage, NULL, 0);
+    damage_site_clear();
     if (triage->check.unreadable_since_ms == 0 && finding != DAMAGE_FINDING_READ_ERROR) {
         triage->check.pause_ms = number_max(
             number_min(2 * triage->check.pause_ms + CHECK_PAUSE_MS, RECHECK_PAUSE_MS_MAX),

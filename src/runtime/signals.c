@@ -65,7 +65,7 @@ static void stop_begin(int number)
 static enum signals_request request_of(const siginfo_t *info)
 {
     /* SIGXCPU means that the processor time of `ulimit -t` is used up. The kernel repeats it every
- * second. */
+     * second. */
     if (info->si_signo == SIGTERM || info->si_signo == SIGINT || info->si_signo == SIGXCPU) {
         stop_begin(info->si_signo);
         return SIGNALS_STOP;

@@ -144,8 +144,8 @@ void cold_write_begin(struct cold *cold);
 uint64_t cold_write_end(const struct cold *cold);
 /* Returns the address for the next `n_bytes` in the filling buffer, or NULL if they do not fit. */
 unsigned char *cold_write_reserve(struct cold *cold, size_t n_bytes);
-/* Commits `n_bytes` that the caller has written at the address from cold_write_reserve. This function
- * and the next three return 0 or cold->failure. */
+/* Commits `n_bytes` that the caller has written at the address from cold_write_reserve. This
+ * function and the next three return 0 or cold->failure. */
 [[nodiscard]] int cold_write_take(struct cold *cold, size_t n_bytes);
 /* Copies any number of bytes into the buffers. */
 [[nodiscard]] int cold_write_put(struct cold *cold, const unsigned char *bytes, size_t n_bytes);

@@ -44,8 +44,8 @@ struct vacancies {
 /* Where a list begins after it has skipped a vacancy. */
 struct vacancy_start {
     uint64_t serial;
-    /* The list's own start key, or the end of a vacancy. In the second case it points into `buffer`.
-     */
+    /* The list's own start key, or the end of a vacancy. In the second case it points into
+     * `buffer`. */
     struct tiers_key key;
     unsigned char buffer[TIERS_LONG_KEY_BYTES_MAX];
 };

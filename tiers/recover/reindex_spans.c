@@ -79,8 +79,8 @@ bool reindex_spans_node_next(struct reindex_spans *spans, uint64_t *node, uint64
     return true;
 }
 
-/* Follows the links back to the root, and fills `buffer` from its end with their pieces of the name.
- */
+/* Follows the links back to the root, and fills `buffer` from its end with their pieces of the
+ * name. */
 bool reindex_spans_resolve_name(struct reindex_spans *spans, MDB_val *key, struct warm_name *buffer)
 {
     assert(key->mv_size >= WARM_LONG_NODE_BYTES);

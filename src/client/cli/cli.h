@@ -218,8 +218,8 @@ uint64_t cli_now_ms(clockid_t clock);
 /* Flushes standard output, and reports any write error. */
 int cli_print_finish(void);
 
-/* Prints a value like cli_print_bytes(), or with --json as {"key":…,"value":…,"mod_revision":N}. A key or
- * value that is not UTF-8 is then printed as key_base64 or value_base64. */
+/* Prints a value like cli_print_bytes(), or with --json as {"key":…,"value":…,"mod_revision":N}. A
+ * key or value that is not UTF-8 is then printed as key_base64 or value_base64. */
 int cli_print_value(const struct cli *cli, const char *key, const void *value, size_t value_len,
                     uint64_t mod_revision);
 /* Prints the bytes unchanged. On a terminal, control characters are escaped (see output_filter.h),
@@ -255,8 +255,8 @@ int cli_print_text(const char *text);
 int cli_print_properties(struct json_t *root);
 /* Prints a JSON array as a table, with one row for each object in it. */
 int cli_print_table(const struct json_t *rows);
-/* Prints a node's JSON response, and frees it. With --json it is printed as it is. Otherwise its array
- * `table` becomes a table, or if that is NULL, its members become aligned lines. */
+/* Prints a node's JSON response, and frees it. With --json it is printed as it is. Otherwise its
+ * array `table` becomes a table, or if that is NULL, its members become aligned lines. */
 int cli_print_response(const struct cli *cli, char *response, const char *table);
 
 #endif

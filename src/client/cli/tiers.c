@@ -18,8 +18,8 @@
 /* How long `tierkv tiers` waits for each page of predictions. It can do without them. */
 #define PREDICTION_MS_MAX 2000
 
-/* Sends a GET for `target`, with --node added, and parses the JSON response. `target` must contain a
- * query. `until_ms` is that of a call. Returns like call_write_at(). */
+/* Sends a GET for `target`, with --node added, and parses the JSON response. `target` must contain
+ * a query. `until_ms` is that of a call. Returns like call_write_at(). */
 static int page_ask(const struct cli *cli, char *target, uint64_t until_ms, json_t **ret_page)
 {
     return call_write_at(cli->client, endpoint_text_add(target, "node", cli_node_options.node),

@@ -128,8 +128,8 @@ uint64_t call_deadline_ms(const struct tierkv_client *client, const struct call 
 /* Runs a read or write like call_run(), and parses the response as JSON. Call json_decref() on
  * *ret_root. If `ret_root` is NULL, the response is dropped. */
 int call_write(struct tierkv_client *client, const struct call *call, json_t **ret_root);
-/* Like call_run() and call_write(), for a `target` that the caller has allocated. They free it. NULL
- * means that its allocation has failed, and gives TIERKV_NO_MEMORY. */
+/* Like call_run() and call_write(), for a `target` that the caller has allocated. They free it.
+ * NULL means that its allocation has failed, and gives TIERKV_NO_MEMORY. */
 int call_run_at(struct tierkv_client *client, char *target, struct call call,
                 struct exchange_answer *ret_answer);
 int call_write_at(struct tierkv_client *client, char *target, struct call call, json_t **ret_root);

@@ -24,8 +24,8 @@ enum endpoint_default {
 };
 
 /* Parses "host:port[,host:port…]". Accepts blanks around an item, a leading http:// or https://,
- * and a trailing slash. A missing port becomes `port`. IPv6 addresses need brackets. Returns 0, TIERKV_INVALID or TIERKV_NO_MEMORY. Call
- * endpoints_free() on the result. */
+ * and a trailing slash. A missing port becomes `port`. IPv6 addresses need brackets. Returns 0,
+ * TIERKV_INVALID or TIERKV_NO_MEMORY. Call endpoints_free() on the result. */
 int endpoints_parse(const char *list, enum endpoint_default scheme, const char *port,
                     struct endpoints *ret_endpoints);
 void endpoints_free(struct endpoints *endpoints);
@@ -47,8 +47,8 @@ struct endpoint_url endpoint_url(const char *endpoint);
  * or https URL. */
 bool endpoint_of_url(const char *text, char ret_endpoint[ENDPOINT_BYTES_MAX]);
 
-/* Percent-encodes `n` bytes, except letters, digits and the signs in `punctuation`. `out` needs room for
- * 3 * n bytes and a NUL. Returns the address of that NUL. */
+/* Percent-encodes `n` bytes, except letters, digits and the signs in `punctuation`. `out` needs
+ * room for 3 * n bytes and a NUL. Returns the address of that NUL. */
 char *endpoint_escape(char *out, const void *text, size_t n, const char *punctuation);
 /* Builds a request target by joining `prefix` (such as "/key/"), the percent-encoded key, and
  * `query`, which may be empty. Only unreserved characters and slashes stay unencoded. If

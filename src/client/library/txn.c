@@ -279,7 +279,8 @@ static int text_append(const char *bytes, size_t n, void *text)
     return 0;
 }
 
-/* Appends item number `i` of an array to the body, and frees the item. An incomplete item fails the body. */
+/* Appends item number `i` of an array to the body, and frees the item. An incomplete item fails the
+ * body. */
 static void item_write(struct text *body, size_t i, json_t *item, bool is_complete)
 {
     if (i > 0) {

@@ -117,7 +117,8 @@ static bool view_permit(struct kv_call *call)
 }
 
 /* Updates the view and checks the caller's rights, unless users and roles are unchanged since the
- * last check. listing->has_other_view says whether the set of readable keys has changed. Returns false and sets call->error on failure. */
+ * last check. listing->has_other_view says whether the set of readable keys has changed. Returns
+ * false and sets call->error on failure. */
 static bool rights_check(struct kv_call *call)
 {
     call->listing->has_other_view = false;

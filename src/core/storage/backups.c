@@ -777,10 +777,9 @@ enum backup_piece backup_stream_next(struct backup_stream *stream, const void **
     enum backup_piece piece = BACKUP_PIECE_LATER;
     eventfd_t events;
     pthread_mutex_lock(&backups->mutex);
+    /* The read only resets the eventfd, and fails harmlessly if it was not set. */
     /* NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): the eventfd is nonblocking */
-    (void)eventfd_read(
-        stream->event_fd,
-        &events); /* The read only resets the eventfd, and fails harmlessly if it was not set */
+    (void)eventfd_read(stream->event_fd, &events);
     free(stream->taken);
     stream->taken = stream->ready;
     stream->ready = NULL;

@@ -1,9 +1,9 @@
 /* Validates a parsed document against a compiled JSON Schema. See schema.h.
  *
- * schema_fits() applies each keyword of a schema to a value, and recurses into subschemas. A value "fits"
- * if it is valid. The first violation ends the validation, except in a *trial*, such as one branch
- * of anyOf. Validation also fails at the limits for steps and depth in walk.h. Error messages show
- * what the schema demands, but reveal only the type of the value.
+ * schema_fits() applies each keyword of a schema to a value, and recurses into subschemas. A value
+ * "fits" if it is valid. The first violation ends the validation, except in a *trial*, such as one
+ * branch of anyOf. Validation also fails at the limits for steps and depth in walk.h. Error
+ * messages show what the schema demands, but reveal only the type of the value.
  *
  * Configuration files in formats other than JSON get some freedom:
  * - A string of .properties or .env may count as a number or a boolean, and in .properties as a

@@ -219,13 +219,11 @@ int dns_tcp_open(struct dns_tcp *tcp, int epoll, const struct listeners *listene
 int dns_tcp_expire(struct dns_tcp *tcp)
 {
     const uint64_t now_ms = clock_now_ms();
-    while (TAILQ_FIRST(&tcp->connections) != NULL &&
-           TAILQ_FIRST(&tcp->connections)->end_ms <= now_ms) {
-        connection_close(TAILQ_FIRST(&tcp->connections));
+    struct dns_connection *oldest;
+    while ((oldest = TAILQ_FIRST(&tcp->connections)) != NULL && oldest->end_ms <= now_ms) {
+        connection_close(oldest);
     }
-    uint64_t next_ms = TAILQ_FIRST(&tcp->connections) != NULL
-                           ? TAILQ_FIRST(&tcp->connections)->end_ms
-                           : UINT64_MAX;
+    uint64_t next_ms = oldest != NULL ? oldest->end_ms : UINT64_MAX;
     if (tcp->paused_until_ms != 0 && tcp->paused_until_ms <= now_ms) {
         tcp->paused_until_ms = 0;
         listeners_watch(tcp, EPOLLIN);

@@ -346,10 +346,12 @@ bool parameters_agree(const char *text, size_t n, const char *const *repeatable,
     for (struct uri_pair raw; uri_pair_take(&rest, &raw);) {
         struct pair *pair = &pairs[n_pairs];
         const struct pair *first = pairs;
+        size_t name_len;
+        bool is_whole;
 
         pair->value = raw.value;
-        (void)text_decode(raw.name.bytes, raw.name.n, sizeof(pair->name), pair->name, &(size_t){0},
-                          &(bool){false});
+        (void)text_decode(raw.name.bytes, raw.name.n, sizeof(pair->name), pair->name, &name_len,
+                          &is_whole);
         if (may_repeat(pair->name, repeatable)) {
             continue;
         }

@@ -214,8 +214,8 @@ struct loop {
     struct grants *grants; /* Cached users and roles; read them with loop_grants() */
     /* Cached formats, schemas and quotas of key prefixes; read them with loop_rules(). */
     const struct rules *rules;
-    struct worker
-        *schema_worker; /* Validates new schemas (schema_check.c); NULL until first used */
+    /* Validates new schemas (schema_check.c); NULL until first used. */
+    struct worker *schema_worker;
     h2o_linklist_t schema_checks; /* Its jobs whose results have not been taken yet */
     struct tiers_reader *reader;
     /* The buffer in which this loop records which keys are read; NULL if reads are not traced. */

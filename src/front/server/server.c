@@ -170,14 +170,13 @@ static int server_open(struct front_server *server, char *error_text, size_t err
             return error_text_print(error_text, error_text_size, "thread: %s", strerror(errno));
         }
     }
-    if (options->metrics_listen != NULL && *options->metrics_listen != '\0' &&
-        (server->metrics_port = metrics_port_start(
-             options->metrics_listen,
-             &(struct metrics_port_pages){.page = server_page, .context = server}, server,
-             error_text, error_text_size)) == NULL) {
-        return -1;
+    if (options->metrics_listen == NULL || *options->metrics_listen == '\0') {
+        return 0;
     }
-    return 0;
+    const struct metrics_port_pages pages = {.page = server_page, .context = server};
+    server->metrics_port =
+        metrics_port_start(options->metrics_listen, &pages, server, error_text, error_text_size);
+    return server->metrics_port != NULL ? 0 : -1;
 }
 
 int front_server_start(const struct front_server_options *options, struct front_server **ret_server,

@@ -524,8 +524,8 @@ static void loop_run(void *argument)
      * frees them after the replica has sent them back. */
     request_consistent_flush(loop);
     request_outgoing_flush(loop);
-    /* Close the sockets of schema checks and of lingering connections on this thread. A libh2o
-     * socket points to thread-local data, so it must not outlive the thread that created it. */
+    /* Close the sockets of lingering connections on this thread. A libh2o socket points to
+     * thread-local data, so it must not outlive the thread that created it. */
     linger_end_all(loop);
 }
 

@@ -60,7 +60,8 @@ struct piece {
 
 /* ---- Appending records to a piece ---- */
 
-/* Appends a record to the piece, after the header if the piece is empty. `entry` is NULL, or has the two payloads that follow, of `first` and `second` bytes. */
+/* Appends a record to the piece, after the header if the piece is empty. `entry` is NULL, or has
+ * the two payloads that follow, of `first` and `second` bytes. */
 static int record_put(struct piece *piece, enum copy_record kind, uint64_t first, uint64_t second,
                       const struct log_entry entry[2])
 {

@@ -25,6 +25,7 @@ void outcome_queue_init(struct outcome_queue *queue)
 
 void outcome_queue_clear(struct outcome_queue *queue)
 {
+    /* Taking an outcome drops all earlier ones. */
     free(outcome_queue_take(queue, UINT64_MAX));
 }
 

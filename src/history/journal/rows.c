@@ -159,7 +159,7 @@ size_t rows_find_before(struct rows *rows, const void *key, size_t key_len, uint
 
 struct sorted {
     /* PART_BYTES of the key, padded with zeros; then their count, or PART_GOES_ON. It is the first
- * member, for radix_sort. */
+     * member, for radix_sort. */
     uint64_t part;
     uint32_t row;
     bool is_first; /* This is the first row of its key in the sorted order */

@@ -506,10 +506,11 @@ static int draft_publish(struct volume_series *series, const char *draft, uint64
 {
     series->reader.volume = 0;
     rearrangement_count(series);
-    return file_rename(series->folder, draft, volume_name(number).text) == 0 &&
-                   file_sync(series->folder) == 0
-               ? 0
-               : -errno;
+    if (file_rename(series->folder, draft, volume_name(number).text) != 0 ||
+        file_sync(series->folder) != 0) {
+        return -errno;
+    }
+    return 0;
 }
 
 /* Replaces volume `i` by its shorter draft. The rename is the commit point: it leaves a gap before

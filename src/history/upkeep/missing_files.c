@@ -179,8 +179,8 @@ int missing_files_mark(const char *directory, const struct inventory_row *row)
             }
         }
     }
-    const int fd =
-        file_folder_open(site.path.text); /* Creates the folder if that is missing, too */
+    /* Creates the folder if that is missing, too. */
+    const int fd = file_folder_open(site.path.text);
     if (fd < 0) {
         return -errno;
     }

@@ -103,11 +103,10 @@ int datadir_exists(const struct datadir_opening *opening, const char *path)
 
 int datadir_lock_take(const struct datadir_opening *opening, const char *directory, int *ret_fd)
 {
-    char path[PATH_MAX];
-    snprintf(path, sizeof(path), "%s/lock", directory);
-    *ret_fd = file_open(AT_FDCWD, path, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
+    const struct file_path path = file_path_of("%s/lock", directory);
+    *ret_fd = file_open(AT_FDCWD, path.text, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
     if (*ret_fd < 0) {
-        return own_explain(&opening->own, "write to", path);
+        return own_explain(&opening->own, "write to", path.text);
     }
     if (flock(*ret_fd, LOCK_EX | LOCK_NB) == 0) {
         return 0;
@@ -116,9 +115,9 @@ int datadir_lock_take(const struct datadir_opening *opening, const char *directo
     *ret_fd = -1;
     if (errno == EWOULDBLOCK) {
         return own_fail(&opening->own, "%s is in use by another process (it holds %s)", directory,
-                        path);
+                        path.text);
     }
-    return own_explain(&opening->own, "lock", path);
+    return own_explain(&opening->own, "lock", path.text);
 }
 
 /* ---- Reading and writing the file CURRENT, which names the live state ---- */
@@ -262,9 +261,7 @@ int datadir_live_paths_make(struct datadir_opening *opening)
 static int state_folder_make(const struct datadir_opening *opening, const char *parent,
                              uint64_t state)
 {
-    char path[PATH_MAX];
-    snprintf(path, sizeof(path), "%s/%" PRIu64, parent, state);
-    if (datadir_directory_make(opening, path) != 0) {
+    if (datadir_directory_make(opening, file_path_of("%s/%" PRIu64, parent, state).text) != 0) {
         return -1;
     }
     return own_state_mark(&opening->own, parent, state);
@@ -693,11 +690,8 @@ int datadir_node_remove(const struct datadir *datadir, char *error_text, size_t 
 
 static void marks_remove(const char *directory)
 {
-    char path[PATH_MAX];
-    snprintf(path, sizeof(path), "%s/" OWNER_NAME, directory);
-    (void)file_unlink(AT_FDCWD, path);
-    snprintf(path, sizeof(path), "%s/lock", directory);
-    (void)file_unlink(AT_FDCWD, path);
+    (void)file_unlink(AT_FDCWD, file_path_of("%s/" OWNER_NAME, directory).text);
+    (void)file_unlink(AT_FDCWD, file_path_of("%s/lock", directory).text);
 }
 
 void datadir_discard(struct datadir *datadir)

@@ -22,7 +22,8 @@ struct datadir_opening {
 int datadir_directory_make(const struct datadir_opening *opening, const char *path);
 /* Returns 1 if the path exists, 0 if it does not, or -1 after setting the error text. */
 int datadir_exists(const struct datadir_opening *opening, const char *path);
-/* Locks the file "lock" in the directory. Closing *ret_fd releases the lock. It is -1 after a failure. */
+/* Locks the file "lock" in the directory. Closing *ret_fd releases the lock. It is -1 after a
+ * failure. */
 int datadir_lock_take(const struct datadir_opening *opening, const char *directory, int *ret_fd);
 /* Reads the number of the live state and the format version from the file CURRENT. */
 int datadir_current_read(struct datadir_opening *opening);

@@ -5,8 +5,8 @@
 #include "runtime/settings/config.h"
 
 struct config_file {
-    /* Each setting's string, allocated. NULL if the file lacks the setting, or its value is empty or
- * an unquoted null. */
+    /* Each setting's string, allocated. NULL if the file lacks the setting, or its value is empty
+     * or an unquoted null. */
     char *texts[CONFIG_SETTINGS_N];
     size_t lines[CONFIG_SETTINGS_N]; /* The number of each setting's line, or 0 */
 };

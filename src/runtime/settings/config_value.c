@@ -191,9 +191,13 @@ static bool trimmed_set(struct config *config, const struct config_row *row, con
         return choice_set(config, row, text);
     case CONFIG_TYPE_flag:
         return flag_set(field_of(config, row), text);
-    default:
-        return number_set(field_of(config, row), row, text);
+    case CONFIG_TYPE_u64:
+    case CONFIG_TYPE_bytes:
+    case CONFIG_TYPE_ms:
+    case CONFIG_TYPE_fraction:
+        break;
     }
+    return number_set(field_of(config, row), row, text);
 }
 
 bool config_value_set(struct config *config, const struct config_row *row, const char *text)

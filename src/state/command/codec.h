@@ -88,7 +88,8 @@ struct command_entry_view {
 int command_entry_decode(const void *entry, size_t bytes, struct command_entry_view *ret_view);
 /* Sets *ret_command to a view of the next command. Call it `count` times at most. */
 void command_entry_view_next(struct command_entry_view *view, struct command_view *ret_command);
-/* Like command_entry_view_next, but counts `count` down, and returns false if no command is left. */
+/* Like command_entry_view_next, but counts `count` down, and returns false if no command is
+ * left. */
 static inline bool command_entry_view_take(struct command_entry_view *view,
                                            struct command_view *ret_command)
 {

@@ -49,9 +49,9 @@ uint32_t command_op_dictionary(const struct command_op *op);
 bool command_op_frame(const struct command_op *op, const struct tiers_dictionary *dictionary,
                       struct tiers_frame *ret_frame);
 
-/* Turns a packed put into a plain one, whose value lies in `buffer`. Leaves any other operation as it
- * is. Returns 0, TIERS_NO_MEMORY, or TIERS_CORRUPT if the frame does not give its value with this
- * dictionary. */
+/* Turns a packed put into a plain one, whose value lies in `buffer`. Leaves any other operation as
+ * it is. Returns 0, TIERS_NO_MEMORY, or TIERS_CORRUPT if the frame does not give its value with
+ * this dictionary. */
 int command_op_unpack(struct command_op *op, const struct tiers_dictionary *dictionary,
                       unsigned char buffer[static TIERS_FRAME_VALUE_BYTES_MAX]);
 

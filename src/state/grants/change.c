@@ -126,8 +126,8 @@ struct decoded {
     unsigned char buffer[];
 };
 
-/* Copies a string to *buffer, advances *buffer, and returns the copy. Returns NULL if `text` is NULL.
- */
+/* Copies a string to *buffer, advances *buffer, and returns the copy. Returns NULL if `text` is
+ * NULL. */
 static const char *text_keep(const char *text, unsigned char **buffer)
 {
     if (text == NULL) {

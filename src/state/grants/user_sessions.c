@@ -149,7 +149,8 @@ static int room_make(const struct edit *edit)
 
 /* ---- Signing in ---- */
 
-/* Returns the user's role set with the roles of the change, which lists them in order, or NULL. `user` may be NULL. */
+/* Returns the user's role set with the roles of the change, which lists them in order, or NULL.
+ * `user` may be NULL. */
 static const struct grants_user *set_find(const struct edit *edit, const struct grants_user *user)
 {
     struct issuer_roles roles = {.n = json_array_size(edit->roles)};

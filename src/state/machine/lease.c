@@ -454,11 +454,12 @@ int lease_expiring(struct store *store, uint64_t until_ms, size_t n_max, state_e
     error = 0; /* A positive result only means that visit_expiring stopped the scan */
     assert(expiring.keys.n % 2 == 0);
     store->expires_first_ms = expiring.first_ms;
-    for (struct tiers_key key = {0}; error == 0 && store_keys_next(&expiring.keys, &key);) {
+    for (struct tiers_key cursor = {0}; error == 0 && store_keys_next(&expiring.keys, &cursor);) {
         uint64_t expires_ms;
         struct tiers_meta meta;
-        memcpy(&expires_ms, key.bytes, sizeof(expires_ms));
-        (void)store_keys_next(&expiring.keys, &key);
+        memcpy(&expires_ms, cursor.bytes, sizeof(expires_ms));
+        (void)store_keys_next(&expiring.keys, &cursor);
+        const struct tiers_key key = cursor;
         error = tiers_lookup_meta(store->tiers, TIERS_SPACE_USER, key.bytes, key.len, &meta);
         if (error == 0 && meta.expires_ms == expires_ms) {
             error = visit(context, key.bytes, key.len, meta.mod_revision, expires_ms);

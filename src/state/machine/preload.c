@@ -418,12 +418,13 @@ static int system_row_follow(void *context, const struct tiers_row *row)
 static void scans_follow(struct preload *preload)
 {
     const struct store_keys *scans = &preload->scans;
-    for (struct tiers_key to = {0};
-         preload->scan_keys_max > SCAN_KEYS && store_keys_next(scans, &to);) {
-        const unsigned char *space = to.bytes;
-        (void)store_keys_next(scans, &to);
-        const struct tiers_key from = to;
-        (void)store_keys_next(scans, &to);
+    for (struct tiers_key cursor = {0};
+         preload->scan_keys_max > SCAN_KEYS && store_keys_next(scans, &cursor);) {
+        const unsigned char *space = cursor.bytes;
+        (void)store_keys_next(scans, &cursor);
+        const struct tiers_key from = cursor;
+        (void)store_keys_next(scans, &cursor);
+        const struct tiers_key to = cursor;
         preload->scan_keys_max -= SCAN_KEYS;
         struct tiers *tiers = preload->store->tiers;
         if (*space == TIERS_SPACE_USER) {

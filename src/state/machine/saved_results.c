@@ -105,8 +105,8 @@ int saved_results_begin(struct saved_results *requests, uint64_t index)
 }
 
 /* Adds a result to the hash table, and to the row that collects the results of the current log
- * entry (requests->open). Returns the copy, whose counts the caller fills in, or NULL if memory runs
- * out. */
+ * entry (requests->open). Returns the copy, whose counts the caller fills in, or NULL if memory
+ * runs out. */
 static struct saved *result_add(struct saved_results *requests, const void *id,
                                 const struct state_result *result)
 {

@@ -57,8 +57,8 @@ struct rule {
 };
 
 /* What a rule enforces: a format (RULE_FORMAT), a quota (RULE_QUOTA), or secrecy of earlier values
- * (RULE_SECRET). RULE_SETTINGS is only an option for rules_match(), together with RULE_FORMAT: a rule
- * with a schema then matches regardless of its suffix. */
+ * (RULE_SECRET). RULE_SETTINGS is only an option for rules_match(), together with RULE_FORMAT: a
+ * rule with a schema then matches regardless of its suffix. */
 enum rule_kind { RULE_FORMAT = 1, RULE_QUOTA = 2, RULE_SECRET = 4, RULE_SETTINGS = 8 };
 
 static inline unsigned rule_kinds(const struct rule *rule)

@@ -47,7 +47,8 @@ bool access_list_split(json_t *array, const char *text);
 
 /* Sets a string member of a request body. Fails if `text` is not UTF-8. */
 int access_text_set(json_t *body, const char *member, const char *text);
-/* If the flag `option` is given, reads a secret from standard input, and sets it as a string member. */
+/* If the flag `option` is given, reads a secret from standard input, and sets it as a string
+ * member. */
 int access_secret_set(const struct cli *cli, const char *option, const char *member, json_t *body);
 /* If `option` is given, sets `member` to the array of all its comma-separated names. With
  * `allows_none`, an empty argument adds no name. */

@@ -14,8 +14,8 @@ struct pace {
 
 /* If `n_all`, the number of keys, is 0, the line appears only once the pass has lasted a moment. */
 struct pace pace_begin(const char *name, size_t n_all);
-/* The pass has taken `n_keys`, and `done` of `total` in any unit. It may be called for each key. progress_clear()
- * removes the line. */
+/* The pass has taken `n_keys`, and `done` of `total` in any unit. It may be called for each key.
+ * progress_clear() removes the line. */
 void pace_show(struct pace *pace, size_t n_keys, uint64_t done, uint64_t total);
 
 #endif

@@ -34,7 +34,8 @@
 struct consul {
     struct source source;
     struct fetch *fetch;
-    /* A second connection, which reads the sessions and the catalog while keys are still arriving. */
+    /* A second connection, which reads the sessions and the catalog while keys are still
+     * arriving. */
     struct fetch *side;
     /* A JSON object that maps each Consul session id to what happens to its locked keys when it
      * ends: "release" or "delete". NULL until the current scan needs it. */

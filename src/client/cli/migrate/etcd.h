@@ -48,8 +48,8 @@ struct etcd {
 /* Posts `body` to /v3/`path`, after logging in if needed, and parses the whole response. The caller
  * releases *ret_root with json_decref().
  *
- * If the response exceeds `bytes_max`, returns SOURCE_OK without setting *ret_root. A `bytes_max` of 0 means no limit.
- */
+ * If the response exceeds `bytes_max`, returns SOURCE_OK without setting *ret_root. A `bytes_max`
+ * of 0 means no limit. */
 enum source_status etcd_ask(struct etcd *etcd, const char *path, const char *body, size_t bytes_max,
                             json_t **ret_root);
 /* Parses a response body. A streamed response, with one message on each line, becomes {"stream":
