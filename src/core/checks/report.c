@@ -50,21 +50,6 @@ struct replica_operation *report_result(const struct catalog_item *check,
     return operation_new(NULL, CATALOG_RESULT, &result);
 }
 
-bool report_submit(struct replica *replica, struct replica_operation *operation,
-                   struct inbox *inbox, void *owner)
-{
-    if (operation == NULL) {
-        return false;
-    }
-    operation->reply = inbox;
-    operation->owner = owner;
-    const bool is_taken = replica_submit(replica, operation) == 0;
-    if (!is_taken) {
-        replica_operation_free(operation);
-    }
-    return is_taken;
-}
-
 /* ---- Writing the notes of heartbeats ---- */
 
 #define WRITE_NOTES_MAX 128

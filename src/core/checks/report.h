@@ -27,8 +27,20 @@ struct replica_operation *report_members(const struct catalog *catalog,
 
 /* Submits an operation to the replica, which posts it to `inbox` when it completes. Returns false
  * if it is NULL, or if the replica rejects it; a rejected operation is freed. */
-bool report_submit(struct replica *replica, struct replica_operation *operation,
-                   struct inbox *inbox, void *owner);
+static inline bool report_submit(struct replica *replica, struct replica_operation *operation,
+                                 struct inbox *inbox, void *owner)
+{
+    if (operation == NULL) {
+        return false;
+    }
+    operation->reply = inbox;
+    operation->owner = owner;
+    const bool is_taken = replica_submit(replica, operation) == 0;
+    if (!is_taken) {
+        replica_operation_free(operation);
+    }
+    return is_taken;
+}
 /* Submits the notes that wait (notes.h), in writes with `forward` set and without an owner. Returns
  * false if there was nothing to write. */
 bool report_notes(struct replica *replica, struct inbox *inbox);
