@@ -45,7 +45,7 @@ struct member_request {
 
 /* A list of open requests. A zeroed list is empty. TAILQ_FOREACH may read `queue`. */
 struct member_requests {
-    TAILQ_HEAD(, member_request) queue;
+    TAILQ_HEAD(member_request_queue, member_request) queue;
     size_t n;
 };
 
