@@ -86,14 +86,14 @@ struct member_request *member_request_find(const struct replica *replica,
                                            const struct member_requests *list,
                                            const struct messages_frame *reply)
 {
-    struct member_request *request;
-    TAILQ_FOREACH (request, &list->queue, link) {
+    for (struct member_request *request = TAILQ_FIRST(&list->queue); request != NULL;
+         request = TAILQ_NEXT(request, link)) {
         if (request->number == reply->number && reply->run == replica->run &&
             (request->to == 0 || request->to == reply->from)) {
-            break;
+            return request;
         }
     }
-    return request;
+    return NULL;
 }
 
 void member_request_each(struct replica *replica, struct member_requests *list,

@@ -43,7 +43,7 @@ struct member_request {
     TAILQ_ENTRY(member_request) link;
 };
 
-/* A list of open requests. A zeroed list is empty. TAILQ_FOREACH may read `queue`. */
+/* A list of open requests. A zeroed list is empty. Its owner may walk through `queue`. */
 struct member_requests {
     TAILQ_HEAD(member_request_queue, member_request) queue;
     size_t n;

@@ -88,8 +88,8 @@ static uint64_t patience_ms(const struct replica *replica)
 static bool has_room(const struct member_rpc *rpc, raft_id to)
 {
     size_t n = 0;
-    const struct member_request *request;
-    TAILQ_FOREACH (request, &rpc->requests.queue, link) {
+    for (const struct member_request *request = TAILQ_FIRST(&rpc->requests.queue); request != NULL;
+         request = TAILQ_NEXT(request, link)) {
         n += request->to == to;
     }
     return n < REQUESTS_MAX;

@@ -94,8 +94,8 @@ static void update_members(struct repair *repair)
             continue;
         }
         asking->members[i] = (struct repair_member){.id = id};
-        struct member_request *each;
-        TAILQ_FOREACH (each, &asking->attempts.queue, link) {
+        for (struct member_request *each = TAILQ_FIRST(&asking->attempts.queue); each != NULL;
+             each = TAILQ_NEXT(each, link)) {
             attempt_of(each)->asked &= ~bit(i);
             attempt_of(each)->refused &= ~bit(i);
         }
@@ -171,8 +171,8 @@ static uint32_t part_bytes(const struct repair *repair, const struct repair_atte
                                     REPAIR_PART_BYTES_MAX);
     }
     size_t taken = further;
-    struct member_request *each;
-    TAILQ_FOREACH (each, &asking->attempts.queue, link) {
+    for (struct member_request *each = TAILQ_FIRST(&asking->attempts.queue); each != NULL;
+         each = TAILQ_NEXT(each, link)) {
         taken +=
             attempt_of(each)->parts.n > 0 && goes_before(attempt_of(each), attempt) ? further : 0;
     }

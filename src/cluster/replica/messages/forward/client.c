@@ -239,9 +239,9 @@ static bool requests_send(struct replica *replica)
 {
     struct forward_client *client = replica->client;
     uint64_t now = replica_now_ms(replica);
-    struct member_request *open;
     messages_batch_begin(&client->batch, MESSAGES_REQUESTS, replica->run);
-    TAILQ_FOREACH (open, &client->waiting.queue, link) {
+    for (struct member_request *open = TAILQ_FIRST(&client->waiting.queue); open != NULL;
+         open = TAILQ_NEXT(open, link)) {
         const struct request *request = request_of(open);
         if (!batch_takes(client, request) ||
             !forward_request_encode(&client->batch, open->number, request->operation,
