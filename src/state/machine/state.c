@@ -353,6 +353,9 @@ bool state_ranges_preload(struct state *state, enum state_reader reader,
         preload->has_ranges = tiers_preload_is_needed(preload->engine);
         announce(context, preload->engine);
     }
+    /* The assumption may also have ended during the second call. Then reads are about to begin,
+     * and nothing may be announced until they have ended. */
+    preload->has_ranges = true;
     if (!preload_run(preload)) {
         return false;
     }

@@ -1,6 +1,7 @@
 /* A preloaded entry is applied without waiting for the SSD. Counts the page faults of this thread. */
 #include "unit/state/machine/node_fixture.h"
 
+#include "engine/engine.h"
 #include "lib/wait.h"
 #include "state/catalog/catalog_txn.h"
 #include "state/grants/change.h"
@@ -107,6 +108,27 @@ IN_FOLDER(the_end_of_a_lease_finds_its_keys_and_rows)
     struct node *node = node_evicted();
     ops[0] = lease_op(COMMAND_OP_DELETE, LEASE, 0);
     apply_without_waiting(node, COMMAND_LEASE_END, 1);
+}
+
+static unsigned n_announcements;
+
+/* During the second announcement, the engine stops assuming that its index is in memory. */
+static void announce_late(void *context, struct tiers_preload *preload)
+{
+    struct tiers *tiers = context;
+    if (++n_announcements == 2) {
+        residency_miss(&tiers->residency);
+        assert_true(tiers_preload_range(preload, TIERS_SPACE_USER, "key/", 4, "key0", 4, KEYS));
+    }
+}
+
+IN_FOLDER(ranges_are_not_announced_again_while_they_are_read)
+{
+    struct node *node = node_evicted();
+    atomic_store(&node->tiers->residency.assumed, true);
+    REPEAT_UNTIL(state_ranges_preload(node->state, STATE_READER_LOCKS, announce_late, node->tiers));
+    assert_in_range(n_announcements, 1, 2);
+    node_close(node);
 }
 
 /* Makes ops[i] a step for the node "n", or for one of its services, or for check number `port` of that. */
