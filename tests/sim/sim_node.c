@@ -320,7 +320,13 @@ static int tiers_start(struct sim_node *node, char *error, size_t error_size)
     options.on_ready = on_ready;
     options.on_failed = on_tiers_failed;
     options.now_ms = now_ms;
-    return engine_open(&options, false, &node->tiers, error, error_size);
+    const int status = engine_open(&options, false, &node->tiers, error, error_size);
+    if (status == 0) {
+        /* A story fills the smallest warm tier that the options allow only at its end. In a smaller
+         * one, values turn cold while things still break. */
+        node->tiers->budgets.warm_bytes = 256 << 10;
+    }
+    return status;
 }
 
 const char *sim_node_version(const struct sim_node *node)
