@@ -342,7 +342,7 @@ target_link_options(simulation_of_nodes INTERFACE
                     LINKER:--wrap=command_view_next,--wrap=saved_results_find,--wrap=store_look,--wrap=store_delete
                     LINKER:--wrap=command_cluster_version,--wrap=warm_resident,--wrap=reader_pool_submit
                     LINKER:--wrap=history_operation_take,--wrap=history_feed_status
-                    LINKER:--wrap=tiers_reader_peek,--wrap=tiers_repair_put,--wrap=record_new
+                    LINKER:--wrap=tiers_reader_peek,--wrap=tiers_repair_put,--wrap=record_checked_new
                     LINKER:--wrap=kv_next,--wrap=kv_txn_guard_read,--wrap=rebase_begin
                     LINKER:--wrap=verdict_find,--wrap=erased_touches,--wrap=tiers_purge_at,--wrap=leases_turn
                     LINKER:--wrap=download_begin,--wrap=damage_finding_of,--wrap=driver_may_elect

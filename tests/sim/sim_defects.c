@@ -268,14 +268,14 @@ int copy_really(struct tiers *tiers, const struct tiers_damaged *damaged, const 
                 size_t value_len) __asm__("__real_tiers_repair_put");
 int copy_counted(struct tiers *tiers, const struct tiers_damaged *damaged, const void *value,
                  size_t value_len) __asm__("__wrap_tiers_repair_put");
-struct tiers_record *record_really(enum tiers_space space, const void *key, size_t key_len,
-                                   const void *value, size_t value_len,
-                                   const struct tiers_meta *meta,
-                                   const struct tiers_claims *claims) __asm__("__real_record_new");
-struct tiers_record *record_maybe(enum tiers_space space, const void *key, size_t key_len,
-                                  const void *value, size_t value_len,
-                                  const struct tiers_meta *meta,
-                                  const struct tiers_claims *claims) __asm__("__wrap_record_new");
+int record_really(enum tiers_space space, const void *key, size_t key_len, const void *value,
+                  size_t value_len, const struct tiers_meta *meta,
+                  const struct tiers_claims *claims, uint64_t digest,
+                  struct tiers_record **ret_record) __asm__("__real_record_checked_new");
+int record_maybe(enum tiers_space space, const void *key, size_t key_len, const void *value,
+                 size_t value_len, const struct tiers_meta *meta, const struct tiers_claims *claims,
+                 uint64_t digest,
+                 struct tiers_record **ret_record) __asm__("__wrap_record_checked_new");
 
 static bool repairs;
 
@@ -292,17 +292,17 @@ int copy_counted(struct tiers *tiers, const struct tiers_damaged *damaged, const
     return 0;
 }
 
-struct tiers_record *record_maybe(enum tiers_space space, const void *key, size_t key_len,
-                                  const void *value, size_t value_len,
-                                  const struct tiers_meta *meta, const struct tiers_claims *claims)
+int record_maybe(enum tiers_space space, const void *key, size_t key_len, const void *value,
+                 size_t value_len, const struct tiers_meta *meta, const struct tiers_claims *claims,
+                 uint64_t digest, struct tiers_record **ret_record)
 {
-    struct tiers_record *record =
-        record_really(space, key, key_len, value, value_len, meta, claims);
+    const int error =
+        record_really(space, key, key_len, value, value_len, meta, claims, digest, ret_record);
 
-    if (repairs && record != NULL && sim_world->story->defect == SIM_DEFECT_COPY_NOT_VERIFIED) {
-        record->bytes[key_len] ^= 1;
+    if (repairs && error == 0 && sim_world->story->defect == SIM_DEFECT_COPY_NOT_VERIFIED) {
+        (*ret_record)->bytes[key_len] ^= 1;
     }
-    return record;
+    return error;
 }
 
 /* ---- Faults of storage ---- */
