@@ -313,6 +313,10 @@ static void draw_league(struct page *page, const json_t *league)
                          .rows = marks,
                          .n = rows_drawn(league)};
 
+    if (isnan(member_number(json_array_get(league, 0), "cold_share"))) {
+        write_outcomes(table_begin(page, "Means of all cases", false), league, false);
+        return;
+    }
     for (size_t i = 0; i < chart.n; i++) {
         const json_t *entry = json_array_get(league, i);
         marks[i] = dots_row(placement_row_name(entry), svg_style_of(1),
